@@ -46,6 +46,9 @@ async function sendLaterAndTell(id) {
 function answer(out, body) {
   return out.status(200).json(body);
 }
+function inTime(work, timer) {
+  return Promise.race([work, timer]);
+}
 function writeReceipt(id) {
   return fs.writeFileSync('receipt', id);
 }
@@ -81,6 +84,8 @@ const cases = {
   keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'gap', '', 1],
   fileInHelper: [`const written = writeReceipt(id);\n  ${add}\n  return written;`, 'gap', '', 1],
   readWithTimeout: [`await db('books').first().timeout(200);\n  ${add}`, 'gap', '', 1],
+  racedRead: [`await Promise.race([db('books').first(), flag]);\n  ${add}`, 'gap'],
+  readInTime: [`await inTime(db('books').first(), flag);\n  ${add}`, 'gap'],
   writeWithTimeout: [`await db('books').del().timeout(200, { cancel: true });\n  ${add}`, 'last-write'],
   callInSharedHelper: [`await saveAndTell(id);\n  ${add}`, 'gap'],
   twoSends: [`${add}\n  await mail.add('lent', { id });`, 'all-writes', "defer: ['loans']"],
@@ -115,6 +120,12 @@ const cases = {
     "try {\n    channel.sendToQueue('lent', Buffer.from(id));\n    channel.sendToQueue('due', Buffer.from(id));\n  } catch {\n    return 'failed';\n  }",
     'all-writes',
     "defer: ['lent']",
+    1,
+  ],
+  transactionAfterSynchronousSend: [
+    "for (const each of flag) {\n    await db.transaction((trx) => trx('books').insert(each));\n    channel.sendToQueue('lent', Buffer.from(id));\n  }\n  if (id) channel.sendToQueue('lent', Buffer.from(id));",
+    'last-write',
+    '',
     1,
   ],
   tryAfterSynchronousSend: [
@@ -459,6 +470,50 @@ it('commits before each read if the pool gives its statements a timeout', async 
   const { findings } = await (await project({ ...files, 'src/db.js': db }, packages)).run('scan');
   const protectionOf = (name) => findings.find(({ handler }) => handler.name === name).rewrite.protection;
   expect([protectionOf('read'), protectionOf('plain')]).toEqual(['gap', 'all-writes']);
+  expect(JSON.stringify(findings)).toContain('the client may time that read out');
+});
+
+it("does not take one statement's timeout for the pool's", async () => {
+  const other = "exports.report = (client) => client.query({ text: 'SELECT 1', query_timeout: 800 });";
+  const { run } = await project(
+    script(`${head}\n${other}`, { read: `await db('books').first();\n  ${add}` }),
+    packages,
+  );
+  const { findings } = await run('scan');
+  expect(findings.find(({ handler }) => handler.name === 'read').rewrite.protection).toBe('all-writes');
+});
+
+it.each([
+  ['a list', "tagSchema.post(['save', 'updateOne'], forget);", ''],
+  ['a pattern', 'tagSchema.post(/^update/, () => { names.clear(); });', ''],
+  [
+    'a plugin',
+    "tagSchema.plugin(require('./plugin'));",
+    "module.exports = (schema) => { schema.post('updateOne', () => { names.clear(); }); };",
+  ],
+])('sees the cache that a hook of Mongoose clears, if %s registers it', async (_, registration, plugin) => {
+  const cache = "const { names } = require('./cache');";
+  const source = `const mongoose = require('mongoose');
+const { Queue } = require('bullmq');
+${cache}
+const queue = new Queue('tags');
+const tagSchema = new mongoose.Schema({});
+function forget() { names.clear(); }
+${registration}
+const Tag = mongoose.model('Tag', tagSchema);
+exports.start = () => mongoose.connect(process.env.MONGO_URL);
+exports.rename = async function rename(id) {
+  await Tag.updateOne({ id }, { name: 'new' });
+  await queue.add('renamed', { id });
+};`;
+  const files = {
+    'package.json': JSON.stringify({ name: 'tags', dependencies: { mongoose: '8', bullmq: '5' } }),
+    'src/cache.js': 'const names = new Map();\nmodule.exports = { names, nameOf: (id) => names.get(id) };',
+    'src/plugin.js': `${cache}\n${plugin}`,
+    'src/tags.js': source,
+  };
+  const { findings } = await (await project(files, [])).run('scan');
+  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['gap']);
 });
 
 it('names the call of a gap and the call that passes a secret, and mentions no relay that the service lacks', async () => {

@@ -60,7 +60,7 @@ async function migrate(root) {
   }
 }
 
-/** The commit of the event of item 2 fails, so that item must not be saved either. */
+/** The connection breaks at the event of item 2, so that item must not be saved either. */
 async function expectAtomic(root, name) {
   if (!existsSync(path.join(root, 'node_modules'))) {
     symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
@@ -71,8 +71,8 @@ async function expectAtomic(root, name) {
     producer.send = async ({ messages }) => console.log(JSON.parse(messages[0].value).id);
     await db.raw('DROP SCHEMA public CASCADE; CREATE SCHEMA public; CREATE TABLE items (id int)');
     await db.migrate.latest();
-    await db.raw("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE unique_violation; END'");
-    await db.raw("CREATE CONSTRAINT TRIGGER refuse AFTER INSERT ON outbox INITIALLY DEFERRED FOR EACH ROW WHEN (NEW.payload->>'id' = '2') EXECUTE FUNCTION refuse()");
+    await db.raw("CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_terminate_backend(pg_backend_pid()), pg_sleep(60); END'");
+    await db.raw("CREATE TRIGGER refuse AFTER INSERT ON outbox FOR EACH ROW WHEN (NEW.payload->>'id' = '2') EXECUTE FUNCTION refuse()");
     await Promise.allSettled([place(1), place(2)]);
     await db.destroy();
   })();`;

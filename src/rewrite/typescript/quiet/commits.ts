@@ -90,14 +90,16 @@ export function planCommits(
     else if (stopsIfStuck) return { holds, writes, barriers, afterUnseen: [], stuck: [step], places: [] };
     else stuck.push(step);
   }
-  for (const write of indexOf(steps).writes.all) {
+  const openers = observable.filter(isQuery);
+  for (const write of [...indexOf(steps).writes.all, ...openers]) {
     const pending = findPendingSend(state, sends, write);
     if (pending === undefined || places.some((closer) => closes(state, closer, pending, write))) continue;
     const level = findPlace(state, write, [pending]);
     if (level === undefined) continue;
     places.push({ level, step: write });
     const isCommitted = precedes(steps, pending, write) && runsWith(pending, write);
-    if (!isCommitted && writes.some((each) => mayPrecede(steps, each, write))) barriers.push(write);
+    if (!isCommitted && !openers.includes(write) && writes.some((each) => mayPrecede(steps, each, write)))
+      barriers.push(write);
   }
   const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
   const isHeld = (step: Step): boolean => holds === 'all' || !followsSend(state, sends, step);
@@ -137,7 +139,7 @@ function hidesUnseenWrite({ code }: PlanState, step: Step): boolean {
   return first >= 0 && parts.slice(first + 1).some((call) => effectOfCall(code, call) !== 'unknown');
 }
 
-/** The run time would throw the error of a stand-in from the next write, and an ORM wraps the errors of its statements. */
+/** The run time would throw the error of a stand-in from the next write or transaction, and an ORM wraps the errors of its statements. */
 function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): Step | undefined {
   const { steps } = state;
   const earlier = indexOf(steps).writes.before(write).at(-1);

@@ -1,11 +1,16 @@
 /** Finds why a quiet scope cannot hold the writes of a span. It then begins later, and those writes commit as they did. */
+import { ts } from '../../../core/typescript.js';
+import { findIn } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import { findEffectsOfHooks } from '../rules/hooks.js';
 import { checkCollections } from '../rules/mongodb-rules.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { checkSharedConnection } from '../rules/query-rules.js';
 import { withPoolLibrary } from '../rules/service-rules.js';
-import { indexOf } from '../trace/step-index.js';
+import { calleeFunctions } from '../trace/origins.js';
+import { findChain, isInvocation } from '../trace/queries.js';
+import { framesOf, indexOf } from '../trace/step-index.js';
 import { describe, type Step } from '../trace/trace.js';
 import type { Commits } from './commits.js';
 import { mayPrecede } from './order.js';
@@ -33,12 +38,35 @@ export function findObstacle(
   const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));
   const loose = background ?? (writes.some(leadsToSend) ? undefined : all.all.find(leadsToSend));
   if (loose !== undefined) return `Nothing waits for ${describe(loose.node)}.`;
+  const race = findRace(state);
+  if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
   const [hook] = findEffectsOfHooks(withPoolLibrary(state), writes);
   if (hook !== undefined) return `The write may run a hook, and others can observe ${describe(hook)}.`;
   const [barrier] = stuck;
   return barrier === undefined
     ? null
     : `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
+}
+
+/** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */
+function findRace({ code, steps }: PlanState): ts.Node | undefined {
+  const hasRace = (text: string): boolean => /\bPromise\.(?:race|any)\b/.test(text);
+  const races = (call: ts.CallExpression): boolean =>
+    hasRace(call.expression.getText()) ||
+    /(?<!set|\.)timeout$|deadline$/i.test(call.expression.getText()) ||
+    calleeFunctions(code, call).some((fn) => hasRace(fn.getText()));
+  const isQuery = (node: ts.Node): boolean => {
+    const value = ts.isIdentifier(node) ? findVariable(node, node.text)?.initializer : node;
+    const effects = value !== undefined && ts.isCallExpression(value) ? code.resolved(value)?.effects : undefined;
+    const isBuilder = value !== undefined && isInvocation(value) && findChain(code, value) !== null;
+    return isBuilder || effects?.read === true || effects?.write === true;
+  };
+  const racesQuery = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    node.arguments.flatMap((each) => (ts.isArrayLiteralExpression(each) ? [...each.elements] : each)).some(isQuery) &&
+    races(node);
+  const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
+  return roots.map((root) => findIn(root, racesQuery)).find((found) => found !== undefined);
 }
 
 /** The rest of a refusal is advice that does not apply. */

@@ -13,7 +13,8 @@ import { commonFrameOf } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import { effectsOf, isCallOnLocalValue } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { isInSources } from '../trace/sources.js';
+import { keyOf } from '../trace/origins.js';
+import { findInSources, oncePerService } from '../trace/sources.js';
 import { framesOf, indexOf } from '../trace/step-index.js';
 import {
   isPublish,
@@ -24,7 +25,6 @@ import {
   type ExternalStep,
   type Frame,
   type Level,
-  type QueryStep,
   type Step,
 } from '../trace/trace.js';
 
@@ -64,11 +64,19 @@ export function withSharedState(state: PlanState): readonly Step[] {
 }
 
 const OWN_TIMEOUT = /\.(?:timeout|maxTimeMS)\(|\b(?:query_timeout|timeout|timeoutMS|maxTimeMS)\s*:/;
-const POOL_TIMEOUT = /\b(?:query_timeout|enableQueryTimeout|timeoutMS)\b['"]?\s*[:=,]/;
+
+/** Whether an option gives all statements of a pool a timeout. Beside a statement's text, it is that statement's own. */
+const hasPoolTimeout = oncePerService((code, _: null): boolean => {
+  const names = /\b(?:query_timeout|enableQueryTimeout|timeoutMS)\b/;
+  const isOfStatement = (node: ts.Node): boolean =>
+    ts.isObjectLiteralExpression(node) && node.properties.some((each) => keyOf(each) === 'text');
+  const isOption = (node: ts.Node): node is ts.Identifier => ts.isIdentifier(node) && names.test(node.text);
+  return findInSources(code, names, isOption).some(({ parent }) => !isOfStatement(parent.parent));
+});
 
 /** The run time commits before such a read, since the client would leave the connection with the write on it. */
-function mayTimeOut(code: Code, { node }: QueryStep): boolean {
-  return OWN_TIMEOUT.test(node.getText()) || isInSources(code, POOL_TIMEOUT);
+export function mayTimeOut(code: Code, { node }: Level): boolean {
+  return OWN_TIMEOUT.test(node.getText()) || hasPoolTimeout(code, null);
 }
 
 /** True for `const producer = await this.getProducer()`, if a message is then published through `producer`. */

@@ -18,10 +18,12 @@ import { hasIdInBody } from '../rules/id-place.js';
 import { checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import { Code } from '../trace/code.js';
+import { findChain, isInvocation } from '../trace/queries.js';
 import { anchorsOf } from '../trace/span.js';
 import { describe, levelsOf, type Level } from '../trace/trace.js';
 import { writeScope } from './capture.js';
 import type { Draft } from './draft.js';
+import { mayTimeOut } from './outside.js';
 import { chooseParts, isEarlier, type Part } from './spans.js';
 import { findCatchWithEffects } from './withdraw.js';
 
@@ -122,8 +124,10 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
   return finishScopes({ code, findings, verdict, edits }, scopes, stated, protection);
 }
 
-/** Explains a gap that is a send, and no outside call. */
-function causeOf({ sends }: Draft, gap: Level): string | null {
+/** Explains a gap that is a read or a send, and no outside call. */
+function causeOf({ sends, state: { code } }: Draft, gap: Level): string | null {
+  if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
+    return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;
   const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
   if (send === undefined || send.lostWork !== null) return null;
   if (send.isPhantom || send.isInTransaction)

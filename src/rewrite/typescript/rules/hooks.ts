@@ -35,14 +35,16 @@ import type { PlanState } from './plan-state.js';
 import { oncePerView, type Code } from '../trace/code.js';
 import { hookQuestion } from '../../engine/questions/calls.js';
 
+/** Signs of hooks that name no model: a subscriber, a middleware of Prisma, a plugin of Mongoose, a global hook of Sequelize. */
+const FOR_ANY_MODEL =
+  /Subscriber|\$use|\$allOperations|[(=]\s*schema\s*(?:[:,)]|=>)|\bsequelize\.(?:addHook|after|before)/;
+
 /** Returns the entity hooks that the writes of a span may run. */
 export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
   if (hooks === undefined) return [];
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
   const mayConcern = ({ text }: Source): boolean =>
-    kind === 'subscriber' ||
-    /Subscriber|\$use|\$allOperations/.test(text) ||
-    targets.some((target) => text.toLowerCase().includes(target));
+    kind === 'subscriber' || FOR_ANY_MODEL.test(text) || targets.some((target) => text.toLowerCase().includes(target));
   return sourcesWithHooks(code, hooks)
     .filter(mayConcern)
     .flatMap(({ file }) => {
@@ -212,17 +214,26 @@ const stepsOf = oncePerView((code: Code, fn: FunctionNode): readonly Step[] => {
   return new Tracer(code, [], new Verdict({})).trace({ parent: null, site: null, kind: 'root', fn, statements });
 });
 
+/** What stands between a method and the event that it registers for: a string, a list, a regular expression or a constant. */
+const BEFORE_EVENT = String.raw`(?:<[^(]*>)?\([\s[]*(?:['"\x60]|\/[\^(?:]*)?`;
+
+/** Returns the events that a call's argument may name. Only on a schema is any other value taken for one. */
+function listEvents(call: ts.CallExpression, argument: ts.Expression): readonly string[] {
+  if (ts.isStringLiteralLike(argument)) return [argument.text];
+  if (ts.isArrayLiteralExpression(argument)) return argument.elements.flatMap((each) => listEvents(call, each));
+  return /schema\W*\.\w+$/i.test(call.expression.getText()) && !isFunctionNode(argument) ? ['any'] : [];
+}
+
 /** Returns the files with a word that `names` matches. `pre:save` stands for `.pre('save'`. */
 const sourcesWithHooks = oncePerService((code, names: RegExp): readonly Source[] => {
   // Few files have the pattern anywhere, and only those are split into words.
-  const anywhere = new RegExp(
-    names.source.replace(/^\^|\$$/g, '').replace(/(?<!\?):/g, String.raw`\(['"]`),
-    names.flags,
-  );
+  const anywhere = new RegExp(names.source.replace(/^\^|\$$/g, '').replace(/(?<!\?):/g, BEFORE_EVENT), names.flags);
   return sourcesWith(code, anywhere).filter(({ text }) =>
     [
       ...new Set(text.match(/[\w$]+/g)),
-      ...[...text.matchAll(/\.(\w+)\(['"](\w+)/g)].map(([, ...parts]) => parts.join(':')),
+      ...[...text.matchAll(new RegExp(String.raw`\.(\w+)${BEFORE_EVENT}(\w+)`, 'g'))].map(([, ...parts]) =>
+        parts.join(':'),
+      ),
     ].some((word) => names.test(word)),
   );
 });
@@ -237,7 +248,9 @@ function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
   const registered = ts.isCallExpression(parent)
     ? [
         methodOf(parent),
-        ...parent.arguments.filter(ts.isStringLiteral).flatMap(({ text }) => [text, `${methodOf(parent)}:${text}`]),
+        ...parent.arguments
+          .flatMap((each) => listEvents(parent, each))
+          .flatMap((event) => [event, `${methodOf(parent)}:${event}`]),
       ]
     : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
