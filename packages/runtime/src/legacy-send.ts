@@ -1,3 +1,5 @@
+import { EventEmitter } from 'events';
+
 /** Called when the broker's client has reported that a send succeeded. */
 export interface OnSent {
   (): void;
@@ -124,6 +126,7 @@ export function watchSend(client: object, method: string, args: readonly unknown
   // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
   if (result === undefined && has('flush') && has('drain'))
     void Promise.resolve(call('flush', [])).then(onSent, () => onSent.fail?.());
+  else if (typeof result === 'boolean' && has('_rpc')) askBroker(client as Channel, onSent);
   else if (reportsResult(method, args)) return watchResult(method, result, onSent);
   return result;
 }
@@ -165,8 +168,72 @@ function report(answer: unknown, onSent: OnSent): void {
   else onSent.fail?.();
 }
 
-/** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. */
+/** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. Bull leaves a job without an id. */
 function isWhole(answer: unknown): boolean {
+  const isUnadded = (job: Readonly<Record<string, unknown>>): boolean => 'queue' in job && (job['id'] ?? null) === null;
+  if (Array.isArray(answer)) return !answer.some((each) => isUnadded(Object(each) as Record<string, unknown>));
   const { Failed: failed, FailedEntryCount: count } = Object(answer) as Record<string, unknown>;
   return !(Array.isArray(failed) && failed.length > 0) && !(Number(count) > 0);
+}
+
+/** An AMQP channel. Without confirms it only buffers, but a broker that answers a later request has read the messages before. */
+interface Channel extends NodeJS.EventEmitter {
+  readonly connection: NodeJS.EventEmitter;
+  _rpc(method: number, fields: object, expected: number, callback: (error: unknown) => void): void;
+}
+
+interface Unanswered {
+  /** Oldest first. */
+  readonly sends: OnSent[];
+  isAsking: boolean;
+}
+
+/** `basic.cancel` needs no permission, and changes nothing for a consumer that does not exist. Its answer has the next id. */
+const basicCancel = (60 << 16) | 30;
+const noConsumer = { consumerTag: 'outboxify-no-consumer', nowait: false };
+
+const channels = new WeakMap<Channel, Unanswered>();
+
+/** Reports the send that was just made once the broker has answered, or once the channel has ended. */
+function askBroker(channel: Channel, onSent: OnSent): void {
+  const unanswered = channels.get(channel) ?? watchChannel(channel);
+  unanswered.sends.push(onSent);
+  if (unanswered.isAsking) return;
+  unanswered.isAsking = true;
+  process.nextTick(ask, channel, unanswered);
+}
+
+/** One request at a time covers all sends before it. If it fails, the channel is ending, and `watchChannel` reports them. */
+function ask(channel: Channel, unanswered: Unanswered): void {
+  const count = unanswered.sends.length;
+  unanswered.isAsking = count > 0;
+  if (count === 0) return;
+  try {
+    channel._rpc(basicCancel, noConsumer, basicCancel + 1, (error) => {
+      if (error !== null) return;
+      for (const onSent of unanswered.sends.splice(0, count)) onSent();
+      process.nextTick(ask, channel, unanswered);
+    });
+  } catch {
+    // The code has begun to close the channel.
+  }
+}
+
+/** A close that the broker has answered is evidence too. */
+function watchChannel(channel: Channel): Unanswered {
+  const unanswered: Unanswered = { sends: [], isAsking: false };
+  let hasFailed = false;
+  const onError = (error?: unknown): void => void (hasFailed ||= error !== undefined);
+  // Unlike a listener of 'error', this leaves an unhandled error unhandled.
+  channel.on((EventEmitter as unknown as { readonly errorMonitor: symbol }).errorMonitor, onError);
+  channel.once('close', () => {
+    // A connection closes its channels first, and tells its own error right after.
+    channel.connection.once('close', onError);
+    process.nextTick(() => {
+      channel.connection.removeListener('close', onError);
+      for (const onSent of unanswered.sends.splice(0)) (hasFailed ? onSent.fail : onSent)?.();
+    });
+  });
+  channels.set(channel, unanswered);
+  return unanswered;
 }
