@@ -1,12 +1,9 @@
+import { notOfMessage } from './aws-entry.js';
 import type { Answer } from './gathering.js';
 import { BrokerFault, reasonOf } from './publisher.js';
 
 /** What a request to SNS, SQS or EventBridge may hold. */
 export const batchLimits = { count: 10, bytes: 250_000 };
-
-/** Codes that blame the caller for what another message would meet as well: too many calls, or credentials that do not work. */
-const notOfMessage =
-  /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Token|Signature|Expired|UnrecognizedClient|InvalidSecurity|OptInRequired|Internal|Unavailable|Timeout/;
 
 /** A request that takes longer is given up. */
 export function inTime(): { readonly abortSignal: AbortSignal } {

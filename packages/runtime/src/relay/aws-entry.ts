@@ -41,17 +41,18 @@ export function toCapturedAwsEntry(message: CapturedOutboxMessage): Pick<AwsEntr
   };
 }
 
+/** Codes that blame the caller for what another message would meet as well: too many calls, or credentials that do not work. */
+export const notOfMessage =
+  /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Token|Signature|Expired|UnrecognizedClient|InvalidSecurity|OptInRequired|Internal|Unavailable|Timeout/;
+
 const deduplicationMs = 300_000;
 
 /** AWS remembers an id for five minutes. The event's own id is on no other message, so it stays. */
-function lateDeduplication({
-  id,
-  occurredAt,
-  delivery,
-}: CapturedOutboxMessage): Pick<AwsEntry, 'MessageDeduplicationId'> {
+function lateDeduplication(message: CapturedOutboxMessage): Pick<AwsEntry, 'MessageDeduplicationId'> {
+  const { id, delivery } = message;
   const given = delivery.options?.['MessageDeduplicationId'];
   if (typeof given !== 'string' || given === id) return {};
-  return { MessageDeduplicationId: idForWindow(given, delivery.hashedAt ?? occurredAt, deduplicationMs) };
+  return { MessageDeduplicationId: idForWindow(given, message, deduplicationMs, delivery.hashedAt) };
 }
 
 /** Whether a topic or queue keeps the order of each group. */

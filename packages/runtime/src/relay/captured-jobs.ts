@@ -83,7 +83,7 @@ async function lateDeduplication(queue: JobQueue, message: CapturedOutboxMessage
   if (found === undefined || found.settings['keepLastIfActive']) return {};
   const { option, settings } = found;
   const ttl = Number(settings['ttl'] ?? 0);
-  const id = idForWindow(found.id, message.occurredAt, ttl);
+  const id = idForWindow(found.id, message, ttl);
   const holder = await (queue.getDeduplicationJobId?.(id) ?? queue.getDebounceJobId?.(id));
   const job = holder && !settings['replace'] ? await queue.getJob(holder) : null;
   return { [option]: { ...settings, id: mustPass(job, message, ttl <= 0) ? `${id}-${message.id}` : id } };

@@ -13,10 +13,16 @@ export function wasSentByService({ lastError }: OutboxMessage): boolean {
 
 /**
  * Returns the id for a broker that remembers ids for `windowMs`. If a message is late by a tenth of that time, its id also names
- * the window in which it was published.
+ * the window in which it was published. One that the service may have sent keeps its id for the whole time, which stops the copy.
  */
-export function idForWindow(id: string, publishedAt: number | undefined, windowMs: number): string {
-  if (publishedAt === undefined || !(windowMs > 0) || Date.now() - publishedAt < windowMs / 10) return id;
+export function idForWindow(
+  id: string,
+  { occurredAt, lastError }: Pick<OutboxMessage, 'occurredAt' | 'lastError'>,
+  windowMs: number,
+  publishedAt = occurredAt,
+): string {
+  const lateAfterMs = lastError?.startsWith('legacy publish: not confirmed') === true ? windowMs : windowMs / 10;
+  if (publishedAt === undefined || !(windowMs > 0) || Date.now() - publishedAt < lateAfterMs) return id;
   const stem = id.length > longestId ? createHash('sha256').update(id).digest('hex') : id;
   return `${stem}-${Math.floor(publishedAt / windowMs)}`;
 }

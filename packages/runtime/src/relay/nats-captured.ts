@@ -42,7 +42,7 @@ export async function publishToStream<Reply extends { readonly stream: string; r
   const [id] = [optionsOf(message.delivery)['msgID'] || headersOf(message.delivery)['Nats-Msg-Id']].flat();
   if (reply.duplicate !== true || typeof id !== 'string' || id === message.id || wasSentByService(message))
     return reply;
-  const msgID = idForWindow(id, message.occurredAt, await readWindow(connection, reply.stream));
+  const msgID = idForWindow(id, message, await readWindow(connection, reply.stream));
   const last = msgID === id ? reply : await publish({ msgID });
   if (last.duplicate === true) logDrop(message);
   return last;

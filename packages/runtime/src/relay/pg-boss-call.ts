@@ -15,12 +15,12 @@ export function isPgBossSend(client: object, method: string): boolean {
 export function withLateKey(
   method: string,
   args: readonly unknown[],
-  { occurredAt }: CapturedOutboxMessage,
+  message: CapturedOutboxMessage,
 ): readonly unknown[] {
   const [name, data, given, seconds, key] = args;
   const lateKey = (own: unknown, slotSeconds: unknown): unknown => {
     const text = typeof own === 'string' || typeof own === 'number' ? String(own) : '';
-    const id = idForWindow(text, occurredAt, Number(slotSeconds) * 1_000);
+    const id = idForWindow(text, message, Number(slotSeconds) * 1_000);
     return id === text ? own : id;
   };
   if (method === 'sendThrottled' || method === 'sendDebounced')
