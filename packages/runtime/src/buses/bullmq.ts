@@ -2,7 +2,7 @@ import type { Bus } from '../capture.js';
 import { readJob } from './jobs.js';
 import type { ReadJob } from './jobs.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf, listOf } from './message.js';
-import { serverOf } from './redis-server.js';
+import { redisOfQueue, serverOf } from './redis-server.js';
 import type { Fields } from './snapshot.js';
 
 /**
@@ -19,7 +19,7 @@ export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
     const queue = {
       name: client['name'],
       prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull',
-      server: serverOf(redisOf(client)),
+      server: serverOf(redisOfQueue(client)),
       defaults: fieldsOf(client['jobsOpts']),
       ignoresRepeat: client['backend'] !== undefined,
     };
@@ -45,10 +45,4 @@ function assertInRedis({ name, backend }: Fields): void {
   throw cannotStore(
     `the queue '${String(name)}' is not in Redis, where the relay adds all jobs. Add this job without 'capture'`,
   );
-}
-
-/** Returns the client that the queue was given, or else the one that it has made. Version 6 keeps that in its backend. */
-function redisOf(queue: Fields): unknown {
-  const given = fieldsOf(fieldsOf(queue['opts'])['connection']);
-  return 'duplicate' in given ? given : fieldsOf(fieldsOf(queue['backend'] ?? queue)['connection'])['_client'];
 }

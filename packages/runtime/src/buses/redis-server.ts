@@ -1,6 +1,14 @@
 import { fieldsOf } from './message.js';
 import type { Envelope } from './message.js';
 
+/** Returns the client that a queue of BullMQ was given, or else the one that it has made. Version 6 keeps that in its backend. */
+export function redisOfQueue(queue: unknown): unknown {
+  const given = fieldsOf(fieldsOf(fieldsOf(queue)['opts'])['connection']);
+  return 'duplicate' in given
+    ? given
+    : fieldsOf(fieldsOf(fieldsOf(queue)['backend'] ?? queue)['connection'])['_client'];
+}
+
 /** Returns the server of a client of ioredis or node-redis. Undefined for a cluster, and for anything that is no such client. */
 export function serverOf(client: unknown): Envelope['server'] {
   const { options, condition, isCluster, isOpen } = fieldsOf(client);

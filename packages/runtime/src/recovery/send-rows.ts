@@ -50,7 +50,8 @@ export async function sendRows(
           outcomes.onSent(row);
         } catch (error) {
           outage = reasonOf(error);
-          if (error instanceof BrokerFault || ('client' in way && toCallFault(error) instanceof BrokerFault)) return;
+          if (error instanceof BrokerFault || resender.isOutage?.(error) === true) return;
+          if ('client' in way && toCallFault(error) instanceof BrokerFault) return;
           outcomes.onRejected(row, outage);
           outage = null;
         }

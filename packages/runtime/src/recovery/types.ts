@@ -7,6 +7,8 @@ export interface Resender {
   fits?(client: unknown, message: CapturedOutboxMessage): boolean | Promise<boolean>;
   /** If two clients of one name differ in this value, nothing tells which one a message is for. */
   identify?(client: unknown): unknown;
+  /** Tells an outage by the broker's own errors. A lost connection is known without this. */
+  isOutage?(error: unknown): boolean;
   /** Resolves when the broker has the message. */
   send(client: unknown, message: CapturedOutboxMessage, route: CapturedRoute): Promise<unknown>;
 }

@@ -5,6 +5,7 @@ import { untraced } from '../trace-context.js';
 import type { ClaimedRow } from './claimed-row.js';
 import { compactJson } from './compact-json.js';
 import type { OutboxMessage, Publisher } from './publisher.js';
+import { compareServers } from './same-server.js';
 import { withTrace, withTracedHeaders } from './traced-route.js';
 
 /** Where the messages of one type go. */
@@ -126,34 +127,11 @@ export function destinationOf(
   );
 }
 
-/** Redis creates a missing queue or stream without complaint, so a message for another server would be lost, yet confirmed. */
-function assertSameServer({ type, transport }: CapturedRoute, meant: RedisServer, actual: RedisServer): void {
-  const isSameHost =
-    meant.address === undefined || actual.address === undefined || isSameAddress(meant.address, actual.address);
-  // A channel belongs to the whole server.
-  if (isSameHost && (meant.database === actual.database || transport === 'redis-pubsub')) return;
-  const describe = ({ address = 'Redis', database }: RedisServer): string => `${address}, database ${database}`;
-  const alias = isSameHost
-    ? ''
-    : ` If both are one server, set OUTBOX_SAME_SERVERS=${meant.address ?? ''}=${actual.address ?? ''}.`;
+function assertSameServer(route: CapturedRoute, meant: RedisServer, actual: RedisServer): void {
+  const other = compareServers(route, meant, actual);
+  if (other === null) return;
   throw new Error(
-    `The service meant this message for ${describe(meant)}, and the relay would send it to ${describe(actual)}. Correct the relay's address, or give the route of '${type}' a 'connection'.${alias}`,
-  );
-}
-
-/** `OUTBOX_SAME_SERVERS` lists the names of one server with `=` between them, and servers with commas. `*` stands for any address. */
-function isSameAddress(one: string, other: string): boolean {
-  const normalize = (address: string): string =>
-    address
-      .trim()
-      .toLowerCase()
-      .replace(/[[\]]/g, '')
-      .replace(/^(?:127\.0\.0\.1|0\.0\.0\.0|::1)(?=:\d+$)/, 'localhost');
-  const servers = (process.env['OUTBOX_SAME_SERVERS'] ?? '').split(',').map((names) => names.split('=').map(normalize));
-  const [first, second] = [normalize(one), normalize(other)];
-  return (
-    first === second ||
-    servers.some((names) => (names.includes(first) || names.includes('*')) && names.includes(second))
+    `The service meant this message for ${other.meant}, and the relay would send it to ${other.actual}. Correct the relay's address, or give the route of '${route.type}' a 'connection'.${other.alias}`,
   );
 }
 

@@ -6,6 +6,7 @@ import { optionsOf } from './captured.js';
 import { Connection } from './connection.js';
 import { Gathering } from './gathering.js';
 import type { Answer, Outgoing } from './gathering.js';
+import { refusalIn } from './kafka-fault.js';
 import { toCapturedKafkaMessage, toKafkaMessage } from './kafka-message.js';
 import type { KafkaMessage } from './kafka-message.js';
 import { BrokerFault, reasonOf } from './publisher.js';
@@ -25,20 +26,6 @@ interface Placement {
 
 /** A broker takes about 1 MB at once, unless configured. */
 const limits = { count: 10_000, bytes: 900_000 };
-
-/** What Kafka says about a message or its topic. Everything else that goes wrong is the broker's. */
-const messageFaults: readonly unknown[] = [
-  'MESSAGE_TOO_LARGE',
-  'RECORD_LIST_TOO_LARGE',
-  'INVALID_RECORD',
-  'INVALID_TIMESTAMP',
-  'POLICY_VIOLATION',
-];
-const topicFaults: readonly unknown[] = [
-  'UNKNOWN_TOPIC_OR_PARTITION',
-  'INVALID_TOPIC_EXCEPTION',
-  'TOPIC_AUTHORIZATION_FAILED',
-];
 
 const gzip = 1;
 
@@ -200,16 +187,6 @@ function toAnswer(topic: string, placement: Placement | undefined, acknowledged:
     return null;
   if (placement?.exists === false) return new Error(`the topic '${topic}' has no partition ${placement.partition}`);
   return new BrokerFault('Kafka did not acknowledge this message');
-}
-
-/** What Kafka has against message or topic; null when that is not what went wrong. kafkajs wraps it, once or several times. */
-function refusalIn(error: unknown): { readonly message: string; readonly isOfTopic: boolean } | null {
-  if (!(error instanceof Error)) return null;
-  const { type, cause } = error as { type?: unknown; cause?: unknown };
-  const isOfTopic = topicFaults.includes(type);
-  return isOfTopic || messageFaults.includes(type) || error instanceof TypeError
-    ? { message: error.message, isOfTopic }
-    : refusalIn(cause);
 }
 
 function sleep(delayMs: number): Promise<void> {

@@ -1,5 +1,5 @@
 import { propertyOf } from '../../driver-types.js';
-import { toCapturedAwsEntry } from '../../relay/aws-entry.js';
+import { notOfMessage, toCapturedAwsEntry } from '../../relay/aws-entry.js';
 import { bytesOf, delayOf, optionsOf, without } from '../../relay/captured.js';
 import type { Fields } from '../../relay/captured.js';
 import type { CapturedOutboxMessage } from '../../relay/publisher.js';
@@ -19,6 +19,7 @@ const maxDelaySeconds = 900;
 /** Sends through a client of SQS, or through the SqsService of @ssut/nestjs-sqs. */
 export function sqsResender(command?: Command): Resender {
   return {
+    isOutage,
     fits(client, message) {
       const producer = findProducer(client, message);
       return isInRegion(propertyOf(client, 'producers') === undefined ? client : propertyOf(producer, 'sqs'), message);
@@ -48,6 +49,7 @@ export function sqsResender(command?: Command): Resender {
 
 export function snsResender(command?: Command): Resender {
   return {
+    isOutage,
     fits: isInRegion,
     send(client, message) {
       const { target = 'TopicArn' } = optionsOf(message.delivery) as { readonly target?: string };
@@ -62,6 +64,7 @@ export function snsResender(command?: Command): Resender {
 
 export function eventBridgeResender(command?: Command): Resender {
   return {
+    isOutage,
     fits: isInRegion,
     async send(client, message) {
       const { destination, name } = message.delivery;
@@ -76,9 +79,14 @@ export function eventBridgeResender(command?: Command): Resender {
       const { ErrorCode: code, ErrorMessage: reason } = Object(
         propertyOf(propertyOf(answer, 'Entries'), '0'),
       ) as Fields;
-      if (typeof code === 'string') throw new Error(`${code}: ${String(reason)}`);
+      if (typeof code === 'string') throw Object.assign(new Error(`${code}: ${String(reason)}`), { code });
     },
   };
+}
+
+/** AWS answers throttling and expired credentials with the status 400. Version 2 has the name of the error in `code`. */
+function isOutage(error: unknown): boolean {
+  return ['name', 'code'].some((field) => notOfMessage.test(String(propertyOf(error, field))));
 }
 
 /** Version 3 tells its region through a function. */

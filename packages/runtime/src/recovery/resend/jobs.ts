@@ -1,6 +1,8 @@
+import { redisOfQueue } from '../../buses/redis-server.js';
 import { propertyOf } from '../../driver-types.js';
 import { addCapturedJob } from '../../relay/captured-jobs.js';
 import type { Resender } from '../types.js';
+import { assertUsable, isRedisOutage } from './redis-client.js';
 
 type Queue = Parameters<typeof addCapturedJob>[0];
 
@@ -10,5 +12,10 @@ export const jobResender: Resender = {
     const own = propertyOf(propertyOf(queue, 'opts'), 'prefix') ?? propertyOf(queue, 'keyPrefix') ?? 'bull';
     return propertyOf(queue, 'name') === destination && own === prefix;
   },
-  send: (queue, message) => addCapturedJob(queue as Queue, message.delivery.name ?? '', message),
+  isOutage: isRedisOutage,
+  async send(queue, message, route) {
+    const client = route.transport === 'bull' ? propertyOf(queue, 'client') : redisOfQueue(queue);
+    assertUsable(client, message.delivery, route);
+    await addCapturedJob(queue as Queue, message.delivery.name ?? '', message);
+  },
 };

@@ -1,4 +1,5 @@
 import { optionsOf } from '../../relay/captured.js';
+import { isKafkaOutage } from '../../relay/kafka-fault.js';
 import { toCapturedKafkaMessage } from '../../relay/kafka-message.js';
 import type { Resender } from '../types.js';
 
@@ -8,6 +9,7 @@ interface Producer {
 
 /** Sends through a producer of kafkajs, or of Confluent's KafkaJS API. */
 export const kafkaResender: Resender = {
+  isOutage: isKafkaOutage,
   send(producer, message) {
     const { compression } = optionsOf(message.delivery);
     return (producer as Producer).send({

@@ -3,23 +3,45 @@ import { NatsHeaders } from '../../buses/nats-headers.js';
 import { propertyOf } from '../../driver-types.js';
 import { headersOf, optionsOf, storedKeyOf, valueOf } from '../../relay/captured.js';
 import type { Fields } from '../../relay/captured.js';
+import { isKafkaOutage } from '../../relay/kafka-fault.js';
 import type { CapturedOutboxMessage } from '../../relay/publisher.js';
 import type { Resender } from '../types.js';
 
 interface Client {
   emit(pattern: unknown, data: unknown): { subscribe(observer: object): unknown };
+  close(): unknown;
 }
 
 /** Emits through a ClientProxy of Nest. */
 export const nestResender: Resender = {
   identify: (client) => [propertyOf(client, 'constructor'), propertyOf(client, 'options'), propertyOf(client, 'port')],
-  send: (client, message) =>
-    new Promise<void>((resolve, reject) => {
-      const { pattern } = optionsOf(message.delivery);
-      const given: unknown = typeof pattern === 'string' ? JSON.parse(pattern) : message.delivery.destination;
-      (client as Client).emit(given, toData(message)).subscribe({ complete: resolve, error: reject });
-    }),
+  isOutage: isKafkaOutage,
+  async send(client, message) {
+    const isFirstUse = propertyOf(client, 'initialized') === null;
+    try {
+      await emit(client as Client, message);
+    } catch (error) {
+      // Nest's Kafka client keeps the error of its first connect for good, and the service's requests would get it.
+      if (isFirstUse && (await hasFailedToConnect(client))) await (client as Client).close();
+      throw error;
+    }
+  },
 };
+
+function emit(client: Client, message: CapturedOutboxMessage): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const { pattern } = optionsOf(message.delivery);
+    const given: unknown = typeof pattern === 'string' ? JSON.parse(pattern) : message.delivery.destination;
+    client.emit(given, toData(message)).subscribe({ complete: resolve, error: reject });
+  });
+}
+
+function hasFailedToConnect(client: unknown): Promise<boolean> {
+  return Promise.resolve(propertyOf(client, 'initialized')).then(
+    () => false,
+    () => true,
+  );
+}
 
 /** Builds what the service passed to `emit`. The records are looked up by name, as older versions of Nest have none. */
 function toData(message: CapturedOutboxMessage): unknown {

@@ -1,0 +1,247 @@
+import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { createServer as createHttpServer } from 'node:http';
+import { connect, createServer } from 'node:net';
+import { SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
+import { ClientKafka } from '@nestjs/microservices';
+import amqp from 'amqplib';
+import Bull from 'bull';
+import { Queue } from 'bullmq';
+import { Redis } from 'ioredis';
+import { createCluster } from 'redis';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { watchSend } from '../../packages/runtime/src/legacy-send.js';
+import { recoverWith } from '../../packages/runtime/src/recover-with.js';
+import { sqsResender } from '../../packages/runtime/src/recovery/resend/aws.js';
+import { jobResender } from '../../packages/runtime/src/recovery/resend/jobs.js';
+import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
+import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
+import { redisResender } from '../../packages/runtime/src/recovery/resend/redis.js';
+import { sendRows } from '../../packages/runtime/src/recovery/send-rows.js';
+import { idForWindow } from '../../packages/runtime/src/relay/late-ids.js';
+import { createFolder, placeRuntime } from '../drivers/runtime.js';
+import { ownBroker, service } from './service.js';
+
+const [redis, rabbitmq] = await Promise.all([service('redis'), service('rabbitmq')]);
+const ignore = () => undefined;
+const note = 'legacy publish: not confirmed';
+
+/** Lets recovery send one row through a client. Returns 'sent', or why it was rejected or waits. */
+async function recover(transport, resender, client, delivery) {
+  const [id, name] = [randomUUID(), randomUUID()];
+  const storedDelivery = JSON.stringify({ encoding: 'json', ...delivery });
+  const row = { id, type: 'lent', aggregateId: id, payload: '{}', storedDelivery, note, attempts: 0, ageSeconds: 31 };
+  const route = { type: 'lent', transport, destinations: [delivery.destination] };
+  let outcome = null;
+  recoverWith(name, (send) => send(client));
+  const outage = await sendRows({ route, way: { client: name, resender } }, [row], {
+    shouldStop: () => false,
+    onSent: () => (outcome = 'sent'),
+    onRejected: (_, reason) => (outcome = `rejected: ${reason}`),
+  });
+  return outcome ?? `waits: ${outage}`;
+}
+
+/** Makes a call as a scope does. Its `note` becomes 'sent' or 'failed'. */
+function watch(client, method, ...args) {
+  const send = { note: 'open', result: undefined };
+  const onSent = Object.assign(() => (send.note = 'sent'), { fail: () => (send.note = 'failed') });
+  send.result = watchSend(client, method, args, onSent);
+  return send;
+}
+
+async function listen(server) {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return server.address().port;
+}
+
+/** A way to a server that can hang and break. */
+async function openLink(url) {
+  const target = new URL(url);
+  const sockets = new Set();
+  const link = { isHanging: false, isDown: false, url: '', cut: () => sockets.forEach((socket) => socket.destroy()) };
+  const server = createServer((near) => {
+    if (link.isDown) return void near.destroy();
+    const far = connect(Number(target.port), target.hostname);
+    for (const socket of [near, far]) sockets.add(socket.on('error', ignore));
+    near.on('data', (chunk) => link.isHanging || far.write(chunk));
+    far.pipe(near);
+  });
+  link.url = Object.assign(new URL(url), { port: await listen(server) }).href;
+  onTestFinished(link.cut);
+  return link;
+}
+
+describe.skipIf(!redis.available)('on Redis', () => {
+  const open = (url, options = {}) => {
+    const client = new Redis(url, { maxRetriesPerRequest: null, ...options }).on('error', ignore);
+    onTestFinished(() => client.disconnect());
+    return client;
+  };
+  const job = (queue, more = {}) => ({ destination: queue.name, name: 'lent', prefix: 'bull', options: {}, ...more });
+
+  it('a server that takes no writes closes no row, and rejects none', async () => {
+    const server = await ownBroker('redis');
+    onTestFinished(() => server.remove());
+    const connection = open(server.url);
+    const [queue, old] = [new Queue('loans', { connection }), new Bull('loans', server.url)];
+    await connection.config('SET', 'min-replicas-to-write', '1');
+    const bulk = watch(old, 'addBulk', [{ data: {} }]);
+    await bulk.result;
+    expect(bulk.note).toBe('failed');
+    expect(await recover('bullmq', jobResender, queue, job(queue))).toMatch(/^waits: .*NOREPLICAS/);
+    await connection.config('SET', 'min-replicas-to-write', '0');
+    const later = watch(old, 'addBulk', [{ data: {} }]);
+    await later.result;
+    expect(later.note).toBe('sent');
+    await old.close();
+  });
+
+  it('a row for another server waits, unless both are declared to be one', async () => {
+    const queue = new Queue(randomUUID(), { connection: open(redis.url) });
+    const delivery = job(queue, { server: { address: 'production:6379', database: 0 } });
+    const outcome = await recover('bullmq', jobResender, queue, delivery);
+    expect([outcome, await queue.count()]).toEqual([expect.stringMatching(/^waits: .*production:6379/), 0]);
+    vi.stubEnv('OUTBOX_SAME_SERVERS', /OUTBOX_SAME_SERVERS=(.*)\.$/.exec(outcome)[1]);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    expect([await recover('bullmq', jobResender, queue, delivery), await queue.count()]).toEqual(['sent', 1]);
+  });
+
+  it('attempts do not pile up in the offline queue of a client with a timeout', async () => {
+    const link = await openLink(redis.url);
+    const connection = open(link.url, { commandTimeout: 5_000, retryStrategy: () => 20 });
+    const queue = new Queue(randomUUID(), { connection }).on('error', ignore);
+    await queue.count();
+    link.isDown = true;
+    link.cut();
+    await new Promise((resolve) => connection.once('reconnecting', resolve));
+    expect(await recover('bullmq', jobResender, queue, job(queue))).toMatch(/^waits/);
+    link.isDown = false;
+    await new Promise((resolve) => connection.once('ready', resolve));
+    expect(await queue.count()).toBe(0);
+  });
+
+  it("an entry reaches its stream through node-redis's cluster", async () => {
+    const [port, busPort] = await Promise.all([1, 2].map(findFreePort));
+    const cluster = ['--cluster-enabled', 'yes', '--cluster-port', busPort, '--cluster-announce-ip', '127.0.0.1'];
+    const folder = createFolder();
+    const server = spawn('redis-server', ['--bind', '127.0.0.1', '--port', port, '--save', '', ...cluster], {
+      cwd: folder,
+      stdio: 'ignore',
+    });
+    onTestFinished(async () => {
+      await once(server.kill('SIGKILL') && server, 'close');
+      rmSync(folder, { recursive: true });
+    });
+    const node = open(`redis://127.0.0.1:${port}`);
+    await node.cluster('ADDSLOTSRANGE', 0, 16_383);
+    await vi.waitFor(async () => expect(await node.cluster('INFO')).toContain('cluster_state:ok'), 60_000);
+    const client = await createCluster({ rootNodes: [{ url: `redis://127.0.0.1:${port}` }] }).connect();
+    const delivery = { destination: 'loans', options: { fields: [['body', null]] } };
+    const outcome = await recover('redis-stream', redisResender, client, delivery);
+    client.destroy();
+    expect([outcome, await node.xlen('loans')]).toEqual(['sent', 1]);
+  });
+});
+
+async function findFreePort() {
+  const server = createServer();
+  const port = await listen(server);
+  await once(server.close(), 'close');
+  return String(port);
+}
+
+describe.skipIf(!rabbitmq.available)('a send on a channel of RabbitMQ without confirms', () => {
+  const open = async () => {
+    const link = await openLink(rabbitmq.url);
+    const connection = (await amqp.connect(link.url)).on('error', ignore);
+    const channel = await connection.createChannel();
+    const { queue } = await channel.assertQueue('', { exclusive: true });
+    return { link, connection, channel, send: () => watch(channel, 'sendToQueue', queue, Buffer.from('{}')) };
+  };
+  const settled = (sends) =>
+    vi.waitUntil(() => sends.every(({ note }) => note !== 'open') && sends.map(({ note }) => note), 30_000);
+
+  it('counts once the broker has answered, and not if that hangs and dies', async () => {
+    const { link, send } = await open();
+    expect(await settled([send(), send()])).toEqual(['sent', 'sent']);
+    link.isHanging = true;
+    const lost = [send(), send()];
+    setImmediate(link.cut);
+    expect(await settled(lost)).toEqual(['failed', 'failed']);
+  });
+
+  it.each(['channel', 'connection'])('counts if the code closes its %s at once', async (closed) => {
+    const opened = await open();
+    const sends = [opened.send()];
+    await opened[closed].close();
+    expect(await settled(sends)).toEqual(['sent']);
+  });
+
+  it('does not count if its exchange is missing', async () => {
+    const { channel } = await open();
+    channel.on('error', ignore);
+    expect(await settled([watch(channel, 'publish', randomUUID(), '', Buffer.from('{}'))])).toEqual(['failed']);
+  });
+});
+
+it.each([
+  ['ThrottlingException', 'waits'],
+  ['ExpiredToken', 'waits'],
+  ['InvalidMessageContents', 'rejected'],
+])('after the error %s of SQS, a row %s', async (type, outcome) => {
+  const answer = (_, response) =>
+    response.writeHead(400, { connection: 'close' }).end(JSON.stringify({ __type: type, message: 'no' }));
+  const endpoint = `http://127.0.0.1:${await listen(createHttpServer(answer))}`;
+  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
+  const client = new SQSClient({ endpoint, region: 'eu-west-1', credentials, maxAttempts: 1 });
+  const delivery = { destination: `${endpoint}/1/loans` };
+  expect(await recover('sqs', sqsResender(SendMessageCommand), client, delivery)).toBe(`${outcome}: no`);
+});
+
+it.each([
+  [19, 'waits'],
+  [5, 'waits'],
+  [10, 'rejected'],
+  [3, 'rejected'],
+])('after the error %i of Kafka, a row %s', async (code, outcome) => {
+  const { createErrorFromCode } = await import('kafkajs/src/protocol/error.js');
+  const { KafkaJSNumberOfRetriesExceeded } = await import('kafkajs/src/errors.js');
+  const error = new KafkaJSNumberOfRetriesExceeded(createErrorFromCode(code), { retryCount: 5, retryTime: 1 });
+  const producer = { send: () => Promise.reject(error) };
+  expect(await recover('kafka', kafkaResender, producer, { destination: 'loans' })).toMatch(RegExp(`^${outcome}`));
+});
+
+it("a failed first use of Nest's Kafka client leaves it able to connect", async () => {
+  let connections = 0;
+  const port = await listen(createServer((socket) => void ((connections += 1), socket.destroy())));
+  const options = { brokers: [`127.0.0.1:${port}`], retry: { retries: 0 }, logLevel: 0 };
+  const client = new ClientKafka({ client: options, producerOnlyMode: true });
+  expect(await recover('nest', nestResender, client, { destination: 'loans' })).toMatch(/^waits/);
+  const before = connections;
+  await client.connect().catch(ignore);
+  expect(connections).toBeGreaterThan(before);
+});
+
+it("a message that may have been sent keeps the caller's id while the broker remembers that", () => {
+  const idAfter = (ageMs) => idForWindow('order-1', { occurredAt: Date.now() - ageMs, lastError: note }, 3_600_000);
+  expect([idAfter(1_800_000), idAfter(7_200_000)]).toEqual(['order-1', expect.stringMatching(/^order-1-\d+$/)]);
+});
+
+it('SIGTERM ends a process in a long computation, once its sends are noted', async () => {
+  const { folder } = placeRuntime('pg', 'postgresql');
+  const script = `require('./recovery/signals.js').watchSignals();
+const compute = () => {
+  if (process.listenerCount('SIGTERM') > 0) return setTimeout(compute, 20);
+  require('fs').writeSync(1, 'computing');
+  for (;;);
+};
+compute();`;
+  const child = spawn(process.execPath, ['-e', script], { cwd: folder, timeout: 60_000, killSignal: 'SIGKILL' });
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  child.stdout.once('data', () => child.kill('SIGTERM'));
+  expect(await once(child, 'close')).toEqual([null, 'SIGTERM']);
+});
