@@ -457,6 +457,21 @@ it('leaves the guard of a publisher that is not async in its place', async () =>
   expect(patch).toContain('capture(amqpBus, channel)');
 });
 
+it('states last-write for a loop of transactions, and all-writes for a loop in one', async () => {
+  const insert = "await trx('books').insert(each);";
+  const handlers = `exports.apart = async function apart(id, flag) {
+  for (const each of flag) await db.transaction(async (trx) => { ${insert} });
+  ${add}
+};
+exports.together = async function together(id, flag) {
+  await db.transaction(async (trx) => { for (const each of flag) ${insert} });
+  ${add}
+};`;
+  const { findings } = await (await project(script(`${head}\n${handlers}`, {}), packages)).run('scan');
+  const protectionOf = (name) => findings.find(({ handler }) => handler.name === name).rewrite.protection;
+  expect([protectionOf('apart'), protectionOf('together')]).toEqual(['last-write', 'all-writes']);
+});
+
 it('keeps a handler that is not async so', async () => {
   const lend = "exports.chained = (id) => db('loans').insert(JSON.parse(id)).then(() => queue.add('lent', { id }));";
   const { rewrite, read } = await project(script(`${head}\n${lend}`, {}), packages);

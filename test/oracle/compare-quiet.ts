@@ -11,12 +11,17 @@ const idsOf = (statements: readonly Statement[]): string[] =>
 /** A step is the id of its statement, with a suffix in a loop. */
 const idOf = (step: string): string => /^s\d+/.exec(step)?.[0] ?? step;
 const roundOf = (step: string): string => /-\w$/.exec(step)?.[0] ?? '';
-const isOfRound = (id: string, step: string): boolean =>
-  roundOf(step) === '' || ['', roundOf(step)].includes(roundOf(id));
 const statementOf = ({ program }: Runs, step: string): Statement | undefined =>
   all(program.body).find((each) => 'id' in each && each.id === idOf(step));
 const failedSend = ({ fault }: Runs): string | null =>
   fault?.kind === 'publish' || fault?.kind === 'disconnected' ? fault.id : null;
+
+/** The rounds of two different loops have nothing to do with each other. */
+function isOfRound({ program }: Runs, id: string, step: string): boolean {
+  const holdsBoth = (loop: Statement): boolean =>
+    loop.kind === 'loop' && [id, step].every((each) => idsOf(all(loop.body)).includes(idOf(each)));
+  return roundOf(id) === roundOf(step) || !all(program.body).some(holdsBoth);
+}
 
 /** Whether the code does not wait for a step, so that its moment is a matter of timing. */
 function isLoose(runs: Runs, step: string): boolean {
@@ -118,7 +123,7 @@ function breaksProtection(runs: Runs): boolean {
     const leading = handler.slice(0, handler.indexOf(idOf(step)));
     const own = begun
       .slice(announced.length)
-      .filter((id) => id in commits && leading.includes(idOf(id)) && isOfRound(id, step))
+      .filter((id) => id in commits && leading.includes(idOf(id)) && isOfRound(runs, id, step))
       .filter((id) => !isLoose(runs, id) && !isUnresolved(runs, id));
     const isApart = (id: string): boolean => commits[id] !== commits[step];
     // Of writes that begin together, either may be the last.

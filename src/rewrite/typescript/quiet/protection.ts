@@ -106,11 +106,23 @@ function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Se
     (write) => precedes(steps, write, step) && !isStoredEarlier(write) && !isInFailurePath(write),
   );
   const autocommitted = writes.filter((write) => !isUndoneWith(state, write, write));
-  const repeats = (write: Step): boolean => loopsAround(write).some((loop) => !isInLoop(step, loop));
+  const commitsEachRound = (write: QueryStep, loop: Level): boolean =>
+    autocommitted.includes(write) || beginsTransactionIn(steps, write, loop);
+  const repeats = (write: QueryStep): boolean =>
+    loopsAround(write).some((loop) => !isInLoop(step, loop) && commitsEachRound(write, loop));
   const writesSeveral = ({ orm, node }: QueryStep): boolean => SEVERAL_WRITES[orm.id]?.test(node.getText()) === true;
-  if (autocommitted.some((write) => repeats(write) || writesSeveral(write))) return false;
+  if (writes.some(repeats) || autocommitted.some(writesSeveral)) return false;
   if (hasWritingHook(state, autocommitted)) return false;
   const followsAnother = (write: Step): boolean =>
     writes.some((other) => precedes(steps, other, write) && !isUndoneWith(state, other, write));
   return !writes.some(followsAnother);
+}
+
+/** A transaction is begun by a call, or by the decorator of a function around the write. */
+function beginsTransactionIn(steps: readonly Step[], write: Step, loop: Level): boolean {
+  const calls = indexOf(steps).controls.all.filter(({ action }) => action === 'transaction');
+  const sites = levelsOf(write).flatMap(({ frame: { kind, parent, site } }) =>
+    kind === 'transaction' && parent !== null && site !== null ? { frame: parent, node: site } : [],
+  );
+  return [...calls, ...sites].some((begin) => isInLoop(begin, loop));
 }
