@@ -259,7 +259,7 @@ export class QuietTransaction<Real extends Connection> {
         if (this.shared.pool.dialect === 'postgresql') await connection.sql?.control(first);
         await last(handle);
       } else {
-        await commitWith([...first.map((text) => ({ text, values: [] })), ...statements]);
+        await commitWith([...first.map((text) => ({ text, values: [] as unknown[] })), ...statements]);
         this.shared.noteCommit();
       }
       return null;
