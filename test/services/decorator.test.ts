@@ -24,10 +24,14 @@ export class Items {
   @Post(':n')
   @HttpCode(202)
   async add(@Param('n', ParseIntPipe) n: number): Promise<{ n: number }> {
-    await db('items').insert({ id: this.prefix + n });
-    await db('items').insert({ id: n % 2 === 0 ? 'part' + n : null });
+    await this.save(n);
     await queue.add('added', { n });
     return { n };
+  }
+
+  private async save(n: number): Promise<void> {
+    await db('items').insert({ id: this.prefix + n });
+    await db('items').insert({ id: n % 2 === 0 ? 'part' + n : null });
   }
 }
 
