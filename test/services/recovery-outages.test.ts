@@ -22,9 +22,10 @@ import { redisResender } from '../../packages/runtime/src/recovery/resend/redis.
 import { sendRows } from '../../packages/runtime/src/recovery/send-rows.js';
 import { idForWindow } from '../../packages/runtime/src/relay/late-ids.js';
 import { createFolder, placeRuntime } from '../drivers/runtime.js';
+import { createDatabase } from '../drivers/server.js';
 import { ownBroker, service } from './service.js';
 
-const [redis, rabbitmq] = await Promise.all([service('redis'), service('rabbitmq')]);
+const [redis, rabbitmq, postgres] = await Promise.all([service('redis'), service('rabbitmq'), service('postgres')]);
 const ignore = () => undefined;
 const note = 'legacy publish: not confirmed';
 
@@ -244,4 +245,72 @@ compute();`;
   onTestFinished(() => rmSync(folder, { recursive: true }));
   child.stdout.once('data', () => child.kill('SIGTERM'));
   expect(await once(child, 'close')).toEqual([null, 'SIGTERM']);
+});
+
+describe.skipIf(!postgres.available || !redis.available)('beside a row that is due', () => {
+  const ready = "const client = connect();\nrecoverWith('own', (send) => send(client));";
+  const lazy = "let client;\nrecoverWith('own', (send) => send((client ??= connect())));";
+  const serve = "require('http').createServer().listen(0, '127.0.0.1');";
+  /** Ten polls, and then a wait for any that has begun. */
+  const work = "new Promise((resolve) => setTimeout(resolve, 200)).then(() => pool.query('SELECT pg_sleep(0.3)'))";
+
+  /** Starts a process whose route prints `sent` for each row. */
+  async function start(code, way = "{ client: 'own', resender: { send: async () => console.log('sent') } }") {
+    const { folder } = placeRuntime('pg', 'postgresql');
+    const database = await createDatabase('postgresql', postgres.url);
+    await database.query(`INSERT INTO outbox (id, message_type, aggregate_type, aggregate_id, payload, delivery, last_error)
+      VALUES ('${randomUUID()}', 'lent', 'loan', '1', '{}', '{"destination":"loans","encoding":"json"}', '${note}')`);
+    const script = `const { recoverWith } = require('./recover-with.js');
+const connect = () => require('net').connect(${new URL(redis.url).port}, '127.0.0.1');
+require('./recovery/start.js').startRecovery({ relay: 'none' });
+require('./recovery/routes.js').recoverRoute({ type: 'lent', transport: 'test', destinations: ['loans'] }, ${way});
+const pool = new (require('pg').Pool)({ connectionString: '${database.url}', idleTimeoutMillis: 1 });
+require('./join.js').joinPool(pool);
+${code}`;
+    const child = spawn(process.execPath, ['-e', script], { cwd: folder, env: { OUTBOX_RECOVERY_GRACE_MS: '120' } });
+    const run = { output: '', ended: once(child, 'close'), database };
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (run.output += text));
+    onTestFinished(async () => {
+      child.kill('SIGKILL');
+      await run.ended;
+      await database.drop();
+      rmSync(folder, { recursive: true });
+    });
+    return run;
+  }
+  const printed = (run, text) => vi.waitFor(() => expect(run.output).toContain(text), 30_000);
+
+  it.each([
+    ['has a cache, and would make its client on first use', `${lazy}\nconst cache = connect();`, 'cache.destroy()'],
+    ['has a client without a connection', "recoverWith('own', (send) => send({}));", ''],
+  ])('a script that only reads and %s sends nothing, and ends', async (_, code, close) => {
+    const run = await start(
+      `${code}\npool.query('SELECT pg_sleep(0.3)').then(() => ${work}).then(() => { ${close} });`,
+    );
+    expect(await run.ended).toEqual([0, null]);
+    expect(run.output).toBe('');
+  });
+
+  it.each([
+    ['a worker with only a connection to its broker', ready],
+    ['a server that makes its client on first use', `${lazy}\n${serve}`],
+  ])('%s polls at the usual pace', async (_, code) => {
+    const run = await start(code);
+    await printed(run, 'sent');
+    const reopen = `UPDATE outbox SET status = 'pending', last_error = '${note}'`;
+    await vi.waitFor(async () => expect((await run.database.rows('outbox'))[0].status).toBe('sent'), 30_000);
+    run.output = '';
+    await run.database.query(reopen);
+    await printed(run, 'sent');
+  });
+
+  it.each([
+    ['client', undefined, "it has not called recoverWith('own')."],
+    ['variable', "{ publisher() { throw new Error('AMQP_URL is not set.'); } }", 'AMQP_URL is not set.'],
+  ])('a server names the %s that a route lacks, and claims no row', async (_, way, lack) => {
+    const run = await start(`${serve}\n${work}.then(() => console.log('done'));`, way);
+    await printed(run, 'done');
+    expect(run.output).toBe(`outbox: this process does not recover 'lent': ${lack}\ndone\n`);
+    expect(await run.database.rows('outbox')).toMatchObject([{ status: 'pending', attempts: 0 }]);
+  });
 });

@@ -3,6 +3,7 @@ import { checkEarlierWrapper } from './pool/checkout.js';
 import { client } from './pool/client.js';
 import type { Raw } from './pool/client.js';
 import { settleBefore } from './pool/closing.js';
+import { fromFactory } from './pool/extra.js';
 import { isWriting } from './pool/joined-scope.js';
 import { ignore, isJoinable, joined, requireMember } from './pool/pool.js';
 import { isStandIn, releaseStandIn, SqlPool } from './pool/sql-pool.js';
@@ -74,6 +75,10 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void
   };
   const pool = new SqlPool(client, {
     acquire: () => get(ownCheckout),
+    findExtra() {
+      const pools = propertyOf(manager, 'pool');
+      return fromFactory<Raw>(propertyOf(propertyOf(pools, 'write') ?? pools, '_factory'), 'create', 'destroy');
+    },
     hasHiddenHooks: checkEarlierWrapper(manager, 'getConnection'),
     release: (raw, isBroken): void => void Promise.resolve((isBroken ? destroy : release)(raw)).catch(ignore),
   });

@@ -23,3 +23,8 @@ export function recoverWith(name: string, open: OpenClient): void {
 export function findClients(name: string): readonly OpenClient[] {
   return [...(clients.get(name) ?? [])].reverse();
 }
+
+/** False if `send` is its only call, so that it passes on a client which is there already. */
+export function makesClient(open: OpenClient): boolean {
+  return (String(open).match(/[\w$)\]]\(/g) ?? []).length !== 1;
+}

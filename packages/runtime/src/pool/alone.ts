@@ -5,8 +5,8 @@ import { isTestRun } from '../mocks.js';
 import { processWide } from '../process-wide.js';
 import type { Handle } from '../run.js';
 import { noteSent } from '../send-notes.js';
-import { limits } from './pool.js';
-import type { Pool } from './pool.js';
+import { ignore, limits } from './pool.js';
+import type { Connection, Pool } from './pool.js';
 
 export type Work = (handle: Handle) => Promise<void>;
 
@@ -43,7 +43,19 @@ export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) =
 
 /** Only on MySQL does work that locks rows take several statements, and so a transaction. */
 export async function runAlone(pool: Pool, work: Work, isOneStatement = false): Promise<void> {
-  const connection = await pool.acquire();
+  return runOn(await pool.acquire(), pool, work, isOneStatement);
+}
+
+/** Opens an extra connection if the pool has none within `waitMs`. The service's own statements may hold them all for long. */
+export async function runUrgently(pool: Pool, work: Work, waitMs: number): Promise<void> {
+  const usual = pool.acquire();
+  const isInTime = await endsInTime(usual, waitMs).catch(() => false);
+  const extra = isInTime ? null : await pool.acquireExtra?.()?.catch((): null => null);
+  if (extra) usual.then((connection) => connection.release(false), ignore);
+  return runOn(extra ?? (await usual), pool, work, false);
+}
+
+async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatement: boolean): Promise<void> {
   const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
   let isBroken = true;
   try {
@@ -68,10 +80,10 @@ export async function runAloneInTime(pool: Pool, work: Work): Promise<void> {
   if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
 }
 
-/** Resolves to false if a promise is still pending after `patienceMs`. */
-export function endsInTime(promise: Promise<unknown>): Promise<boolean> {
+/** Resolves to false if a promise is still pending after that time. */
+export function endsInTime(promise: Promise<unknown>, waitMs = limits.patienceMs): Promise<boolean> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(resolve, limits.patienceMs, false);
+    const timer = setTimeout(resolve, waitMs, false);
     void promise.then(() => resolve(true), reject).then(() => clearTimeout(timer));
   });
 }

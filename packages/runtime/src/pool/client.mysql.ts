@@ -5,6 +5,7 @@ import { bindToScope } from '../scope.js';
 import { activate } from './activate.js';
 import { checkEarlierWrapper } from './checkout.js';
 import { settleBefore } from './closing.js';
+import { beyondLimit } from './extra.js';
 import { ignore, isAnswer, isJoinable, joined, requireMember } from './pool.js';
 import { bindCallback, overlay, releaseStandIn, SqlPool } from './sql-pool.js';
 import type { Client, Route } from './sql-pool.js';
@@ -245,11 +246,13 @@ function joinOne(given: object, database: object): object {
   };
   const acquire = (): Promise<Raw> =>
     new Promise((resolve, reject) => getReal((error, raw) => (raw === undefined ? reject(error) : resolve(raw))));
+  const release = (raw: Raw, isBroken: boolean): void => raw[isBroken ? 'destroy' : 'release']?.();
   const pool = new SqlPool(
     client,
     {
       acquire,
-      release: (raw, isBroken) => raw[isBroken ? 'destroy' : 'release']?.(),
+      release,
+      findExtra: () => beyondLimit(propertyOf(target, 'config'), 'connectionLimit', { acquire, release }),
       hasHiddenHooks: checkEarlierWrapper(target, 'getConnection'),
       emit: (event, standIn) => target.emit?.(event, standIn),
     },

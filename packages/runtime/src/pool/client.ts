@@ -4,6 +4,7 @@ import { bindToScope, outside } from '../scope.js';
 import { recovery } from '../under-way.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
 import { settleBefore } from './closing.js';
+import { beyondLimit } from './extra.js';
 import { sendBatch, takesBatches } from './pg-batch.js';
 import { ignore, isAnswer, isJoinable, joined } from './pool.js';
 import { bindCallback, overlay, SqlPool } from './sql-pool.js';
@@ -113,9 +114,11 @@ export function joinDriverPool(given: unknown): void {
   const methods = belowOverrides(target, ['connect']);
   const connect = methods.connect.bind(target);
   const acquire = (): Promise<Raw> => connect() as Promise<Raw>;
+  const release = (raw: Raw, isBroken: boolean): void => raw.release?.(isBroken);
   const pool = new SqlPool(client, {
     acquire,
-    release: (raw, isBroken) => raw.release?.(isBroken),
+    release,
+    findExtra: () => beyondLimit(propertyOf(target, 'options'), 'max', { acquire, release }),
     hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
     emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
   });

@@ -4,6 +4,7 @@ import { belowOverrides, checkEarlierWrapper } from './checkout.js';
 import { client } from './client.js';
 import type { Raw } from './client.js';
 import { settleBefore } from './closing.js';
+import { fromFactory } from './extra.js';
 import { ignore, isJoinable, joined, requireMember } from './pool.js';
 import { noteTimeout, releaseStandIn, SqlPool } from './sql-pool.js';
 
@@ -38,6 +39,7 @@ export function joinKnex(knex: unknown): void {
       void release(
         isBroken ? Object.assign(raw, { [disposed]: 'a statement of an outbox scope has failed' }) : raw,
       ).catch(ignore),
+    findExtra: () => fromFactory<Raw>(target.pool, 'creator', 'destroyer'),
     hasHiddenHooks: checkEarlierWrapper(target, 'acquireConnection'),
     emit(event, standIn) {
       if (event === 'release') return target.pool?._executeEventHandlers?.(event, standIn);

@@ -14,6 +14,8 @@ export interface Pool<Real extends Connection = Connection> {
   /** True if application code runs at the checkout of real connections only, so that borrowers cannot share one. */
   readonly hasHiddenHooks?: boolean;
   acquire(): Promise<Real>;
+  /** Opens a connection beyond the pool's size, which its release closes. Returns null if the client cannot. */
+  acquireExtra?(): Promise<Real> | null;
 }
 
 /** One real connection. For Prisma and MongoDB it stands for one transaction of the client. */

@@ -38,6 +38,8 @@ export interface Client<Raw extends object> {
 export interface Source<Raw> {
   acquire(): Promise<Raw>;
   release(raw: Raw, isBroken: boolean): void;
+  /** Returns the source of connections beyond the pool's size, if the pool can make them. */
+  findExtra?(): Source<Raw> | null;
   readonly hasHiddenHooks?: boolean;
   /** Runs the application's listeners for a stand-in, as the pool does for a real connection. */
   emit?(event: 'acquire' | 'release', standIn: Raw): void;
@@ -130,8 +132,17 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     this.watches.get(raw)?.watch.noteRelease(isBroken);
   }
 
-  async acquire(): Promise<SqlConnection<Raw>> {
-    const raw = this.watch(await this.source.acquire());
+  acquire(): Promise<SqlConnection<Raw>> {
+    return this.acquireFrom(this.source);
+  }
+
+  acquireExtra(): Promise<SqlConnection<Raw>> | null {
+    const extra = this.source.findExtra?.() ?? null;
+    return extra === null ? null : this.acquireFrom(extra);
+  }
+
+  private async acquireFrom(source: Source<Raw>): Promise<SqlConnection<Raw>> {
+    const raw = this.watch(await source.acquire());
     const plain = this.watches.get(raw)?.plain ?? raw;
     const isMysql = this.dialect === 'mysql';
     const send = (statement: string, isPatient?: boolean): ReturnType<Client<Raw>['query']> =>
@@ -163,7 +174,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
       },
       rollBack: () => send('ROLLBACK'),
       resumeTransaction: () => this.watches.get(raw)?.watch.resume() === true,
-      release: listenForErrors(raw, (isBroken) => inTrace(undefined, () => this.source.release(raw, isBroken))),
+      release: listenForErrors(raw, (isBroken) => inTrace(undefined, () => source.release(raw, isBroken))),
       sql: {
         control: sendEach,
         select: async <Row>(statement: string, values: readonly unknown[]) =>

@@ -1,17 +1,51 @@
+// Tells a service from a script, which recovery must not keep from ending.
+
 interface ActiveHandle {
   readonly listening?: boolean;
   readonly remotePort?: number;
+  readonly bytesWritten?: number;
+}
+
+/** The remote ports that are known not to be the database's. */
+const otherPorts = new Set<number | undefined>();
+
+function findHandles(): readonly ActiveHandle[] | null {
+  return (process as { _getActiveHandles?: () => readonly ActiveHandle[] })._getActiveHandles?.() ?? null;
+}
+
+function findSockets(): readonly ActiveHandle[] {
+  return (findHandles() ?? []).filter(({ remotePort }) => remotePort !== undefined);
+}
+
+export function hasServer(): boolean {
+  // A worker of a cluster lives on its channel to the primary.
+  if (process.connected && process.listenerCount('disconnect') > 0) return true;
+  return findHandles()?.some(({ listening }) => listening === true) ?? true;
+}
+
+export function hasConnection(): boolean {
+  return findSockets().length > 0;
 }
 
 /**
- * Whether something besides the database keeps this process running: a server, or a connection to a second port. A script
+ * Whether something besides the database keeps this process running: a server, or a connection to something else. A script
  * without one may rely on its pool to close idle connections, and frequent polls would keep those open for ever.
  */
 export function hasOtherWork(): boolean {
-  const { _getActiveHandles: getHandles } = process as { _getActiveHandles?: () => readonly ActiveHandle[] };
-  // A worker of a cluster lives on its channel to the primary.
-  if (getHandles === undefined || (process.connected && process.listenerCount('disconnect') > 0)) return true;
-  const handles: readonly ActiveHandle[] = getHandles.call(process);
-  const ports = new Set(handles.map(({ remotePort }) => remotePort).filter((port) => port !== undefined));
-  return ports.size > 1 || handles.some(({ listening }) => listening === true);
+  const ports = new Set(findSockets().map(({ remotePort }) => remotePort));
+  return ports.size > 1 || Array.from(ports).some((port) => otherPorts.has(port)) || hasServer();
+}
+
+/**
+ * Runs a query, and notes the ports to which nothing was written meanwhile. The only connection that a process shows may
+ * be its broker's: Prisma's engine hides those to the database, and a Unix socket has no port.
+ */
+export async function learnPorts<T>(query: () => Promise<T>): Promise<T> {
+  if (hasServer()) return query();
+  const before = new Map(findSockets().map((socket) => [socket, socket.bytesWritten] as const));
+  const result = await query();
+  const sockets = findSockets();
+  const used = sockets.filter((socket) => before.get(socket) !== socket.bytesWritten).map((each) => each.remotePort);
+  for (const { remotePort } of sockets) if (!used.includes(remotePort)) otherPorts.add(remotePort);
+  return result;
 }

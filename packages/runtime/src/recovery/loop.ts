@@ -1,16 +1,16 @@
 import { performance } from 'perf_hooks';
 import { setTimeout } from 'timers';
-import { runAlone } from '../pool/alone.js';
+import { runAlone, runUrgently } from '../pool/alone.js';
 import type { Pool } from '../pool/pool.js';
 import { reasonOf } from '../relay/publisher.js';
 import { joins } from '../scope.js';
 import { heldRows, recovery } from '../under-way.js';
 import { dueRows, sendBatch } from './batch.js';
 import type { BatchResult } from './batch.js';
-import { hasOtherWork } from './liveness.js';
+import { hasConnection, hasOtherWork, hasServer, learnPorts } from './liveness.js';
 import { endProblem, readSettings, warnOnce } from './options.js';
 import type { RecoveryOptions, Settings } from './options.js';
-import { canSend, recoveredRoutes } from './routes.js';
+import { canSend, mayConnect, recoveredRoutes, reportLacks } from './routes.js';
 import type { RecoveredRoute } from './routes.js';
 import { extendRows, findDueType } from './rows.js';
 import { keepUp } from './upkeep.js';
@@ -35,12 +35,14 @@ export class RecoveryLoop {
   private isPolling = false;
   private isWoken = false;
   private isBeating = false;
-  private polledAt = performance.now();
+  private polledAt = -Infinity;
   private upkeepAt = 0;
   /** After an outage of the database, the other processes first have to hold their rows again. */
   private claimsFrom = 0;
 
   options: RecoveryOptions;
+  /** Whether this process has stored a message. */
+  hasStored = false;
 
   constructor(options: RecoveryOptions) {
     this.options = options;
@@ -55,6 +57,18 @@ export class RecoveryLoop {
     return pools[this.failures % Math.max(pools.length, 1)] ?? null;
   }
 
+  /** A process that has no server and has stored nothing may be a script that only reads. */
+  private get isService(): boolean {
+    return this.hasStored || hasServer();
+  }
+
+  /** A script would never close a client that recovery has made. */
+  private findRoutes(): readonly RecoveredRoute[] {
+    const routes = Array.from(recoveredRoutes.values());
+    if (this.isService) return routes;
+    return hasConnection() ? routes.filter((route) => canSend(route) && !mayConnect(route)) : [];
+  }
+
   /** Writes the notes that have failed, and extends the rows that were held at the last heartbeat too. Never rejects. */
   async beat(): Promise<void> {
     const { pool } = this;
@@ -63,9 +77,14 @@ export class RecoveryLoop {
     const ids = Array.from(heldRows).flatMap(([id, isSeen]) => (isSeen ? [id] : []));
     heldRows.forEach((_, id) => heldRows.set(id, true));
     this.isBeating = true;
+    const { holdMs, tickMs } = this.settings;
     try {
       for (let at = 0; at < ids.length; at += idsPerHeartbeat)
-        await runAlone(pool, (handle) => extendRows(handle, ids.slice(at, at + idsPerHeartbeat), this.settings.holdMs));
+        await runUrgently(
+          pool,
+          (handle) => extendRows(handle, ids.slice(at, at + idsPerHeartbeat), holdMs),
+          tickMs / 2,
+        );
     } catch (error) {
       this.onFailure(error);
     }
@@ -77,6 +96,9 @@ export class RecoveryLoop {
   }
 
   async tick(): Promise<void> {
+    const routes = Array.from(recoveredRoutes.values());
+    if (this.isService) reportLacks(routes);
+    else if (hasOtherWork()) reportLacks(routes.filter(({ way }) => 'publisher' in way));
     const backOffMs = Math.min(this.failuresInARow, maxBackOffTicks) * this.settings.tickMs;
     if (performance.now() - this.polledAt >= Math.max(backOffMs, hasOtherWork() ? 0 : sparsePollMs)) await this.poll();
   }
@@ -85,13 +107,17 @@ export class RecoveryLoop {
   async poll(): Promise<void> {
     this.isWoken = this.isPolling;
     const { pool, settings } = this;
-    if (pool === null || this.isPolling || recovery.isStopping || recoveredRoutes.size === 0) return;
+    if (pool === null || this.isPolling || recovery.isStopping) return;
+    const routes = this.findRoutes();
+    if (routes.length === 0) return;
+    const findDue = (): Promise<RecoveredRoute | null> => this.findDue(pool, settings, routes);
     this.isPolling = true;
     this.polledAt = performance.now();
     try {
-      for (let route = await this.findDue(pool, settings); route !== null; route = await this.findDue(pool, settings))
-        this.startBatch(pool, settings, route);
-      if (performance.now() >= this.upkeepAt && !(await keepUp(pool, settings)))
+      let route = await findDue();
+      const isOnlyReading = !this.hasStored && !hasOtherWork();
+      for (; route !== null && !isOnlyReading; route = await findDue()) this.startBatch(pool, settings, route);
+      if (!isOnlyReading && performance.now() >= this.upkeepAt && !(await keepUp(pool, settings)))
         this.upkeepAt = performance.now() + upkeepMs;
     } catch (error) {
       this.onFailure(error);
@@ -104,28 +130,31 @@ export class RecoveryLoop {
   async runOnce(): Promise<number> {
     const { pool, settings } = this;
     if (pool === null) throw new Error('recoverOnce() has no database. Call joinPool and connect before it.');
-    for (const [type, route] of Array.from(recoveredRoutes))
-      if ('client' in route.way && !canSend(route))
-        warnOnce(
-          `no client ${type}`,
-          `'${type}' is left out: load the module that calls recoverWith('${route.way.client}').`,
-        );
+    const routes = Array.from(recoveredRoutes.values());
+    const findDue = (): Promise<RecoveredRoute | null> => this.findDue(pool, settings, routes);
+    reportLacks(routes);
     let sent = 0;
-    for (let route = await this.findDue(pool, settings); route !== null; route = await this.findDue(pool, settings))
+    for (let route = await findDue(); route !== null; route = await findDue())
       sent += (await this.runBatch(pool, settings, route)).sent;
     for (let hasMore = recoveredRoutes.size > 0; hasMore;) hasMore = await keepUp(pool, settings);
     return sent;
   }
 
-  private async findDue(pool: Pool, settings: Settings): Promise<RecoveredRoute | null> {
+  private async findDue(
+    pool: Pool,
+    settings: Settings,
+    routes: readonly RecoveredRoute[],
+  ): Promise<RecoveredRoute | null> {
     const isFree = (type: string): boolean =>
       !this.busy.has(type) && (this.pausedUntil.get(type) ?? 0) <= performance.now();
-    const types = Array.from(recoveredRoutes).flatMap(([type, route]) =>
-      isFree(type) && canSend(route) ? [type] : [],
-    );
+    const types = routes
+      .filter(canSend)
+      .map(({ route }) => route.type)
+      .filter(isFree);
     if (types.length === 0 || this.isClosing(pool)) return null;
     let type: string | null = null;
-    await runAlone(pool, async (handle) => void (type = await findDueType(handle, dueRows(settings, types))), true);
+    const due = dueRows(settings, types);
+    await runAlone(pool, async (handle) => void (type = await learnPorts(() => findDueType(handle, due))), true);
     this.failuresInARow = 0;
     if (endProblem('database')) this.claimsFrom = performance.now() + 3 * settings.tickMs;
     return performance.now() < this.claimsFrom ? null : (recoveredRoutes.get(type ?? '') ?? null);

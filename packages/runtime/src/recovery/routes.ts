@@ -1,7 +1,9 @@
 import type { CapturedRoute } from '../delivery.js';
 import { processWide } from '../process-wide.js';
-import { findClients } from '../recover-with.js';
+import { findClients, makesClient } from '../recover-with.js';
+import { reasonOf } from '../relay/publisher.js';
 import type { Publisher } from '../relay/publisher.js';
+import { warnOnce } from './options.js';
 import type { Resender } from './types.js';
 
 /** How recovery reaches the broker of a route. */
@@ -24,7 +26,38 @@ export function recoverRoute(route: CapturedRoute, way: Way): void {
   recoveredRoutes.set(route.type, { route, way });
 }
 
-/** False in a process that has not made the route's client. Another process of the service may have it. */
-export function canSend({ way }: RecoveredRoute): boolean {
-  return 'publisher' in way || findClients(way.client).length > 0;
+/** The ways whose publisher could be made, so that their variables are set. */
+const checked = new WeakSet<Way>();
+
+/** Returns what this process lacks for a route, or null. Another process of the service may have it. */
+export function findLack({ way }: RecoveredRoute): string | null {
+  if ('client' in way)
+    return findClients(way.client).length > 0 ? null : `it has not called recoverWith('${way.client}').`;
+  if (checked.has(way)) return null;
+  try {
+    // A publisher connects on its first send.
+    way.publisher();
+  } catch (error) {
+    return reasonOf(error).replace('The outbox relay does not start: ', '');
+  }
+  checked.add(way);
+  return null;
+}
+
+/** False in a process that has not made the route's client, or lacks a variable of its publisher. */
+export function canSend(route: RecoveredRoute): boolean {
+  return findLack(route) === null;
+}
+
+/** Whether a send could leave a connection open that the process did not have. A publisher is closed after each batch. */
+export function mayConnect({ way }: RecoveredRoute): boolean {
+  return 'client' in way && findClients(way.client).some(makesClient);
+}
+
+/** Logs, once for each, the routes that this process cannot send. */
+export function reportLacks(routes: readonly RecoveredRoute[]): void {
+  for (const each of routes) {
+    const [{ type }, lack] = [each.route, findLack(each)];
+    if (lack !== null) warnOnce(`lack ${type}`, `this process does not recover '${type}': ${lack}`);
+  }
 }

@@ -50,6 +50,7 @@ function startLoop(options: RecoveryOptions): RecoveryLoop {
   const wakeOthers = joins.afterStore?.bind(joins);
   joins.afterStore = () => {
     wakeOthers?.();
+    loop.hasStored = true;
     if (loop.options.relay === 'inside' && isOn()) void noRequest.runInAsyncScope(() => loop.poll());
   };
   return loop;

@@ -2,11 +2,9 @@
 import { runAlone } from '../pool/alone.js';
 import type { Pool } from '../pool/pool.js';
 import type { Handle } from '../run.js';
-import { dueRows } from './batch.js';
-import { warnOnce } from './options.js';
 import type { Settings } from './options.js';
-import { canSend, recoveredRoutes } from './routes.js';
-import { closeNotedRows, findDueType, purgeRows } from './rows.js';
+import { recoveredRoutes } from './routes.js';
+import { closeNotedRows, purgeRows } from './rows.js';
 
 /** Each batch commits by itself, so that no lock is held for long. */
 const batchSize = 1_000;
@@ -23,18 +21,5 @@ export async function keepUp(pool: Pool, settings: Settings): Promise<boolean> {
     ? await count((handle) => closeNotedRows(handle, types, settings.clears, batchSize))
     : 0;
   const purged = await count((handle) => purgeRows(handle, settings.retentionMs, batchSize));
-  if (Math.max(closed, purged) >= batchSize) return true;
-  await reportStranded(pool, settings);
-  return false;
-}
-
-/** Names a type that has waited for long, and for which this process has no client. */
-async function reportStranded(pool: Pool, settings: Settings): Promise<void> {
-  const types = Array.from(recoveredRoutes).flatMap(([type, route]) => (canSend(route) ? [] : [type]));
-  if (types.length === 0) return;
-  await runAlone(pool, async (handle) => {
-    const type = await findDueType(handle, { ...dueRows(settings, types), graceMs: 10 * settings.graceMs });
-    if (type !== null)
-      warnOnce(type, `rows of '${type}' wait, and this process has not called recoverWith for their client.`);
-  });
+  return Math.max(closed, purged) >= batchSize;
 }
