@@ -64,7 +64,11 @@ export const searchLimit = 200_000;
 export const cutOverMark = 'delivered by the legacy publish';
 
 /** `last_error` of a pending row at dual-publish: from its insert on, and once the generated code has noted the send. */
-export const sendNotes = { notConfirmed: 'legacy publish: not confirmed', sent: 'legacy publish: sent' } as const;
+export const sendNotes = {
+  notConfirmed: 'legacy publish: not confirmed',
+  retried: 'legacy publish: not confirmed; retried',
+  sent: 'legacy publish: sent',
+} as const;
 
 /** Tests for the note in SQL. A failed attempt of recovery adds its error to it. */
 export const isUnconfirmed = `last_error LIKE '${sendNotes.notConfirmed}%'`;

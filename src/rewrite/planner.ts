@@ -1,5 +1,6 @@
 import { dualPublishDirect } from './typescript/explicit/dual-publish-direct.js';
 import { dualPublishScope } from './typescript/quiet/quiet-scope.js';
+import { findReleasedScopes, planReleasedScopes } from './typescript/quiet/released-scopes.js';
 import { inboxAmqpConsume } from './typescript/explicit/inbox-amqp-consume.js';
 import { inboxEventPattern } from './typescript/explicit/inbox-event-pattern.js';
 import { inboxRabbitSubscribe } from './typescript/explicit/inbox-rabbit-subscribe.js';
@@ -31,6 +32,7 @@ import type {
   Planned,
 } from './engine/codemod.js';
 import { guardSubscriber } from './typescript/explicit/inbox/subscriber.js';
+import { contextFor, type RewriteInput } from './engine/context.js';
 import { toRefusal } from './engine/internal-error.js';
 import { onlyPublishes } from './typescript/explicit/message/other-work.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
@@ -56,6 +58,13 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
   return first === undefined ? null : [first, ...rest];
 }
 
+/** Whether a handler has a scope of an earlier release, which a rewrite to dual-publish gives one outcome. */
+export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean {
+  const { file } = finding.handler;
+  const findings = findingsOfHandler(input.analysis, finding);
+  return findings !== null && !isPhp(file) && findReleasedScopes(findings, contextFor(input, file, {})).length > 0;
+}
+
 /** Refusals of the explicit form that hold for the captured one, too. */
 const FINAL: ReadonlySet<string> = new Set(['no-outbox', 'already-there', 'nothing-to-rewrite', 'gate-not-met']);
 
@@ -73,6 +82,9 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
 
 function planHandler(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const isOfPhp = isPhp(findings[0].handler.file);
+  const released = to === 'dual-publish' && !isOfPhp ? findReleasedScopes(findings, context) : [];
+  if (released.length > 0)
+    return { codemod: dualPublishScope.id, result: guarded(() => planReleasedScopes(released, findings, context)) };
   const refusal = guarded(() => {
     if (!isOfPhp) findings.forEach(guardBus);
     guardStage(findings, to);

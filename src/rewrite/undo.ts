@@ -13,7 +13,15 @@ import { isSource, projectOf } from '../editing/project.js';
 import type { RefusalCode } from './engine/reasons.js';
 import { checkTypes, syntaxErrors } from '../editing/types-check.js';
 import { planUndo } from './typescript/undo/plan-undo.js';
-import { findRecord, hash, keptStage, undoRecords, type UndoRecord, type UndoPlan } from './engine/undo-records.js';
+import {
+  findRecord,
+  hash,
+  keptStage,
+  outcomeStage,
+  undoRecords,
+  type UndoRecord,
+  type UndoPlan,
+} from './engine/undo-records.js';
 import { leftover } from './typescript/undo/undo-leftovers.js';
 import { isPhp } from './engine/languages.js';
 import { changed, type UndoVerification } from './engine/verification.js';
@@ -89,7 +97,7 @@ export function prepareUndo(
 function undoCommand(workspace: Workspace, { name: short, file, stage, id }: UndoRecord): string {
   const isUnique = undoRecords(workspace).every((other) => other.name !== short || other.file === file);
   const name = id ?? (isUnique ? short : `${file}#${short}`);
-  return `'outboxify ${stage === 'inbox' ? `inbox ${shellWord(name)} --undo` : `rewrite ${shellWord(name)} --undo --to ${stage}`} --write'`;
+  return `'outboxify ${stage === 'inbox' ? `inbox ${shellWord(name)} --undo` : `rewrite ${shellWord(name)} --undo --to ${stage === outcomeStage ? 'dual-publish' : stage}`} --write'`;
 }
 
 function no(

@@ -1,5 +1,5 @@
 import { readApiLevel } from '../workspace/generated.js';
-import { hasFirstPackage } from '../workspace/runtime-package.js';
+import { readPackageLevel } from '../workspace/runtime-package.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { detectApiLevel, type CodeOwner } from './legacy/api-level.js';
 
@@ -18,13 +18,14 @@ const FEATURES = {
   sessionSettings: 4,
   quietScope: 5,
   recovery: 5,
+  oneOutcome: 6,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
 
 /** True if the run time of a service or a shared library has the feature, or has not been written yet. */
 export function supports(workspace: Pick<Workspace, 'read'>, owner: CodeOwner, feature: Feature): boolean {
-  // `update` cannot replace a package, and that of 0.4 would ignore the options that it does not know.
-  if (FEATURES[feature] > 4 && hasFirstPackage(workspace, owner)) return false;
+  // `update` cannot replace a package, and an older one would ignore the options that it does not know.
+  if (FEATURES[feature] > readPackageLevel(workspace, owner)) return false;
   return (readApiLevel(workspace, owner) ?? detectApiLevel(workspace, owner)) >= FEATURES[feature];
 }

@@ -22,19 +22,20 @@ export function usesPackage({ runtime }: Pick<ServiceConfig, 'runtime'>): boolea
   return runtime === packagePlace.runtime;
 }
 
-/** Whether the package that a service has installed, or else the one that it asks for, is that of release 0.4. */
-export function hasFirstPackage(
+/** Returns the API level of the package that a service has installed, or else of the one that it asks for. Infinity without an older one. */
+export function readPackageLevel(
   workspace: Pick<Workspace, 'read'>,
   service: Pick<ServiceConfig, 'root' | 'runtime'>,
-): boolean {
-  if (!usesPackage(service)) return false;
+): number {
+  if (!usesPackage(service)) return Infinity;
   const read = (folder: string, file: string) => readObject(workspace, joinPath(folder, file));
   const folders = foldersUp(service.root);
   const version = [
     ...folders.map((folder) => read(folder, `node_modules/${packageName}/package.json`)['version']),
     ...folders.map((folder) => toObject(read(folder, 'package.json')['dependencies'])[packageName]),
   ].find((each) => typeof each === 'string');
-  return /(?<![\d.])0\.4\.\d/.test(version ?? '');
+  // Releases 0.4 and 0.5 have the levels 4 and 5.
+  return Number(/(?<![\d.])0\.([45])\.\d/.exec(version ?? '')?.[1] ?? Infinity);
 }
 
 export function isPackageSource(file: string): boolean {

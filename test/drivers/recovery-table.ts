@@ -1,5 +1,6 @@
 import { rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { sendNotes } from '../../src/ops/figures.js';
 import { joined, placeRuntime } from './runtime.js';
 import { createDatabase } from './server.js';
 
@@ -173,6 +174,82 @@ export function describeRecovery(stack, engine, server) {
       await wait(3_700).then(() => loop().runOnce());
       expect((await rows()).a).toMatchObject({ status: 'failed', attempts: 2 });
       vi.stubEnv('OUTBOX_MAX_ATTEMPTS', '');
+    });
+
+    it('gives up a row that is older than a day, and sends it after a retry', async () => {
+      await handle('old', fail);
+      await wait(25 * 3_600);
+      expect(await recoverOnce()).toBe(0);
+      expect((await states()).old).toMatch(/^failed: legacy publish: not confirmed; it is older than 24 hours.*ops retry/);
+      const retried = { status: 'pending', last_error: sendNotes.retried };
+      if (engine === 'mongodb') await database.collection('outbox').updateMany({}, { $set: retried });
+      else await database.query(`UPDATE outbox SET status = 'pending', last_error = '${sendNotes.retried}'`);
+      await wait(3_700);
+      expect([await recoverOnce(), resent]).toEqual([1, ['old']]);
+    });
+
+    describe("with 'recover'", () => {
+      const waiting = `${notConfirmed}; waits for 'items' on test`;
+      let direct;
+      const deliver = async (id) => void direct.push(id);
+      const request = (id, send, options) =>
+        runtime
+          .withOutbox({ stage: 'dual-publish', events: [route], quiet: true, recover: true, ...options }, async () => {
+            await queries.insert(id);
+            await runtime.capture(bus, { send }).send(id);
+          })
+          .then(
+            () => 'done',
+            (error) => error.message,
+          );
+      beforeEach(() => {
+        direct = [];
+        const { findBacklog, obstacles } = runtime.load('./recovery/backlog.js');
+        obstacles.clear();
+        // Recovery does not run in tests, so this one stands for another process that runs it.
+        const recoverer = { settings: loop().settings, isPolling: false, wake: succeed };
+        runtime.load('./under-way.js').recovery.hooks.findBacklog = (given) => findBacklog(given, recoverer);
+      });
+
+      it('fails no request in an outage, and sends the backlog in order, at once, by one process', async () => {
+        const quiet = { idleMs: Infinity };
+        const outcomes = [await request('a', fail, quiet), await request('b', deliver, quiet)];
+        outcomes.push(await request('c', deliver, quiet));
+        expect([outcomes, direct]).toEqual([['done', 'done', 'done'], []]);
+        expect(await states()).toEqual({ a: waiting, b: waiting, c: waiting });
+        let resume;
+        onResend = (id) => id === 'a' && new Promise((resolve) => (resume = resolve));
+        const first = loop().runOnce();
+        await vi.waitFor(() => expect(resume).toBeDefined(), 30_000);
+        await request('d', deliver, quiet);
+        expect(await loop().runOnce()).toBe(0);
+        resume();
+        expect([await first, resent, direct]).toEqual([4, ['a', 'b', 'c', 'd'], []]);
+        await request('e', deliver, quiet);
+        expect(direct).toEqual(['e']);
+      });
+
+      it.each([true, false])('gives the code any other error, and then no event follows (quiet: %s)', async (quiet) => {
+        const options = { quiet, idleMs: Infinity };
+        expect(await request('large', () => Promise.reject(new Error('too large')), options)).toBe('too large');
+        await vi.waitFor(async () => expect(await states()).toEqual({}), 30_000);
+        expect(await request('down', fail, options)).toBe('done');
+        await vi.waitFor(async () => expect(await states()).toEqual({ down: waiting }), 30_000);
+        start({ relay: 'none' });
+        expect(await request('in a test', fail, options)).toBe(outage.message);
+        await vi.waitFor(async () => expect(await states()).toEqual({ down: waiting }), 30_000);
+      });
+
+      it('holds nothing behind a backlog that no recovery works on, or behind a rejected row', async () => {
+        const quiet = { idleMs: Infinity };
+        await request('a', fail, quiet);
+        await wait(3_700);
+        await request('b', deliver, quiet);
+        onResend = () => Promise.reject(new Error("It's too large."));
+        await loop().runOnce();
+        await request('c', deliver, quiet);
+        expect(direct).toEqual(['b', 'c']);
+      });
     });
 
     it('closes rows that were only noted, leaves those without a note, and purges old ones', async () => {

@@ -42,7 +42,7 @@ async function recover(transport, resender, client, delivery) {
     onSent: () => (outcome = 'sent'),
     onRejected: (_, reason) => (outcome = `rejected: ${reason}`),
   });
-  return outcome ?? `waits: ${outage}`;
+  return outcome ?? `waits: ${outage?.reason}`;
 }
 
 /** Makes a call as a scope does. Its `note` becomes 'sent' or 'failed'. */

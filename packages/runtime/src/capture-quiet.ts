@@ -12,6 +12,7 @@ import { reportStoreFailure, reportUnknownClient, reportUnstored } from './scope
 import { findPreload } from './scope-trace.js';
 import { bindToScope, nameOf, outside, quietOf } from './scope.js';
 import type { Frame, SendMode } from './scope.js';
+import { recovery } from './under-way.js';
 
 export interface Publish {
   readonly frame: Frame;
@@ -48,6 +49,11 @@ export function publishQuietly(publish: Publish): unknown {
   }
   const prepared = prepare(publish, mock !== null);
   const { rows, mode, args, liveArgs, result } = prepared;
+  const { publisherCall } = frame;
+  if (publisherCall?.send?.isRepeatedBy(rows, publisherCall) === true) {
+    prepared.answerCallback();
+    return result;
+  }
   const reportsSend = mock === null && call.notesSend === true && reportsResult(call.method, args);
   const message = { rows, mode, frame, reportsSend, isDeferred: false, isAlwaysSent: mock !== null };
   const isSynchronous = prepared.callback === null && bus.forward === undefined && !hasMethod(result, 'then');
@@ -55,7 +61,7 @@ export function publishQuietly(publish: Publish): unknown {
   const isLate = isSynchronous && !frame.scope.isOpen && frame.options.stage === 'dual-publish';
   const isFirst = sendsFirst(frame) && !quiet.isInTransaction(frame) && !rows.some(dropsSend);
   if (mock === 'mock' || isLate || (isFirst && isSynchronous))
-    return sendFirst(quiet, message, (onSent) => send(liveArgs, onSent));
+    return sendFirst(quiet, message, result, (onSent) => send(liveArgs, onSent));
   const inContext = new AsyncResource('OutboxSend');
   const sendLater: Send = (given, onSent) => inContext.runInAsyncScope(() => outside(() => send(given, onSent)));
   const isDeferred = frame.scope.isOpen && (defers(frame, rows[0]?.type) || quiet.isInTransaction(frame));
@@ -129,6 +135,7 @@ function sendInPlace(
 ): unknown {
   const { callback, liveArgs, result } = prepared;
   const late = new PendingCall();
+  late.standIn = result;
   const resolve = (): void => {
     late.resolve(result);
     prepared.answerCallback();
@@ -141,7 +148,12 @@ function sendInPlace(
   };
   const onAnswer: Callback = (...answer) => {
     if (answer[0] === null || answer[0] === undefined) callback?.(...answer);
-    else void late.withdraw().then(() => process.nextTick(() => callback?.(...answer)));
+    else
+      void late
+        .withdraw(answer[0])
+        .then((isRecovered) =>
+          isRecovered ? prepared.answerCallback() : process.nextTick(() => callback?.(...answer)),
+        );
   };
   const run: QuietMessage['run'] = (onSent, withdraw) => {
     if (withdraw !== undefined) late.withdraw = withdraw;
@@ -153,14 +165,19 @@ function sendInPlace(
         late.resolve(result);
         throw error;
       }
-      onSent?.fail?.();
-      void late.withdraw().then(() => reject(error));
+      onSent?.fail?.(error);
+      void late.withdraw(error).then((isRecovered) => (isRecovered ? resolve() : reject(error)));
     }
   };
   quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject } });
   if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
   if (!hasMethod(result, 'then')) return result;
   const promise = late.toPromise((sent) => sent);
+  const { publisherCall } = message.frame;
+  if (publisherCall !== undefined && bus.isSynchronous === true) {
+    const noteBuffered = (): void => void (publisherCall.isBuffered = true);
+    promise.then(noteBuffered, noteBuffered);
+  }
   // The callback gets the error.
   if (callback !== null) promise.catch((): undefined => undefined);
   return promise;
@@ -169,7 +186,8 @@ function sendInPlace(
 /** Passes the outcome of a send on once its rows are stored. */
 function reportLater(stored: Promise<OnSent | undefined>): OnSent {
   return Object.assign((): void => void stored.then((onSent) => onSent?.()), {
-    fail: (): void => void stored.then((onSent) => onSent?.fail?.()),
+    fail: (error?: unknown, wasCalled?: boolean): void =>
+      void stored.then((onSent) => onSent?.fail?.(error, wasCalled)),
     assume: (): void => void stored.then((onSent) => onSent?.assume?.()),
   });
 }
@@ -180,23 +198,35 @@ function runNow(message: Unsent, run: QuietMessage['run']): QuietMessage {
   let give: ((hooks: Hooks) => void) | undefined;
   const stored = new Promise<Hooks>((resolve) => (give = resolve));
   const note = reportLater(stored.then(([onSent]) => onSent));
-  run(message.reportsSend === true ? note : undefined, () => stored.then(([, withdraw]) => withdraw?.()));
+  run(message.reportsSend === true ? note : undefined, (error) =>
+    stored.then(([, withdraw]) => withdraw?.(error) ?? false),
+  );
   const skip = (): void => give?.([]);
-  return { ...message, run: (...hooks) => give?.(hooks), caller: { resolve: skip, reject: skip } };
+  return { ...message, isMade: true, run: (...hooks) => give?.(hooks), caller: { resolve: skip, reject: skip } };
+}
+
+function isOutage({ rows }: Unsent, error: unknown): boolean {
+  return recovery.hooks?.findBacklog(rows)?.isOutage(error) === true;
 }
 
 /** Makes the call at once, and stores its rows afterwards. */
-function sendFirst(quiet: Quiet, message: Unsent, send: (onSent?: OnSent) => unknown): unknown {
+function sendFirst(quiet: Quiet, given: Unsent, standIn: unknown, send: (onSent?: OnSent) => unknown): unknown {
+  const message = { ...given, isMade: true };
+  const { recover, withdraw: withdraws } = message.frame.options;
   let give: ((onSent: OnSent | undefined) => void) | undefined;
   const stored = new Promise<OnSent | undefined>((resolve) => (give = resolve));
   let result: unknown;
   try {
     result = send(message.reportsSend === true ? reportLater(stored) : undefined);
   } catch (error) {
-    if (message.frame.options.withdraw !== true) quiet.add({ ...message, run: (onSent) => onSent?.fail?.() });
+    const isRecovered = recover === true && message.reportsSend === true && isOutage(message, error);
+    if (isRecovered || (withdraws !== true && recover !== true))
+      quiet.add({ ...message, run: (onSent) => onSent?.fail?.(error, false) });
+    if (isRecovered) return standIn;
     throw error;
   }
   const late = new PendingCall();
+  late.standIn = standIn;
   const resolve = (): void => late.resolve(result);
   const run: QuietMessage['run'] = (onSent, withdraw) => {
     if (withdraw !== undefined) late.withdraw = withdraw;

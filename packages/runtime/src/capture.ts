@@ -3,10 +3,12 @@ import { toAggregateId } from './aggregate-id.js';
 import { publishQuietly } from './capture-quiet.js';
 import { allows } from './delivery.js';
 import type { CapturedRoute, Delivery } from './delivery.js';
+import { hasMethod } from './driver-types.js';
 import { integrationEvent, isUuid } from './integration-event.js';
 import { expectCall, reportsResult, watchResult, watchSend } from './legacy-send.js';
 import type { OnSent } from './legacy-send.js';
 import { findMock, isTestRun, lacksSettings } from './mocks.js';
+import type { PublisherCall } from './recovered-send.js';
 import { isQuiet } from './scope-quiet.js';
 import { reportUnknownClient, reportUnstored } from './scope-reports.js';
 import { currentTrace, findPreload } from './scope-trace.js';
@@ -15,6 +17,7 @@ import { traceMessages } from './scope-trace-messages.js';
 import { commitScope, currentEventIds, frames, nameOf, outside, runtime, switchedOff, track } from './scope.js';
 import type { Frame, ScopeOptions, SendMode } from './scope.js';
 import type { OutboxRow } from './types.js';
+import { recovery } from './under-way.js';
 
 /** A call of a broker's client. */
 export interface ClientCall<Args extends readonly unknown[] = readonly unknown[]> {
@@ -24,6 +27,8 @@ export interface ClientCall<Args extends readonly unknown[] = readonly unknown[]
   readonly args: Args;
   /** For `captureCall`: its callback makes this call through `noteSend(client)`. */
   readonly notesSend?: boolean;
+  /** For `captureCall`: its callback throws at once if there is no `client`. */
+  readonly isGuarded?: boolean;
 }
 
 export interface CapturedMessage {
@@ -48,8 +53,8 @@ export interface LateCall {
   listen(onResult: (result: unknown) => void, onError: (error: unknown) => void): void;
   /** `settle` turns what the client has returned into the broker's answer. */
   toPromise(settle: (result: unknown) => unknown): Promise<unknown>;
-  /** To be awaited before the code gets the client's error. Never rejects. */
-  withdraw(): Promise<void>;
+  /** To be awaited before the code gets the client's error. True: it must get none, as recovery sends the message. Never rejects. */
+  withdraw(error?: unknown): Promise<boolean>;
 }
 
 /** Reads the calls of one kind of client. */
@@ -74,7 +79,9 @@ export interface Bus {
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
   const isWatched = frame !== null || traceFor(bus) !== null || (switchedOff.getStore() ?? findPreload()) !== undefined;
-  if (!isWatched || client === null || client === undefined) return client;
+  if (!isWatched) return client;
+  if (client === null || client === undefined)
+    return storesWithoutClient(frame, bus) ? unconnected(frame, bus) : client;
   const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
   const get =
     (_: object, method: string) =>
@@ -82,6 +89,28 @@ export function capture<Client>(bus: Bus, client: Client): Client {
       publish(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
         onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent),
       );
+  return new Proxy({}, { get }) as Client;
+}
+
+/** Whether the message of a client that is not connected yet can be stored, and will be sent. */
+function storesWithoutClient(frame: Frame | null, { transport, clientFields }: Bus): frame is Frame {
+  if (frame?.options.recover !== true || clientFields !== undefined) return false;
+  const { stage, events } = frame.options;
+  const routes = events.filter((route) => route.transport === transport);
+  if (routes.length === 0 || isTestRun) return false;
+  return stage === 'outbox-only' || routes.every(({ type }) => recovery.hooks?.isRecovered(type) === true);
+}
+
+/** Stands in for a client that is not connected yet. Each of its sends fails. */
+function unconnected<Client>(frame: Frame, bus: Bus): Client {
+  const get =
+    (_: object, method: string) =>
+    (...args: unknown[]) =>
+      publish(frame, bus, { method, args, notesSend: true }, (_args, onSent) => {
+        const error = new TypeError(`Cannot call '${method}', because the client is not connected yet.`);
+        onSent?.fail?.(error, false);
+        throw error;
+      });
   return new Proxy({}, { get }) as Client;
 }
 
@@ -93,6 +122,8 @@ export function captureCall<Args extends unknown[] | [], Result>(
 ): Result {
   const frame = frameFor(bus);
   if (frame === null) return publish(null, bus, call, (args) => send(...(args as Args))) as Result;
+  // The guard of a publisher that is not async has to throw in its place.
+  if (call.isGuarded === true && !call.client && !storesWithoutClient(frame, bus)) return send(...call.args);
   // The callback for a function of a package is nothing but its call, so it has that call's result.
   const isPlain = bus.transport === 'call';
   const given = isPlain ? { ...call, notesSend: true } : call;
@@ -108,13 +139,28 @@ export function captureCall<Args extends unknown[] | [], Result>(
   return result as Result;
 }
 
-/** Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination. */
-export function sendAs<T>(send: SendMode, call: () => T, ownRoutes: readonly CapturedRoute[] = []): T {
+/**
+ * Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination.
+ * With 'recovered', the error of a send that recovery takes over passes through the publisher's own code, and stops here.
+ */
+export function sendAs<T>(send: SendMode | 'recovered', call: () => T, ownRoutes: readonly CapturedRoute[] = []): T {
   const frame = frames.getStore();
   if (frame === undefined) return call();
+  if (send === 'recovered') return stopError(frame, call);
   const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
   const start = send === 'unawaited' ? { messagesBefore: frame.scope.quiet?.transaction?.messageCount ?? 0 } : {};
   return frames.run({ ...start, ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
+}
+
+function stopError<T>(frame: Frame, call: () => T): T {
+  const publisherCall: PublisherCall = { send: null, stopsError: false, isBuffered: false };
+  const result = frames.run({ ...frame, publisherCall, parent: frame }, call);
+  if (!hasMethod(result, 'then')) return result;
+  publisherCall.stopsError = true;
+  const stopped: unknown = Promise.resolve(result).catch(async (error: unknown) => {
+    if ((await publisherCall.send?.outlasts(error, publisherCall)) !== true) throw error;
+  });
+  return stopped as T;
 }
 
 Object.assign(runtime, { capture, captureCall });

@@ -3,8 +3,10 @@ import { EventEmitter } from 'events';
 /** Called when the broker's client has reported that a send succeeded. */
 export interface OnSent {
   (): void;
-  /** Called in its place if the send has failed, or will not be made. */
-  readonly fail?: () => void;
+  /** Called in its place if the send has failed, or will not be made. `wasCalled` is false for an error before the client's call. */
+  readonly fail?: (error?: unknown, wasCalled?: boolean) => void;
+  /** Is thrown in place of the client's call. */
+  readonly outage?: Error;
   /** Called in its place if the client's result does not tell. */
   readonly assume?: () => void;
 }
@@ -51,17 +53,22 @@ export function expectEvent(id: string, onSent: OnSent): void {
   if (expected.events.size > maxEvents) expected.events.delete(String(expected.events.keys().next().value));
 }
 
-/** Has `noteSend` report the call with these very arguments while `block` runs. */
-export async function expectCall(args: readonly unknown[], onSent: OnSent, block: () => unknown): Promise<unknown> {
+/** Has `noteSend` report the call with these very arguments while `block` runs. What that throws at once is thrown at once. */
+export function expectCall(args: readonly unknown[], onSent: OnSent, block: () => unknown): Promise<unknown> {
   const call = { args, onSent };
+  const fail = (error: unknown): never => {
+    onSent.fail?.(error, !expected.calls.delete(call));
+    throw error;
+  };
+  const end = (result: unknown): unknown => {
+    if (expected.calls.delete(call)) onSent.fail?.();
+    return result;
+  };
   expected.calls.add(call);
   try {
-    return await block();
+    return Promise.resolve(block()).then(end, fail);
   } catch (error) {
-    onSent.fail?.();
-    throw error;
-  } finally {
-    if (expected.calls.delete(call)) onSent.fail?.();
+    return fail(error);
   }
 }
 
@@ -104,13 +111,23 @@ export function reportsResult(method: string, args: readonly unknown[]): boolean
 
 /** Calls a method of a client, and `onSent` when the best confirmation that the client has is there. Returns what the method returns. */
 export function watchSend(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
+  if (onSent.outage !== undefined) throw onSent.outage;
+  try {
+    return callClient(client, method, args, onSent);
+  } catch (error) {
+    onSent.fail?.(error);
+    throw error;
+  }
+}
+
+function callClient(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
   const call = (name: string, given: readonly unknown[]): unknown =>
     Reflect.apply(Reflect.get(client, name) as () => unknown, client, given);
   const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
   const last = args[args.length - 1];
   const confirm = (error: unknown, answer: unknown): void => {
     if (error === null || error === undefined) report(answer, onSent);
-    else onSent.fail?.();
+    else onSent.fail?.(error);
   };
   if (typeof last === 'function') {
     const callback = (...answer: unknown[]): unknown => {
@@ -142,13 +159,14 @@ export function watchResult(method: string, result: unknown, onSent: OnSent): un
         return answer;
       },
       (error: unknown) => {
-        onSent.fail?.();
+        onSent.fail?.(error);
         throw error;
       },
     );
   // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
   if (typeof subscribe === 'function') {
-    if (method === 'emit') Reflect.apply(subscribe, result, [{ complete: onSent, error: () => onSent.fail?.() }]);
+    if (method === 'emit')
+      Reflect.apply(subscribe, result, [{ complete: onSent, error: (error: unknown) => onSent.fail?.(error) }]);
     else onSent.assume?.();
   } else if (typeof promise === 'function') watchRequest(Object(result) as object, onSent);
   else onSent();
@@ -160,7 +178,7 @@ function watchRequest(request: object, onSent: OnSent): void {
   const on: unknown = Reflect.get(request, 'on');
   if (typeof on !== 'function') return onSent.assume?.();
   Reflect.apply(on, request, ['success', ({ data }: { readonly data?: unknown }) => report(data, onSent)]);
-  Reflect.apply(on, request, ['error', () => onSent.fail?.()]);
+  Reflect.apply(on, request, ['error', (error: unknown) => onSent.fail?.(error)]);
 }
 
 function report(answer: unknown, onSent: OnSent): void {

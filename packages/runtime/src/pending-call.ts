@@ -4,7 +4,9 @@ type Listener = (value: unknown) => void;
 
 /** Holds the listeners of a call until it is made. */
 export class PendingCall implements LateCall {
-  withdraw: () => Promise<void> = () => Promise.resolve();
+  withdraw: LateCall['withdraw'] = () => Promise.resolve(false);
+  /** What the code gets for a send that recovery has taken over. */
+  standIn: unknown;
   private outcome: ((onResult: Listener, onError: Listener) => void) | null = null;
   private readonly listeners: [Listener, Listener][] = [];
 
@@ -16,7 +18,8 @@ export class PendingCall implements LateCall {
   toPromise(settle: (result: unknown) => unknown): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const wait = async (result: unknown): Promise<unknown> => await settle(result);
-      const fail = (error: unknown): Promise<void> => this.withdraw().then(() => reject(error as Error));
+      const fail = (error: unknown): Promise<void> =>
+        this.withdraw(error).then((isRecovered) => (isRecovered ? resolve(this.standIn) : reject(error as Error)));
       this.listen((result): void => void wait(result).then(resolve, fail), reject);
     });
   }

@@ -1,5 +1,6 @@
 // The levels of a quiet scope. Its transaction is in `pool/quiet-scope`, which only `joinPool` loads.
 import { setImmediate } from 'timers';
+import type { LateCall } from './capture.js';
 import { hasMethod } from './driver-types.js';
 import type { OnSent } from './legacy-send.js';
 import type { Deferred, Frame, Scope } from './scope.js';
@@ -10,11 +11,13 @@ export interface QuietMessage extends Deferred {
   readonly isDeferred: boolean;
   /** A test's double gets its call at both stages. */
   readonly isAlwaysSent?: boolean;
+  /** The client has been called already. */
+  readonly isMade?: boolean;
   /** A call of `afterCommit`. */
   readonly isCall?: boolean;
   /** Set if the code gets the client's own result. `run` then passes that on, and throws only an error that no code can wait for. */
   readonly caller?: Caller;
-  run(onSent?: OnSent, withdraw?: () => Promise<void>): unknown;
+  run(onSent?: OnSent, withdraw?: LateCall['withdraw']): unknown;
 }
 
 /** Answers the code for a send that is not made. */

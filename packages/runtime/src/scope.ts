@@ -5,6 +5,8 @@ import type { RunAlone } from './crash-pass.js';
 import type { CapturedRoute } from './delivery.js';
 import type { OnSent } from './legacy-send.js';
 import { processWide } from './process-wide.js';
+import { findRecoveredSends, findWaiting, withdrawRows } from './recovered-send.js';
+import type { PublisherCall } from './recovered-send.js';
 import { insertRows } from './rows.js';
 import { isQuiet, keepOpen, runLevel } from './scope-quiet.js';
 import type { Quiet, QuietLevels } from './scope-quiet.js';
@@ -38,6 +40,8 @@ export interface ScopeOptions {
   readonly sendFirst?: boolean;
   /** In a quiet scope: the types whose sends wait for the next send or commit, so that their rows are stored together. */
   readonly defer?: true | readonly string[];
+  /** With a joined pool: an outage of the broker is logged, and recovery sends the event. After any other error of a send, no event follows. */
+  readonly recover?: boolean;
   /** In a quiet scope: deletes the rows of messages that an error has kept from being sent, as other code may undo the work. */
   readonly withdraw?: boolean;
   /** In a quiet scope: the work runs in a transaction that is open around it, and its sends follow that commit. With `false`, they do not wait for any. */
@@ -154,6 +158,8 @@ export interface Frame {
   readonly queue: Queue;
   /** For work that nothing awaits in a quiet scope: how many messages there were when it began. */
   readonly messagesBefore?: number;
+  /** Set where a publisher's own code has to get the error of a send that recovery takes over. */
+  readonly publisherCall?: PublisherCall;
 }
 
 export interface Queue {
@@ -514,19 +520,34 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
   let isOver = false;
   const held = noteSent === null ? [] : deferred.filter(isNoted);
   holdRows(held.flatMap(({ rows }) => rows));
+  const runAlone = noteSent?.runAlone;
+  const recovered = findRecoveredSends(deferred, runAlone);
+  const waiting = new Set(runAlone && recovered.size > 0 ? await findWaiting(recovered.values(), runAlone) : []);
   for (const [at, each] of Array.from(deferred.entries())) {
     if (recovery.dying !== null) await waitForKill(deferred.slice(at).flatMap(({ rows }) => rows));
     const onSent = (): void => {
       for (const { id } of each.rows) sent.push(id);
       if (isOver) noteSent?.(sent.splice(0));
     };
-    const watch = noteSent === null ? undefined : watchOutcome(each, onSent);
-    const running = (async () => await each.run(watch))().catch((error: unknown) => {
-      watch?.fail?.();
-      if (each.mode === 'awaited' && errors.length === 0) errors.push(error);
-      else console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    const send = recovered.get(each);
+    if (send !== undefined && waiting.has(send.backlog.name)) {
+      await send.queueBehind();
+      continue;
+    }
+    const note = noteSent === null ? undefined : watchOutcome(each, onSent);
+    const watch = note && (send?.watch(note) ?? note);
+    const running = (async () => await each.run(watch))().catch(async (error: unknown) => {
+      watch?.fail?.(error);
+      if (send?.isQueued === true) return;
+      if (each.mode !== 'awaited' || errors.length > 0)
+        return console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+      errors.push(error);
+      if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
     });
     if (each.mode !== 'unawaited') await running;
+    if (send?.isQueued !== true) continue;
+    waiting.add(send.backlog.name);
+    await send.queued;
   }
   isOver = true;
   if (sent.length > 0) {

@@ -11,6 +11,13 @@ export const sentNote = 'legacy publish: sent';
 /** With recovery, for a client that does not report whether a send succeeded. */
 export const unconfirmable = 'legacy publish: cannot be confirmed';
 
+/** Begins the note of a row that waits for the end of an outage. The destination follows. */
+export const backlogNote = `${notConfirmed}; waits for`;
+
+export function isInBacklog(note: string | null): boolean {
+  return note?.startsWith(backlogNote) === true;
+}
+
 /** Runs work in a transaction of its own, which a single statement may do without. */
 type Transact = (
   work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>,

@@ -1,6 +1,22 @@
 // What scopes and recovery share: the rows whose sends this process has not finished yet.
 import { processWide } from './process-wide.js';
 import type { Handle } from './run.js';
+import type { OutboxRow } from './types.js';
+
+/** Where the rows of one message wait for the end of an outage. */
+export interface Backlog {
+  /** The same for all messages to one destination. */
+  readonly name: string;
+  /** False if the broker has rejected this very message. */
+  isOutage(error: unknown): boolean;
+  /** Whether earlier rows wait, and a recovery is working on them. */
+  hasRows(handle: Handle): Promise<boolean>;
+  add(handle: Handle, hasFailed: boolean): Promise<void>;
+  /** Has recovery look at it now. */
+  wake(): void;
+  /** Returns the error of recovery's last attempt, once. */
+  takeOutage(): Error | null;
+}
 
 /** Set by `startRecovery`. */
 export interface RecoveryHooks {
@@ -10,6 +26,11 @@ export interface RecoveryHooks {
   onHold(): void;
   /** Takes a note that has failed, to write it later. */
   retry(note: () => void): void;
+  deleteRows(handle: Handle, ids: readonly string[]): Promise<void>;
+  /** Whether an event of this type follows if its send fails. */
+  isRecovered(type: string): boolean;
+  /** Returns null if recovery does not run for these rows. */
+  findBacklog(rows: readonly OutboxRow[]): Backlog | null;
 }
 
 export const recovery = processWide('recovery', {

@@ -28,7 +28,7 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|capture-quiet|pending-call|decorator|scope|scope-[\w-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|capture-quiet|pending-call|decorator|scope|scope-[\w-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
 
 interface Project {
   readonly program: Program;

@@ -3,6 +3,7 @@ import type { ExitCode } from '../../core/exit-code.js';
 import { isMail, type Finding } from '../../core/finding.js';
 import { isSameFunction, handlerSubject } from '../../core/subject.js';
 import { serviceFacts } from '../../plan/facts.js';
+import { outcomeStage } from '../../rewrite/engine/undo-records.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
@@ -12,13 +13,14 @@ import { analyseProject } from '../analyse.js';
 import { assertProject, assertServices, openContext } from '../context.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
+import { findReleasedHandlers } from '../status/released.js';
 import { assertSelection, runAll } from './all.js';
 import { parseAnswers, prepareAnswered, withOwnGap } from './answers.js';
 import { nameAndOptions, report, runJob, undoChange } from './change.js';
 import { gateReasons, refusedBy } from './gate.js';
 import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
-import { eventLabel, handlerSections } from './sections.js';
+import { eventLabel, handlerSections, outcomeSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 import { prepareRewriteOnce } from './prepare.js';
 import { findProof, subjectAfter } from './proof.js';
@@ -51,6 +53,7 @@ export async function runRewrite(given: RewriteOptions): Promise<ExitCode> {
         : [
             ...(to === undefined ? ['outbox-only'] : []),
             ...integrationStages(context.workspace, 'rewrite'),
+            outcomeStage,
             'dual-publish',
           ],
     );
@@ -89,10 +92,12 @@ async function rewriteAll(options: RewriteOptions): Promise<ExitCode> {
   return runAll(context, options, async () => {
     const { analysis, facts } = await readProject(context);
     const from = to === 'dual-publish' ? 'legacy' : 'dual-publish';
+    const released = to === 'dual-publish' ? await findReleasedHandlers({ ...context, analysis }) : [];
     return facts.handlers
       .filter(({ stage }) => stage === from)
       .flatMap(({ findings }) => findings.find(({ stage }) => stage === from) ?? [])
       .filter((finding) => from !== 'legacy' || !isOneOff(finding))
+      .concat(released)
       .map((finding) => handlerJob({ context, analysis }, finding, { options, to, answers }));
   });
 }
@@ -163,7 +168,14 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       return same === undefined ? null : handlerJob(project, same, { ...request, accepted });
     },
   };
-  return options.integrationEvent === true && finding.stage === to ? asIntegrationJob(workspace, 'rewrite', job) : job;
+  if (finding.stage !== to) return job;
+  if (options.integrationEvent === true) return asIntegrationJob(workspace, 'rewrite', job);
+  return {
+    ...job,
+    about: { ...job.about, stage: outcomeStage },
+    subject: `outbox: one outcome for a failed send in ${handler.name}`,
+    sections: (prepared, quote) => outcomeSections(name, prepared, quote),
+  };
 }
 
 /** Returns a finding of the one handler that the argument names. */

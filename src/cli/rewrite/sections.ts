@@ -3,6 +3,7 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand, SECOND_HALF } from '../../plan/recovery.js';
 import type { Prepared } from '../../rewrite/execute.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../rewrite/engine/questions/protection.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
 import { isWarning } from './notes.js';
@@ -59,6 +60,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
           ],
           back: `The handler then publishes directly again, ${describeDuplicates(change, quote)}`,
         };
+  const [outage, changes] = splitOutage(followUps(prepared, quote, 'change'));
   return [
     {
       title: 'What could be lost',
@@ -69,11 +71,26 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
         ...witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
       ]),
     },
-    { title: 'What changes', lines: [...texts.changes, ...followUps(prepared, quote, 'change')] },
+    { title: 'What changes', lines: [...outage, ...texts.changes, ...changes] },
     defaults(prepared, quote),
     decisions(prepared, quote, force),
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
+  ];
+}
+
+/** What an outage now does to the request is said first. */
+function splitOutage(lines: readonly string[]): readonly [readonly string[], readonly string[]] {
+  const isOutage = (line: string): boolean => line === OUTAGE_FAILS_NO_REQUEST;
+  return [lines.filter(isOutage), lines.filter((line) => !isOutage(line))];
+}
+
+/** For a scope of an earlier release. */
+export function outcomeSections(name: string, prepared: Prepared, quote: Quote): readonly Section[] {
+  const before = 'Until now a failed send failed the request, and its event was sent later all the same.';
+  return [
+    { title: 'What changes', lines: [...followUps(prepared, quote, 'change'), before] },
+    rollBack(`rewrite ${shellWord(name)}`, 'The handler then stays at dual-publish.', quote),
   ];
 }
 

@@ -12,6 +12,7 @@ import { checkConnector } from './connector.js';
 import { recordFigures } from './record.js';
 import { findLoweredHandlers, loweredLines } from './lowered.js';
 import { findRewritesToRedo, redoLines } from './redo.js';
+import { findReleasedHandlers, releasedLines } from './released.js';
 import { statusText, toJsonStatus } from './text.js';
 
 /** `outboxify status`: where every handler stands, what stands against its next step, and what the database says. Reads only, but for `--record`. */
@@ -33,6 +34,8 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
     );
   const redo = await findRewritesToRedo({ ...context, analysis });
   const lowered = findLoweredHandlers(analysis.result);
+  const released = await findReleasedHandlers({ ...context, analysis });
+  const throwsAndRecovers = released.map(({ handler: { name, file, line } }) => ({ name, file, line }));
   if (options.format === 'json') {
     out.print(
       JSON.stringify(
@@ -40,6 +43,7 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
           ...toJsonStatus(progress),
           ...(redo.length === 0 ? {} : { redo }),
           ...(lowered.length === 0 ? {} : { lowered }),
+          ...(released.length === 0 ? {} : { throwsAndRecovers }),
         },
         null,
         2,
@@ -48,7 +52,7 @@ export async function runStatus(options: StatusOptions): Promise<ExitCode> {
     return exitCode.ok;
   }
   out.print(statusText(progress, out.style));
-  for (const line of [...redoLines(redo), ...loweredLines(lowered)]) out.print(line);
+  for (const line of [...redoLines(redo), ...loweredLines(lowered), ...releasedLines(released)]) out.print(line);
   if (why !== null) out.note(`No live figures: ${why}`);
   const older = olderServices(context);
   if (older.length > 0) out.note(`Newer templates for the generated code of ${older.join(', ')}: outboxify update`);

@@ -9,7 +9,7 @@ import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../scaffold/node/captured-routes.js';
 import { readCodeFile } from '../../scaffold/common/language.js';
 import { publishers, publishersIn, relayTransports } from '../../scaffold/node/publishers.js';
-import { hasFirstPackage, packCommand } from '../../workspace/runtime-package.js';
+import { packCommand, readPackageLevel } from '../../workspace/runtime-package.js';
 import { API_LEVEL, readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { isRuntimeCode, isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { joinPath } from '../../workspace/paths.js';
@@ -144,8 +144,9 @@ export async function planUpdate(
 }
 
 function olderPackage(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
-  if (!hasFirstPackage(workspace, service)) return [];
-  const message = `'${service.name}' has the run time's package of 0.4, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
+  const level = readPackageLevel(workspace, service);
+  if (level >= API_LEVEL) return [];
+  const message = `'${service.name}' has the run time's package of 0.${level}, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
   return [{ code: 'runtime-outdated', message }];
 }
 

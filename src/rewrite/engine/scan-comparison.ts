@@ -4,7 +4,7 @@ import { bearsCopies, isMail, isStorable, type Finding, type Stage, type Subscri
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './verification.js';
 import { rankAmongNamesakes } from './consumer.js';
-import type { UndoRecord } from './undo-records.js';
+import { keepsScope, type UndoRecord } from './undo-records.js';
 
 /**
  * What may happen to other handlers. With `follow`, one that runs inside the subject's scope, or calls it, may change its kind
@@ -53,7 +53,7 @@ export function compareUndo(scans: Scans, record: UndoRecord, others: Others): s
   // The callbacks of one function have its name, and the others keep their inboxes.
   if (guarded !== undefined && functionsIn(scans.after) !== functionsIn(scans.before) - 1)
     return `'${record.name}' would still be behind its inbox (${guarded.file}:${guarded.line}).`;
-  const isFinal = record.stage === 'outbox-only';
+  const isFinal = keepsScope(record);
   // A handler that follows another one's scope keeps that one's stage.
   const own = isInbox || (others === 'follow' && !isFinal) ? [] : findingsOf(scans.after, record);
   return (

@@ -44,6 +44,14 @@ export interface UndoRecord extends UndoSubject {
 /** The stage of a record of what an undo had to leave, because other rewrites use it. */
 export const keptStage = 'kept';
 
+/** The stage of a record of the rewrite that gave a released scope one outcome for a failed send. */
+export const outcomeStage = 'one-outcome';
+
+/** Whether the undo of a record leaves its handler at dual-publish. */
+export function keepsScope({ stage }: UndoSubject): boolean {
+  return stage === 'outbox-only' || stage === outcomeStage;
+}
+
 /** File of the undo record of a rewrite: one per handler and stage, also where two services name their handlers alike. */
 export function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
   const key = hash(`${file}#${name}#${id ?? destination ?? ''}`).slice(0, 8);

@@ -3,7 +3,7 @@ import type { Place } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../editing/ast.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
-import { findCatchWithEffects } from './quiet/withdraw.js';
+import { findCatchWithEffects } from './quiet/compensation.js';
 import { Code } from './trace/code.js';
 import { findDecoratorOptions } from './trace/scope-decorator.js';
 import { describe, fileOf } from './trace/trace.js';

@@ -14,6 +14,7 @@ const LIBRARY: readonly Sign[] = [
   [3, ['capture'], /notesSend/],
   [3, ['buses/message'], /hashedAt/],
   [5, ['buses/event-id'], /isQuiet/],
+  [6, ['legacy-send'], /wasCalled/],
 ];
 
 /** The folder `runtime/` came with level 3. */
@@ -25,6 +26,7 @@ const NODE: readonly Sign[] = [
   [4, ['pool/postgres-js'], /[.']file\b/],
   [5, ['scope'], /\bquiet\b/],
   [5, ['message-id'], /eventFor/],
+  [6, ['scope'], /findRecoveredSends/],
 ];
 
 const FLAT_NODE: readonly Sign[] = [

@@ -42,7 +42,13 @@ export const nestBus: Bus = {
       const observer = {
         next: (value: unknown) => subscriber.next(value),
         complete: () => subscriber.complete(),
-        error: (error: unknown): void => void call.withdraw().then(() => subscriber.error(error)),
+        error(error: unknown): void {
+          void call.withdraw(error).then((isRecovered) => {
+            if (!isRecovered) return subscriber.error(error);
+            subscriber.next(undefined);
+            subscriber.complete();
+          });
+        },
       };
       call.listen(
         (result) => subscriber.add((isObservable(result) ? result : from(Promise.resolve(result))).subscribe(observer)),

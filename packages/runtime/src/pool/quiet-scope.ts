@@ -8,7 +8,7 @@ import { traceEarlyCommit } from '../scope-trace.js';
 import { frames, nameOf, openFrame, outside, rowsOf } from '../scope.js';
 import type { Frame, Scope } from '../scope.js';
 import { yieldToNotes } from '../send-notes.js';
-import { endsInTime, findProcessPool, notesIn, runAloneInTime } from './alone.js';
+import { endsInTime, findProcessPool, notesIn, runAlone, runAloneInTime } from './alone.js';
 import type { Work } from './alone.js';
 import { Backstop } from './backstop.js';
 import { currentScope } from './joined-scope.js';
@@ -244,12 +244,13 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const traced = this.outer.isCurrentOwn ? [] : [message];
     const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
     if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
-    const send = (given: QuietMessage, where: Stored): void => {
-      if (isDue) this.sends.add([logged(given)], isStored ? where : null);
+    const send = (given: QuietMessage, where: Stored, ask?: Stored['run']): void => {
+      if (isDue) this.sends.add([logged(given)], isStored ? where : null, ask);
       isDue = false;
     };
     const afterCommit = async (): Promise<void> => {
-      send(message, this.storedIn(outer.pool));
+      // The caller still holds that connection, and it may be the pool's last.
+      send(message, this.storedIn(outer.pool), outlivesCommit(outer.pool) ? (work) => work(outer.handle) : undefined);
       await this.sends.made;
     };
     const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));
@@ -341,7 +342,19 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
           failure.error,
         );
     };
-    return { note: outer === null ? notesIn(pool, true) : this.outer.notesIn(outer), remove };
+    if (outer !== null) return { note: this.outer.notesIn(outer), remove };
+    return { note: notesIn(pool, true), remove, run: (work) => this.runApart(pool, work) };
+  }
+
+  /** Uses the scope's connection if that is in no transaction: the code may hold it, and it may be the pool's last. */
+  private async runApart(pool: Pool, work: Work): Promise<void> {
+    const hasRun = await this.inTurn(async () => {
+      const shared = this.own === null && !this.hasBegun ? this.transaction?.shared : undefined;
+      if (shared?.pool !== pool || !shared.hasConnection || shared.isConnecting || !outlivesCommit(pool)) return false;
+      await work(shared.session.handleOf(await shared.connect()));
+      return true;
+    });
+    if (!hasRun) await runAlone(pool, work, true);
   }
 
   async endOwn(own: OwnTransaction<Connection>, kind: 'commit' | 'rollBack'): Promise<boolean> {
@@ -394,6 +407,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private async finishSends(): Promise<void> {
     await this.outer.idle;
     if (this.committing !== null || this.sends.made !== null) await this.settle();
+    const { queued } = this.sends;
+    if (queued !== null) await queued;
     this.hasUnseenLoss = false;
     if (this.loss !== null) throw this.loss.error;
     this.sends.throwFailure();
@@ -408,6 +423,11 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     await this.finishSends();
     if (this.sends.hasNoted) await yieldToNotes();
   }
+}
+
+/** For Prisma and MongoDB, a connection stands for one transaction. */
+function outlivesCommit({ dialect, isInterchangeable }: Pool): boolean {
+  return dialect !== 'mongodb' && isInterchangeable !== true;
 }
 
 /** For a send that follows the code's own commit. The code would take its error for a rollback. */

@@ -1,5 +1,7 @@
 import type { RunAlone } from '../crash-pass.js';
 import type { OnSent } from '../legacy-send.js';
+import { findRecoveredSends, findWaiting } from '../recovered-send.js';
+import type { RecoveredSend, RunApart } from '../recovered-send.js';
 import type { QuietMessage } from '../scope-quiet.js';
 import { tracing } from '../scope-trace.js';
 import { isNoted, joins, outside, traceCommit, watchOutcome } from '../scope.js';
@@ -12,6 +14,8 @@ export interface Stored {
   readonly note: ((ids: readonly string[]) => void) & { readonly runAlone?: RunAlone };
   /** Never rejects. */
   remove(ids: readonly string[]): Promise<void>;
+  /** Missing while the rows are not committed, so that recovery cannot take their sends over. */
+  readonly run?: RunApart;
 }
 
 interface Failure {
@@ -32,6 +36,7 @@ export class QuietSends {
   private failure: Failure | null = null;
   /** How many messages the code has published. */
   count = 0;
+  private readonly recovered = new Map<QuietMessage, RecoveredSend>();
   private readonly positions = new WeakMap<QuietMessage, number>();
 
   /** Notes that the code has published a message. */
@@ -40,13 +45,16 @@ export class QuietSends {
     this.count += 1;
   }
 
-  /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
-  add(messages: readonly QuietMessage[], stored: Stored | null): void {
+  /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. `ask` runs at once. */
+  add(messages: readonly QuietMessage[], stored: Stored | null, ask = stored?.run): void {
     if (messages.length === 0) return;
     if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
+    const recovered = findRecoveredSends(messages, stored?.run);
+    recovered.forEach((send, message) => this.recovered.set(message, send));
+    const waiting = ask && recovered.size > 0 ? outside(() => findWaiting(recovered.values(), ask)) : null;
     const made: Promise<void> = outside(() =>
       (this.made ?? Promise.resolve())
-        .then(() => this.sendAll(messages, stored))
+        .then(() => this.sendAll(messages, stored, waiting))
         .then(() => {
           if (this.made === made) this.made = null;
         }),
@@ -58,6 +66,12 @@ export class QuietSends {
     return this.failure !== null;
   }
 
+  /** Resolves when the sends that have failed so far are in their backlogs. Null if there are none. */
+  get queued(): Promise<unknown> | null {
+    const queued = Array.from(this.recovered.values()).filter(({ isQueued }) => isQueued);
+    return queued.length === 0 ? null : Promise.all(queued.map((send) => send.queued));
+  }
+
   /** Throws an error that the code has not seen yet. */
   throwFailure(): void {
     const { failure } = this;
@@ -65,7 +79,12 @@ export class QuietSends {
     if (failure !== null) throw failure.error;
   }
 
-  private async sendAll(messages: readonly QuietMessage[], stored: Stored | null): Promise<void> {
+  private async sendAll(
+    messages: readonly QuietMessage[],
+    stored: Stored | null,
+    asked: Promise<ReadonlySet<string>> | null,
+  ): Promise<void> {
+    const waiting = asked && (await asked);
     const dropped: readonly Deferred[] =
       stored === null || tracing.folder === '' ? [] : await traceCommit(messages, stored.note);
     for (const { rows } of dropped) releaseRows(rows);
@@ -83,7 +102,12 @@ export class QuietSends {
         continue;
       }
       const isRelayed = stored !== null && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
+      const send = this.recovered.get(message);
+      if (send !== undefined && frame.publisherCall !== undefined)
+        Object.assign(frame.publisherCall, { send, isBuffered: false });
       if (isRelayed || dropped.includes(message)) message.caller?.resolve();
+      else if (send !== undefined && message.isMade !== true && this.isBehind(send, waiting))
+        await this.holdBack(message, send);
       else if (message.caller === undefined) await this.send(message, stored);
       else {
         const failing = this.start(message, stored);
@@ -93,16 +117,55 @@ export class QuietSends {
     if (failure !== null) await this.skip(skipped, stored, failure);
   }
 
+  private isBehind({ backlog: { name } }: RecoveredSend, waiting: ReadonlySet<string> | null): boolean {
+    if (waiting?.has(name) === true) return true;
+    return Array.from(this.recovered.values()).some(({ isQueued, backlog }) => isQueued && backlog.name === name);
+  }
+
+  /** A publisher may reconnect only when a send fails, and recovery uses its client. So it gets the errors that recovery meets. */
+  private async holdBack(message: QuietMessage, send: RecoveredSend): Promise<void> {
+    await send.queueBehind();
+    const outage = message.caller === undefined ? null : send.backlog.takeOutage();
+    if (outage === null) return message.caller?.resolve();
+    await this.start(
+      message,
+      null,
+      Object.assign((): undefined => undefined, { outage }),
+    );
+  }
+
   /** Makes a send whose caller gets the outcome. */
-  private start(message: QuietMessage, stored: Stored | null): Promise<void> | undefined {
-    const onSent = this.onSentOf(message, stored);
+  private start(
+    message: QuietMessage,
+    stored: Stored | null,
+    onSent = this.onSentOf(message, stored),
+  ): Promise<void> | undefined {
+    const beforeError = async (error: unknown): Promise<boolean> => {
+      if (await this.takesOver(message, error)) return message.frame.publisherCall?.stopsError !== true;
+      await withdraw([message], stored);
+      return false;
+    };
     try {
-      return void message.run(onSent, () => withdraw([message], stored));
+      return void message.run(onSent, beforeError);
     } catch (error) {
-      // The code gets this error from the scope, so no event may follow.
-      const withdrawn = withdraw([message], stored, message.mode === 'awaited');
-      return withdrawn.then(() => this.fail(message, null, onSent, error));
+      return this.failAtOnce(message, stored, onSent, error);
     }
+  }
+
+  private async failAtOnce(
+    message: QuietMessage,
+    stored: Stored | null,
+    onSent: OnSent | undefined,
+    error: unknown,
+  ): Promise<void> {
+    if (await this.takesOver(message, error)) return;
+    // The code gets this error from the scope, so no event may follow.
+    if (message.mode === 'awaited' || message.frame.options.withdraw === true) await withdraw([message], stored, true);
+    await this.fail(message, null, onSent, error);
+  }
+
+  private async takesOver(message: QuietMessage, error: unknown): Promise<boolean> {
+    return (await this.recovered.get(message)?.takesOver(error)) === true;
   }
 
   private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
@@ -119,7 +182,8 @@ export class QuietSends {
     error: unknown,
   ): Promise<void> {
     const { mode, rows, isCall = false } = message;
-    onSent?.fail?.();
+    onSent?.fail?.(error);
+    if (await this.takesOver(message, error)) return;
     if (mode !== 'awaited')
       return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
     await withdraw([message], stored);
@@ -139,14 +203,19 @@ export class QuietSends {
 
   private onSentOf(message: QuietMessage, stored: Stored | null): OnSent | undefined {
     if (stored === null || message.rows.length === 0) return undefined;
-    return watchOutcome(message, () => {
+    const note = watchOutcome(message, () => {
       this.hasNoted = true;
       stored.note(message.rows.map(({ id }) => id));
+      this.recovered.delete(message);
     });
+    const send = this.recovered.get(message);
+    return note && (send?.watch(note) ?? note);
   }
 }
 
 async function withdraw(messages: readonly QuietMessage[], stored: Stored | null, isForced = false): Promise<void> {
-  const rows = messages.flatMap((each) => (isForced || each.frame.options.withdraw === true ? each.rows : []));
+  const withdraws = ({ frame: { options } }: QuietMessage): boolean =>
+    isForced || options.withdraw === true || options.recover === true;
+  const rows = messages.filter(withdraws).flatMap((each) => each.rows);
   if (rows.length > 0) await stored?.remove(rows.map(({ id }) => id));
 }

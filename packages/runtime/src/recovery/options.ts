@@ -21,6 +21,8 @@ export interface Settings {
   readonly holdMs: number;
   readonly maxAttempts: number;
   readonly retryDelayMs: number;
+  /** An older row is sent only after `ops retry`. */
+  readonly maxAgeMs: number;
   readonly retentionMs: number;
   readonly clears: boolean;
 }
@@ -39,6 +41,7 @@ export function readSettings({ relay, needsCutOver }: RecoveryOptions): Settings
     holdMs: isRelay ? graceMs : 0,
     maxAttempts: readNumber('OUTBOX_MAX_ATTEMPTS', 10, 1),
     retryDelayMs: readNumber('OUTBOX_RETRY_DELAY_MS', 1_000, 1),
+    maxAgeMs: readNumber('OUTBOX_RECOVERY_MAX_AGE_HOURS', 24, 1) * 3_600_000,
     retentionMs: readNumber('OUTBOX_RETENTION_DAYS', 14, 7, 30) * 86_400_000,
     clears: process.env['OUTBOX_CLEAR_SENT'] === 'on',
   };

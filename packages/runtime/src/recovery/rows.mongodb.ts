@@ -2,8 +2,8 @@ import { settings } from '../current-settings.js';
 import { collectionOf } from '../database.mongodb.js';
 import type { Transaction } from '../database.mongodb.js';
 import { randomUUID } from '../random-uuid.js';
-import { notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
-import type { Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
+import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
+import type { BacklogRow, Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
 
 /** The driver's own types differ too much between its versions. */
 interface Documents {
@@ -21,6 +21,8 @@ async function read<Row>(session: Transaction, pipeline: object[]): Promise<Row[
 /** All times that decide about a send are the database's. */
 const inMs = (milliseconds: number): object => ({ $add: ['$$NOW', milliseconds] });
 const ofIds = (ids: readonly string[]): object => ({ _id: { $in: ids.map((id) => id.toLowerCase()) } });
+
+const inBacklog = { last_error: { $regex: `^${backlogNote}` } };
 
 const isDue = ({ types, graceMs, isAll }: DueRows): object => ({
   status: 'pending',
@@ -41,7 +43,8 @@ export async function findDueType(session: Transaction, wanted: DueRows): Promis
 
 /** Takes the oldest rows that are due and that no other process is taking, and counts an attempt. */
 export async function claimRows(session: Transaction, claim: Claim): Promise<readonly RecoveredRow[]> {
-  const found = ofIds((await findOldest(session, isDue(claim), claim.limit)).map(({ id }) => id));
+  const chosen = claim.ids === undefined ? { $nor: [inBacklog] } : ofIds(claim.ids);
+  const found = ofIds((await findOldest(session, { ...isDue(claim), ...chosen }, claim.limit)).map(({ id }) => id));
   const lease = randomUUID();
   const taking = { lease, attempts: { $add: ['$attempts', 1] }, available_at: inMs(claim.holdMs) };
   // What a failover could take back must not be sent.
@@ -59,6 +62,35 @@ export async function claimRows(session: Transaction, claim: Claim): Promise<rea
     ageSeconds: { $divide: [{ $subtract: ['$$NOW', '$occurred_at'] }, 1_000] },
   };
   return read(session, [{ $match: { ...found, lease } }, { $sort: { occurred_at: 1 } }, { $project: fields }]);
+}
+
+/** Whether a backlog has a row that has been available for less than this. */
+export async function hasBacklog(session: Transaction, note: string, withinMs: number): Promise<boolean> {
+  const filter = { status: 'pending', last_error: note, $expr: { $gt: ['$available_at', inMs(-withinMs)] } };
+  return (await findOldest(session, filter, 1)).length > 0;
+}
+
+export async function findBacklogNotes(session: Transaction, type: string): Promise<readonly string[]> {
+  const pipeline = [
+    { $match: { status: 'pending', message_type: type, ...inBacklog } },
+    { $group: { _id: '$last_error' } },
+  ];
+  return (await read<{ readonly _id: string }>(session, pipeline)).map(({ _id: note }) => note);
+}
+
+/** Returns the oldest rows of a backlog. */
+export function readBacklog(
+  session: Transaction,
+  note: string,
+  graceMs: number,
+  limit: number,
+): Promise<readonly BacklogRow[]> {
+  return read(session, [
+    { $match: { status: 'pending', last_error: note } },
+    { $sort: { occurred_at: 1, _id: 1 } },
+    { $limit: limit },
+    { $project: { id: '$_id', type: '$message_type', isDue: { $lte: ['$available_at', inMs(-graceMs)] } } },
+  ]);
 }
 
 /** Moves `available_at` forward. */

@@ -1,8 +1,8 @@
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
-import { notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
+import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
-import type { Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
+import type { BacklogRow, Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
 
 const names = new SqlNames('`');
 
@@ -16,7 +16,7 @@ const bytesOf = (column: string): string => `CAST(CAST(${column} AS CHAR CHARACT
 const byKey = (): string => `${names.outbox} FORCE INDEX (PRIMARY)`;
 
 const isDue = ({ types, graceMs, isAll }: DueRows): string =>
-  `status = 'pending' AND occurred_at <= ${inMs(-graceMs)} AND available_at <= ${inMs(-graceMs)}
+  `status = 'pending' AND available_at <= ${inMs(-graceMs)}
   AND ${names.messageType} IN (${marks(types)})${isAll ? '' : ` AND last_error LIKE '${notConfirmed}%'`}`;
 
 /** Returns the type of the oldest row that is due. */
@@ -50,7 +50,9 @@ type StoredRow = Record<'hex' | 'type' | 'aggregateId' | 'payload', Uint8Array> 
 
 /** Takes the oldest rows that are due and that no other process is taking, and counts an attempt. */
 export async function claimRows(handle: Handle, claim: Claim): Promise<readonly RecoveredRow[]> {
-  const ids = await lockOldest(handle, isDue(claim), claim.types, claim.limit);
+  const chosen = claim.ids === undefined ? `COALESCE(last_error, '') NOT LIKE '${backlogNote}%'` : ofIds(claim.ids);
+  const values = [...claim.types, ...(claim.ids ?? [])];
+  const ids = await lockOldest(handle, `${isDue(claim)} AND ${chosen}`, values, claim.limit);
   if (ids.length === 0) return [];
   const select = `SELECT ${bytesOf('HEX(id)')} AS hex, ${bytesOf(names.messageType)} AS type, ${bytesOf(names.aggregateId)} AS aggregateId, ${bytesOf('payload')} AS payload,
     ${bytesOf('delivery')} AS storedDelivery, ${bytesOf('last_error')} AS note${ifTraced(', traceparent')}, attempts, TIMESTAMPDIFF(MICROSECOND, occurred_at, UTC_TIMESTAMP(6)) / 1E6 AS ageSeconds FROM ${byKey()} WHERE ${ofIds(ids)}`;
@@ -70,6 +72,34 @@ export async function claimRows(handle: Handle, claim: Claim): Promise<readonly 
       ageSeconds: Number(row.ageSeconds),
     }))
     .sort((one, other) => ids.indexOf(one.id) - ids.indexOf(other.id));
+}
+
+/** A comparison of text would ignore the case of a destination. */
+const backlog = (): string => `FROM ${names.outbox} WHERE status = 'pending' AND ${bytesOf('last_error')} = ?`;
+
+/** Whether a backlog has a row that has been available for less than this. */
+export async function hasBacklog(handle: Handle, note: string, withinMs: number): Promise<boolean> {
+  const select = `SELECT 1 AS found ${backlog()} AND available_at > ${inMs(-withinMs)} LIMIT 1`;
+  return (await run(handle, select, [note])).rows.length > 0;
+}
+
+export async function findBacklogNotes(handle: Handle, type: string): Promise<readonly string[]> {
+  const select = `SELECT DISTINCT ${bytesOf('last_error')} AS note FROM ${names.outbox}
+    WHERE status = 'pending' AND ${names.messageType} = ? AND last_error LIKE '${backlogNote}%'`;
+  return (await run<{ readonly note: Uint8Array }>(handle, select, [type])).rows.map(({ note }) => toText(note));
+}
+
+/** Returns the oldest rows of a backlog. */
+export async function readBacklog(
+  handle: Handle,
+  note: string,
+  graceMs: number,
+  limit: number,
+): Promise<readonly BacklogRow[]> {
+  const select = `SELECT ${bytesOf('HEX(id)')} AS hex, ${bytesOf(names.messageType)} AS type, available_at <= ${inMs(-graceMs)} AS due
+    ${backlog()} ORDER BY occurred_at, id LIMIT ${limit}`;
+  const { rows } = await run<Pick<StoredRow, 'hex' | 'type'> & { readonly due: unknown }>(handle, select, [note]);
+  return rows.map(({ hex, type, due }) => ({ id: toUuid(hex), type: toText(type), isDue: Number(due) === 1 }));
 }
 
 /** Moves `available_at` forward. It waits for no lock. */

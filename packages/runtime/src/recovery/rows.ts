@@ -1,8 +1,8 @@
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
-import { notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
+import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
-import type { Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
+import type { BacklogRow, Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
 
 const names = new SqlNames('"');
 
@@ -12,8 +12,8 @@ const listIn = (parameter: number, cast = ''): string =>
 const milliseconds = (parameter: number): string => `$${parameter}::text::float8 * interval '1 millisecond'`;
 
 /** The order keeps a statement on the index, even if the planner's statistics are stale. */
-const due = ({ isAll }: DueRows): string => `FROM ${names.outbox}
-  WHERE status = 'pending' AND occurred_at <= statement_timestamp() - ${milliseconds(2)} AND available_at <= statement_timestamp() - ${milliseconds(2)}
+const due = ({ isAll }: DueRows, condition = ''): string => `FROM ${names.outbox}
+  WHERE status = 'pending' AND available_at <= statement_timestamp() - ${milliseconds(2)}${condition}
   AND ${names.messageType} = ${listIn(1)}${isAll ? '' : ` AND last_error LIKE '${notConfirmed}%'`} ORDER BY occurred_at`;
 
 /** Returns the type of the oldest row that is due. */
@@ -25,12 +25,42 @@ export async function findDueType(handle: Handle, wanted: DueRows): Promise<stri
 
 /** Takes the oldest rows that are due and that no other process is taking, and counts an attempt. */
 export async function claimRows(handle: Handle, claim: Claim): Promise<readonly RecoveredRow[]> {
+  const { ids } = claim;
+  const chosen =
+    ids === undefined ? ` AND coalesce(last_error, '') NOT LIKE '${backlogNote}%'` : ` AND id = ${listIn(4, '::uuid')}`;
   const statement = `WITH claimed AS (UPDATE ${names.outbox} SET attempts = attempts + 1, available_at = statement_timestamp() + ${milliseconds(3)}
-    WHERE id = ANY (ARRAY(SELECT id ${due(claim)} LIMIT ${claim.limit} FOR UPDATE SKIP LOCKED)) RETURNING *)
+    WHERE id = ANY (ARRAY(SELECT id ${due(claim, chosen)} LIMIT ${claim.limit} FOR UPDATE SKIP LOCKED)) RETURNING *)
     SELECT id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", payload::text AS payload, delivery::text AS "storedDelivery"${ifTraced(', traceparent')},
     last_error AS note, (attempts - 1)::int AS attempts, extract(epoch FROM statement_timestamp() - occurred_at)::float8 AS "ageSeconds" FROM claimed ORDER BY occurred_at, id`;
   const values = [JSON.stringify(claim.types), String(claim.graceMs), String(claim.holdMs)];
-  return (await run<RecoveredRow>(handle, statement, values)).rows;
+  return (await run<RecoveredRow>(handle, statement, ids === undefined ? values : [...values, JSON.stringify(ids)]))
+    .rows;
+}
+
+const backlog = (): string => `FROM ${names.outbox} WHERE status = 'pending' AND last_error = $1::text`;
+
+/** Whether a backlog has a row that has been available for less than this. */
+export async function hasBacklog(handle: Handle, note: string, withinMs: number): Promise<boolean> {
+  const select = `SELECT 1 AS found ${backlog()} AND available_at > statement_timestamp() - ${milliseconds(2)} ORDER BY occurred_at LIMIT 1`;
+  return (await run(handle, select, [note, String(withinMs)])).rows.length > 0;
+}
+
+export async function findBacklogNotes(handle: Handle, type: string): Promise<readonly string[]> {
+  const select = `SELECT DISTINCT last_error::text AS note FROM ${names.outbox}
+    WHERE status = 'pending' AND ${names.messageType} = $1::text AND last_error LIKE '${backlogNote}%'`;
+  return (await run<{ readonly note: string }>(handle, select, [type])).rows.map(({ note }) => note);
+}
+
+/** Returns the oldest rows of a backlog. */
+export async function readBacklog(
+  handle: Handle,
+  note: string,
+  graceMs: number,
+  limit: number,
+): Promise<readonly BacklogRow[]> {
+  const select = `SELECT id::text AS id, ${names.messageType}::text AS type, available_at <= statement_timestamp() - ${milliseconds(2)} AS "isDue"
+    ${backlog()} ORDER BY occurred_at, id LIMIT ${limit}`;
+  return (await run<BacklogRow>(handle, select, [note, String(graceMs)])).rows;
 }
 
 /** Moves `available_at` forward. It waits for no lock. */

@@ -5,13 +5,13 @@ import type { CapturedRoute, Delivery } from '../delivery.js';
 import { decryptColumn } from '../payload-cipher.js';
 import { findClients } from '../recover-with.js';
 import type { OpenClient } from '../recover-with.js';
-import { toCallFault } from '../relay/call-fault.js';
 import { BrokerFault, reasonOf, within } from '../relay/publisher.js';
 import type { CapturedOutboxMessage, Publisher } from '../relay/publisher.js';
 import { withTracedHeaders } from '../relay/traced-route.js';
 import { untraced } from '../trace-context.js';
+import { isOutage } from './backlog.js';
 import type { RecoveredRoute } from './routes.js';
-import type { RecoveredRow, Resender } from './types.js';
+import type { Obstacle, RecoveredRow, Resender } from './types.js';
 
 /** Learns what becomes of each row. */
 export interface Outcomes {
@@ -26,10 +26,11 @@ const publishTimeoutMs = 10_000;
 
 /** Resolves to the reason why the rows without an outcome were not sent, or to null. It never rejects. */
 export async function sendRows(
-  { route, way }: RecoveredRoute,
+  recovered: RecoveredRoute,
   rows: readonly RecoveredRow[],
   outcomes: Outcomes,
-): Promise<string | null> {
+): Promise<Obstacle | null> {
+  const { route, way } = recovered;
   const waiting = new Map<RecoveredRow, CapturedOutboxMessage>();
   for (const row of rows) {
     try {
@@ -50,8 +51,7 @@ export async function sendRows(
           outcomes.onSent(row);
         } catch (error) {
           outage = reasonOf(error);
-          if (error instanceof BrokerFault || resender.isOutage?.(error) === true) return;
-          if ('client' in way && toCallFault(error) instanceof BrokerFault) return;
+          if ('client' in way ? isOutage(recovered, error) : error instanceof BrokerFault) return;
           outcomes.onRejected(row, outage);
           outage = null;
         }
@@ -60,8 +60,10 @@ export async function sendRows(
   };
   const resender = 'client' in way ? way.resender : throughPublisher;
   const clients = 'client' in way ? findClients(way.client) : [openPublisher(way.publisher)];
-  if (await areAmbiguous(clients, resender))
-    return 'several different clients have its name. Give each its own in recoverWith and recoverRoute';
+  if (await areAmbiguous(clients, resender)) {
+    const reason = 'several different clients have its name. Give each its own in recoverWith and recoverRoute';
+    return { reason, isOutage: false };
+  }
   for (const open of clients) {
     if (waiting.size === 0 || outcomes.shouldStop()) return null;
     await attempt(open, (client) => sendThrough(resender, client)).catch((error: unknown) => {
@@ -70,7 +72,10 @@ export async function sendRows(
   }
   const [left] = Array.from(waiting.values());
   if (left === undefined || outcomes.shouldStop()) return null;
-  return outage ?? `this process has no client for '${left.delivery.destination}'`;
+  return {
+    reason: outage ?? `this process has no client for '${left.delivery.destination}'`,
+    isOutage: outage !== null,
+  };
 }
 
 /** Also waits for a send that `open` has not awaited. */

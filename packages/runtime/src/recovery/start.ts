@@ -1,10 +1,12 @@
 import { AsyncResource } from 'async_hooks';
 import { isTestRun } from '../mocks.js';
+import { deleteRows } from '../note-rows.js';
 import { processWide } from '../process-wide.js';
 import { joins } from '../scope.js';
 import { sentNote } from '../send-notes.js';
 import { recovery } from '../under-way.js';
 import type { RecoveryHooks } from '../under-way.js';
+import { findBacklog, isRecovered } from './backlog.js';
 import { RecoveryLoop, repeat } from './loop.js';
 import { isSwitchedOff } from './options.js';
 import type { RecoveryOptions } from './options.js';
@@ -29,10 +31,15 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
   loop.options = options;
   const close: RecoveryHooks['closeRows'] = (handle, ids) =>
     closeRows(handle, ids, { note: sentNote, clears: loop.settings.clears });
+  const wake = (): void => void (isSwitchedOff() || noRequest.runInAsyncScope(() => loop.poll()));
   recovery.hooks = {
     closeRows: options.relay === 'none' ? close : null,
     onHold: () => (isTest() ? undefined : watchSignals()),
     retry: (note) => loop.retry(note),
+    deleteRows,
+    isRecovered: (type) => !isTest() && isRecovered(type),
+    findBacklog: (rows) =>
+      isTest() ? null : findBacklog(rows, { settings: loop.settings, isPolling: !isSwitchedOff(), wake }),
   };
   return () => noRequest.runInAsyncScope(() => loop.runOnce());
 }

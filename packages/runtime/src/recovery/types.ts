@@ -23,6 +23,8 @@ export interface DueRows {
 }
 
 export interface Claim extends DueRows {
+  /** Rows of a backlog. Without it, no row of a backlog is claimed. */
+  readonly ids?: readonly string[];
   readonly limit: number;
   /** For how long the rows are unavailable afterwards. */
   readonly holdMs: number;
@@ -40,6 +42,20 @@ export interface RecoveredRow {
   /** Before this claim, which counts one more. */
   readonly attempts: number;
   readonly ageSeconds: number;
+}
+
+export interface BacklogRow {
+  readonly id: string;
+  readonly type: string;
+  /** False while a process is sending it. */
+  readonly isDue: boolean;
+}
+
+/** Why rows were not sent. */
+export interface Obstacle {
+  readonly reason: string;
+  /** False if this process could not send them even to a broker that works. */
+  readonly isOutage: boolean;
 }
 
 /** What becomes of a row that was claimed and not sent. */

@@ -40,3 +40,7 @@ export function describeProtection(protection: Protection, place: string): strin
 export function describeOtherGap(cause: string | null): string {
   return `Protection: gap. A crash between the write and its publish loses the event, as today. ${cause ?? ''}`.trim();
 }
+
+/** The first thing to know about a scope with `recover`. */
+export const OUTAGE_FAILS_NO_REQUEST =
+  'An outage of the broker no longer fails this request: the error is logged, and recovery sends the event later. A recovered event can be late.';

@@ -3,6 +3,8 @@ import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../editing/ast.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
+import { readRecovery } from '../../../scaffold/node/recovery.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { leadsTo } from '../trace/background.js';
 import { findTransactionCallers } from '../trace/callers.js';
 import { checkCatches } from '../rules/catch-rules.js';
@@ -15,7 +17,7 @@ import { ScopeEdits, type ScopeState } from './scope-edits.js';
 import { checkService } from '../rules/service-rules.js';
 import { anchorsOf, covers, findSpan, findSpanInTransaction, openersOf, type StatementSpan } from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan } from '../trace/sync-span.js';
-import { fileOf } from '../trace/trace.js';
+import { fileOf, isPublish } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkMovable, noteLateError } from './wrap.js';
@@ -147,11 +149,19 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   checkCallers(state);
   const events = planEvents(state, modes);
   const { style } = state.edits.set.open(fileOf(state.span.fn));
+  const recovers = canRecover(state);
+  if (recovers) state.verdict.notes.add(OUTAGE_FAILS_NO_REQUEST);
   return {
     events,
     needs,
     onError: checkCatches(state),
     commitsRounds: commitEachRound(state),
-    renderOptions: (isDecorator) => renderOptions(events, needs, style, isDecorator),
+    renderOptions: (isDecorator) => renderOptions(events, needs, style, isDecorator, recovers),
   };
+}
+
+function canRecover({ code, edits, steps }: ScopeState): boolean {
+  const hasRecovery = readRecovery(code.context.workspace, code.context.service) !== null;
+  const calls = steps.filter(isPublish).map(({ call }) => call);
+  return hasRecovery && code.isJoined && edits.hasFeature('oneOutcome', calls);
 }

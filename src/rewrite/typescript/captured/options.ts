@@ -96,8 +96,14 @@ export function renderOptions(
   needs: TransactionNeeds | null,
   style: TextStyle,
   isDecorator = false,
+  recovers = false,
 ): string {
-  return `{ ${[...renderEvents(events, style, isDecorator), ...(needs === null ? [] : renderNeeds(needs, style))].join(', ')} }`;
+  const fields = [
+    ...renderEvents(events, style, isDecorator),
+    ...(needs === null ? [] : renderNeeds(needs, style)),
+    ...(recovers ? ['recover: true'] : []),
+  ];
+  return `{ ${fields.join(', ')} }`;
 }
 
 /** Returns the options that every scope has. */

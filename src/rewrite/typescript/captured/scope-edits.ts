@@ -182,6 +182,10 @@ export class ScopeEdits implements SpanEdits {
     return this.wrapped.has(keyOf(statementOf(node)?.statement ?? node, 'commitSoFar'));
   }
 
+  isWrapped(node: ts.Node, name: keyof typeof EXPORTED_BY): boolean {
+    return this.wrapped.has(keyOf(node, name));
+  }
+
   isDeferred(node: ts.Node): boolean {
     return ts.findAncestor(node, (each) => this.wrapped.has(keyOf(each, 'afterCommit'))) !== undefined;
   }
@@ -199,6 +203,13 @@ export class ScopeEdits implements SpanEdits {
     );
     if (older !== undefined) this.verdict.notes.add(olderCodeNote(older.outbox));
     return older === undefined;
+  }
+
+  /** Whether the run time of the service, and those of the nodes' libraries, have a feature. */
+  hasFeature(feature: Feature, nodes: readonly ts.Node[]): boolean {
+    const { workspace, service } = this.code.context;
+    const owners = [service, ...nodes.map((node) => this.ownerOf(fileOf(node), true))];
+    return owners.every((owner) => supports(workspace, owner, feature));
   }
 
   /** Refuses if the run time of the service, or of the node's library, lacks a feature. */

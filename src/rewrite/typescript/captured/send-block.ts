@@ -37,6 +37,8 @@ export interface SendBlock {
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
   readonly isReturned: boolean;
   readonly hasClient: boolean;
+  /** Its function is not async, and it throws at once if the client is missing. */
+  readonly isGuarded?: boolean;
 }
 
 /** Returns the block of a publish. Null if the client's call is all there is, or if the block cannot be cut out. */
@@ -218,7 +220,7 @@ function isUsedLater({ frame }: PublishStep, name: string, block: readonly ts.St
 /** Replaces a block by its `captureCall`. */
 export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: SendBlock): void {
   const { call, client, method, bus, frame } = step;
-  const { moved, statements, isReturned, hasClient } = block;
+  const { moved, statements, isReturned, hasClient, isGuarded = false } = block;
   const file = fileOf(call);
   const { text, style } = edits.set.open(file);
   const withComments = (node: ts.Node): { start: number; end: number } => ({
@@ -236,7 +238,14 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
     `${style.eol}${indent}`,
   );
   const given = text.slice(call.arguments.pos, call.end - 1);
-  const fields = `${hasClient && (bus.needsClient === true || !/^(?:kafkajs|amqplib)$/.test(bus.file)) ? `client: ${client.getText()}, ` : ''}method: ${quoted(style, method)}, args: [${given}]${notesSend ? ', notesSend: true' : ''}`;
+  const readsClient = bus.needsClient === true || !/^(?:kafkajs|amqplib)$/.test(bus.file);
+  const fields = [
+    ...(isGuarded || (hasClient && readsClient) ? [`client: ${client.getText()}`] : []),
+    `method: ${quoted(style, method)}`,
+    `args: [${given}]`,
+    ...(notesSend ? ['notesSend: true'] : []),
+    ...(isGuarded ? ['isGuarded: true'] : []),
+  ].join(', ');
   const isAwaited = isAsync(frame.fn) && (!isReturned || isInTry(statements[0]));
   const head = `${isReturned ? 'return ' : ''}${isAwaited ? 'await ' : ''}`;
   const callback = `${isAsync(frame.fn) ? 'async ' : ''}(...${args}) => ${toBlock(body, indent, style)}`;

@@ -98,7 +98,7 @@ function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
 }
 
 /** In a callback, TypeScript forgets what a condition has shown about a property or a variable that can change. */
-function fitsInCallback({ node, frame }: Level): boolean {
+export function fitsInCallback({ node, frame }: Level): boolean {
   if (!ts.isCallExpression(node) || findIn(node, ts.isAwaitExpression) !== undefined) return false;
   if (isJavaScript(fileOf(node))) return true;
   const assigned = assignedNames(frame.fn);

@@ -1,6 +1,4 @@
 /** Writes the captures of a quiet scope, and returns its options. */
-import { ts } from '../../../core/typescript.js';
-import { lineOf } from '../../../editing/ast.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
 import { renderEvents } from '../captured/options.js';
@@ -19,9 +17,9 @@ import { isPlainFunction } from '../trace/package-publish.js';
 import { describe, fileOf, isUnder, type ExternalStep, type Step } from '../trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import type { Draft } from './draft.js';
+import { planFailedSends } from './failed-sends.js';
 import type { Send } from './sends.js';
 import type { Part } from './spans.js';
-import { findCompensation } from './withdraw.js';
 
 export interface QuietScope {
   readonly events: readonly ScopeEvent[];
@@ -54,17 +52,18 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
     new Map(named.map((send) => [send.step, getsStandIn(send) ? send.mode : usual])),
     (step) => blocks.get(step) !== null || isPlainFunction(step),
   );
+  const keepsPhantoms = sends.some(({ isPhantom }) => isPhantom);
+  // A failed send still rolls the code's own transaction back.
+  const mayRollBack =
+    !sends.some((send) => send.isInTransaction) &&
+    findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
+  const failedSend = keepsPhantoms || mayRollBack ? 'withdraw: true' : planFailedSends(state, sends);
   writeCaptures(state, blocks);
   checkFound(state);
   const events = planEvents(state, modes);
   const deferred = planRoutes(state, [...modes.keys()])
     .filter(({ steps }) => sends.some(({ step, isDeferred }) => isDeferred && steps.includes(step)))
     .map(({ route }) => route.type);
-  const compensation = findCompensation(state, sends);
-  if (compensation !== null)
-    verdict.notes.add(
-      `If a send fails, ${describeReaction(compensation)} may undo or repeat the work. The message is then withdrawn from the outbox, and not delivered later.`,
-    );
   const { style } = edits.set.open(fileOf(span.fn));
   const hasQueries = state.steps.some(
     (step) =>
@@ -75,11 +74,6 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
   );
   const types =
     deferred.length === events.length ? 'true' : `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
-  const keepsPhantoms = sends.some(({ isPhantom }) => isPhantom);
-  // A failed send still rolls the code's own transaction back.
-  const mayRollBack =
-    !sends.some((send) => send.isInTransaction) &&
-    findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   const fields = [
     'quiet: true',
     ...(protection === 'all-writes' ? [] : [`protection: ${quoted(style, protection)}`]),
@@ -88,18 +82,13 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
       : [`holds: ${quoted(style, commits.holds)}`]),
     ...(sendsFirst ? ['sendFirst: true'] : []),
     ...(deferred.length === 0 ? [] : [`defer: ${types}`]),
-    ...(compensation !== null || keepsPhantoms || mayRollBack ? ['withdraw: true'] : []),
+    failedSend,
     ...(isInOuterTransaction || keepsPhantoms ? [`inTransaction: ${String(!keepsPhantoms)}`] : []),
   ];
   return {
     events,
     renderOptions: (isDecorator) => `{ ${[...renderEvents(events, style, isDecorator), ...fields].join(', ')} }`,
   };
-}
-
-function describeReaction(node: ts.Node): string {
-  const isCatch = ts.isBlock(node) && ts.isCatchClause(node.parent);
-  return isCatch ? `the 'catch' at ${fileOf(node)}:${lineOf(node)}` : describe(node);
 }
 
 function getsStandIn({ isDeferred, isSynchronous, isInTransaction }: Send): boolean {

@@ -10,7 +10,7 @@ import { useOf } from '../trace/uses.js';
 import { catchesAround } from './catches.js';
 import { loopsAround, mayPrecede } from './order.js';
 import type { Send } from './sends.js';
-import { findCompensation } from './withdraw.js';
+import { findCompensation } from './compensation.js';
 
 /** `gaps` are the steps between the last write and the publish. */
 export function findMovableNotice(

@@ -25,7 +25,7 @@ import { writeScope } from './capture.js';
 import type { Draft } from './draft.js';
 import { mayTimeOut } from './outside.js';
 import { chooseParts, isEarlier, type Part } from './spans.js';
-import { findCatchWithEffects } from './withdraw.js';
+import { findCatchWithEffects } from './compensation.js';
 
 export const dualPublishScope = {
   id: 'dual-publish-scope',

@@ -14,7 +14,7 @@ import { asyncOptionOf } from '../trace/listeners.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
 import { stepsUnder } from '../trace/step-index.js';
 import { isInFrame, isQuery, isUnder, levelsOf, type Level, type PublishStep, type Step } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+import { alwaysFails, useOf } from '../trace/uses.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isRepeatedWith, precedes } from './order.js';
 import { isObservable } from './outside.js';
@@ -113,7 +113,7 @@ function runsBeside({ frame, node }: Level, later: Level): boolean {
 /** A block moves the client's set-up down to its call, so nothing with an effect may stand between the two. */
 function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
   const block = blockOf(state, step);
-  if (block !== null && throwsAtOnce(step, block)) return null;
+  if (block !== null && throwsAtOnce(step, block)) return withGuard(state, step, block);
   if (block !== null)
     return state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each)) ? null : block;
   // Only an awaited block gives the error of a synchronous client to the `catch` of its wrapper.
@@ -128,6 +128,24 @@ function throwsAtOnce({ frame }: PublishStep, { moved, statements }: SendBlock):
   const isGuard = (node: ts.Node): boolean =>
     ts.isThrowStatement(node) && ts.findAncestor(node, ts.isCatchClause) === undefined;
   return !isAsync(frame.fn) && [...moved, ...statements].some((each) => findIn(each, isGuard) !== undefined);
+}
+
+/** The run time can make the one check `if (!client) throw …` itself, and then stores the message of a client that is missing. */
+function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, block: SendBlock): SendBlock | null {
+  const [guard, ...others] = block.moved;
+  if (guard === undefined || others.length > 0 || block.statements.length > 1 || bus.needsClient === true) return null;
+  const isPlainGuard =
+    ts.isIfStatement(guard) &&
+    guard.elseStatement === undefined &&
+    guard.expression.getText() === `!${client.getText()}` &&
+    alwaysFails(guard.thenStatement);
+  // The arguments are evaluated before the guard from now on.
+  const isDirect =
+    guard.end === block.statements[0].pos && !call.arguments.some((each) => each.getText().includes(client.getText()));
+  // A caller of a synchronous client may look at what it returns.
+  const isUnread = !block.isReturned && ts.isExpressionStatement(block.statements[0]);
+  const fits = isPlainGuard && isDirect && isUnread && edits.hasFeature('oneOutcome', [call]);
+  return fits ? { ...block, isGuarded: true } : null;
 }
 
 function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: Step): boolean {

@@ -3,7 +3,7 @@ import type { ts } from '../../../core/typescript.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkResult } from '../captured/result-rules.js';
-import { ScopeEdits } from '../captured/scope-edits.js';
+import { ScopeEdits, type ScopeState } from '../captured/scope-edits.js';
 import { checkCallback } from '../captured/send-callbacks.js';
 import { flowOfSend } from '../captured/send-extent.js';
 import { Code } from '../trace/code.js';
@@ -14,18 +14,29 @@ import { Tracer } from '../trace/tracer.js';
 export function checkStandIns(findings: HandlerFindings, context: CodemodContext): Verdict {
   const verdict = new Verdict(context.answers);
   const code = new Code(context, true);
-  const [{ handler }] = findings;
-  const fn = code.functionAt(handler.span);
-  if (fn?.body === undefined || findings.every(({ protection }) => protection === undefined)) return verdict;
-  const statements: readonly ts.Node[] = [fn.body];
-  const root = { parent: null, site: null, kind: 'root', fn, statements } as const;
-  const steps = new Tracer(code, findings, new Verdict({})).trace(root, { isBounded: false });
-  const span = { fn, statements, isReturned: false };
-  const edits = new ScopeEdits(code, verdict);
-  const state = { code, subject: handler, findings, host: fn, kind: 'handler', span, steps, verdict, edits } as const;
-  for (const step of steps.filter(isPublish).filter(({ isCaptured }) => isCaptured)) {
+  const isQuiet = findings.some(({ protection }) => protection !== undefined);
+  const state = isQuiet ? traceRewritten(findings, new ScopeEdits(code, verdict), code, verdict) : null;
+  if (state === null) return verdict;
+  for (const step of state.steps.filter(isPublish).filter(({ isCaptured }) => isCaptured)) {
     checkResult(state, step, flowOfSend(step, null), false);
     if (step.node === step.call) checkCallback(state, step);
   }
   return verdict;
+}
+
+/** Traces the whole of a handler that has its scope already. */
+export function traceRewritten(
+  findings: HandlerFindings,
+  edits: ScopeEdits,
+  code: Code,
+  verdict: Verdict,
+): ScopeState | null {
+  const [{ handler }] = findings;
+  const fn = code.functionAt(handler.span);
+  if (fn?.body === undefined) return null;
+  const statements: readonly ts.Node[] = [fn.body];
+  const root = { parent: null, site: null, kind: 'root', fn, statements } as const;
+  const steps = new Tracer(code, findings, new Verdict({})).trace(root, { isBounded: false });
+  const span = { fn, statements, isReturned: false };
+  return { code, subject: handler, findings, host: fn, kind: 'handler', span, steps, verdict, edits };
 }

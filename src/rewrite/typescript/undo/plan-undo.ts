@@ -13,6 +13,7 @@ import { placeOf } from './places.js';
 import { findStore, leftover } from './undo-leftovers.js';
 import {
   hash,
+  keepsScope,
   keptStage,
   recordText,
   toUndoFile,
@@ -59,7 +60,7 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   const own = new Set(
     undos.flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, CORE)).map(({ place }) => place)),
   );
-  const isFinal = record.stage === 'outbox-only';
+  const isFinal = keepsScope(record);
   const inScopes = isFinal
     ? new Set<string>()
     : new Set([

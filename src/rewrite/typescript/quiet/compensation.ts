@@ -1,0 +1,174 @@
+/** Finds code of a handler or its publisher that undoes or replaces the work when a send fails. No event may follow then. */
+import { ts } from '../../../core/typescript.js';
+import {
+  enclosingFunction,
+  findIn,
+  isAssignment,
+  isAsync,
+  isFunctionNode,
+  isInside,
+  statementOf,
+  type FunctionNode,
+} from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import { Verdict } from '../../engine/verdict.js';
+import type { PlanState } from '../rules/plan-state.js';
+import type { Code } from '../trace/code.js';
+import { flowOf } from '../trace/flow.js';
+import { calleeFunctions } from '../trace/origins.js';
+import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../trace/outside-effects.js';
+import { ancestorsOf, isPublish, isWrite, levelsOf, type Frame, type Level, type Step } from '../trace/trace.js';
+import { Tracer } from '../trace/tracer.js';
+import { alwaysFails, useOf } from '../trace/uses.js';
+import { catchesAt, isLogOnly, passesOn, type Catch } from './catches.js';
+import type { Send } from './sends.js';
+
+/** Returns the code that reacts to a failed send, or null if that error is at most logged, reported or passed on. */
+export function findCompensation({ code, findings }: PlanState, sends: readonly Send[]): ts.Node | null {
+  const writesLater = findings.some(({ writes }) => writes.some(({ order }) => order === 'after'));
+  for (const { step, isInTransaction, isAnswered } of sends) {
+    if (isInTransaction) continue;
+    // The root frame ends at the span, and the search goes on to the end of the handler.
+    const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
+    const found = search(code, levels, writesLater, isAnswered);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** Returns a `catch` with effects that gets the errors of a call. */
+export function findCatchWithEffects(code: Code, call: ts.Node): ts.Node | null {
+  return catchesAt(levelAt(call)).find((each) => hasEffects(code, each))?.body ?? null;
+}
+
+function levelAt(node: ts.Node): Level {
+  const fn = enclosingFunction(node);
+  if (fn === null) throw new Error('a scope is in a function');
+  return { frame: { parent: null, site: null, kind: 'root', fn }, node };
+}
+
+/** Follows an error up through some levels. `startsAsPromise`: it rejects the promise of the first. */
+function search(code: Code, levels: readonly Level[], writesLater: boolean, startsAsPromise: boolean): ts.Node | null {
+  let isPromise = startsAsPromise;
+  for (const level of levels) {
+    const { frame } = level;
+    if (isPromise && isDropped(level.node)) return null;
+    const { kind, isStarted } = useOf(level.node);
+    const catches = catchesAt(level);
+    // A continuation or a `catch` may hand the error to a callback.
+    const rejects: boolean =
+      !isStarted && catches.every(passesOn) && (isAsync(frame.fn) || (isPromise && kind === 'returned'));
+    isPromise = rejects && (frame.kind === 'call' || frame.kind === 'root');
+    for (const each of catches) {
+      if (hasEffects(code, each)) return each.body;
+      if (mayThrow(each)) continue;
+      // The code goes on. It may look at a flag or a result, and take the write back or do the work itself then.
+      const mayAct = writesLater || actsAfter(code, each) || isResultRead(frame);
+      return tellsOutcome(each) && mayAct ? each.body : null;
+    }
+    const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
+    if (cleanUp !== undefined) return cleanUp;
+    const settled = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
+    if (settled !== undefined) return writesLater || actsAfter(code, { frame, node: settled }) ? settled : null;
+  }
+  return null;
+}
+
+/** Whether nothing can get the rejection of a call's promise. */
+export function isDropped(call: ts.Node): boolean {
+  const { kind, isStarted } = useOf(call);
+  return kind === 'discarded' && !isStarted;
+}
+
+/** Whether the handler, or a function between, looks at what a publisher returns. */
+function isResultRead({ parent, site }: Frame): boolean {
+  if (parent === null || site === null) return false;
+  const use = useOf(site);
+  const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  return use.isRead || kind === 'value' || (kind === 'returned' && isResultRead(parent));
+}
+
+/** Whether the rest of a function has effects. */
+function actsAfter(code: Code, { frame: { fn }, node }: Level): boolean {
+  const statements: ts.Node[] = [];
+  for (
+    let own = statementOf(node);
+    own && enclosingFunction(own.statement) === fn;
+    own = statementOf(own.statement.parent)
+  )
+    statements.push(...own.list.statements.filter((each) => each.pos >= node.end));
+  return trace(code, fn, statements).some((step) => isEffect(code, step));
+}
+
+function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): readonly Step[] {
+  return new Tracer(code, [], new Verdict({})).trace(
+    { parent: null, site: null, kind: 'root', fn, statements },
+    { isBounded: false },
+  );
+}
+
+function stepsOf(code: Code, { frame, node }: Level): readonly Step[] {
+  const functions = isFunctionNode(node)
+    ? [node]
+    : ts.isBlock(node)
+      ? []
+      : calleeFunctions(code, node).filter(isFunctionNode);
+  const roots = ts.isBlock(node)
+    ? [{ fn: frame.fn, body: node }]
+    : functions.map((fn) => ({ fn, body: fn.body ?? fn }));
+  return roots.flatMap(({ fn, body }) => trace(code, fn, [body]));
+}
+
+function hasEffects(code: Code, each: Catch): boolean {
+  return !isLogOnly(each) && stepsOf(code, { frame: each.frame, node: each.body }).some((step) => isEffect(code, step));
+}
+
+/** Logging, reporting, pausing, reconnecting and answering with the error do not count. */
+export function isEffect(code: Code, step: Step): boolean {
+  if (step.kind !== 'external') return isWrite(step) || isPublish(step);
+  if (step.role === 'answer' || step.role === 'broker' || step.role === 'timer') return false;
+  if (isReadEffect(mainEffectOf(code, step))) return false;
+  return !isCallOnLocalValue(code, step) && !isThrown(step.node);
+}
+
+/** `throw toHttpError(error)` */
+function isThrown(node: ts.Node): boolean {
+  return ts.isThrowStatement(node.parent) && !flowOf(levelAt(node), true).swallowers.length;
+}
+
+function mayThrow({ body }: Catch): boolean {
+  if (ts.isBlock(body) && alwaysFails(body)) return true;
+  return /\bthrow\b|\breject\b/.test(body.getText());
+}
+
+function tellsOutcome(each: Catch): boolean {
+  const { node, body } = each;
+  const tells = (inner: ts.Node): boolean =>
+    (isAssignment(inner) && !setsResponse(inner)) ||
+    (ts.isReturnStatement(inner) &&
+      inner.expression !== undefined &&
+      !/^(?:res|reply|next)\b/.test(inner.expression.getText()));
+  if (ts.isTryStatement(node))
+    return findIn(body, tells) !== undefined || /\b(?:= true|return true)\b/.test(node.tryBlock.getText());
+  const use = useOf(node);
+  return use.kind === 'awaited' ? useOf(use.node).kind !== 'discarded' : use.kind !== 'discarded';
+}
+
+/** `res.statusCode = 500`, or `ctx.status = 500` in Koa. */
+function setsResponse(node: ts.Node): boolean {
+  return (
+    isAssignment(node) &&
+    /^(?:(?:res|response)\.status(?:Code|Message)|ctx\.(?:status|body)) *=/.test(node.getText()) &&
+    findVariable(node, /^\w+/.exec(node.getText())?.[0] ?? '')?.kind === ts.SyntaxKind.Parameter
+  );
+}
+
+/** `finally { if (!isDone) await undo(); }` */
+function undoesInFinally(code: Code, level: Level, node: ts.Node): boolean {
+  if (!ts.isTryStatement(node) || node.finallyBlock === undefined || !isInside(level.node, node.tryBlock)) return false;
+  return stepsOf(code, { frame: level.frame, node: node.finallyBlock }).some(
+    (step) =>
+      (isWrite(step) || isPublish(step)) &&
+      ancestorsOf(levelsOf(step).at(-1) ?? step).some((each) => ts.isIfStatement(each)),
+  );
+}

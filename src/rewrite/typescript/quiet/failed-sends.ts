@@ -1,0 +1,185 @@
+/** Gives the failed sends of a scope one outcome: recovery takes them over, or the code gets the error and no event follows. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isInside, lineOf, statementOf } from '../../../editing/ast.js';
+import { quoted } from '../../../editing/style.js';
+import { readRecovery } from '../../../scaffold/node/recovery.js';
+import { canImportOutbox } from '../../../workspace/libraries.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
+import { findResultUses } from '../captured/result-rules.js';
+import type { ScopeState } from '../captured/scope-edits.js';
+import { fitsInCallback } from '../captured/send-modes.js';
+import { stepsUnder } from '../trace/step-index.js';
+import { ancestorsOf, describe, fileOf, levelsOf, type Level } from '../trace/trace.js';
+import { isTail, useOf } from '../trace/uses.js';
+import { catchesAt, isLogOnly, passesOn } from './catches.js';
+import { findCompensation, isDropped, isEffect } from './compensation.js';
+import type { Send } from './sends.js';
+
+/** The option that a scope gets. */
+type FailedSendOption = 'recover: true' | 'withdraw: true';
+
+const WITHOUT_RECOVERY =
+  "Until the service has recovery, a failed send is withdrawn from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.";
+
+/** Wraps the calls of publishers that have to see the error, and tells the owner the outcome. */
+export function planFailedSends(state: ScopeState, sends: readonly Send[]): FailedSendOption {
+  const { edits, verdict } = state;
+  const stops = new Map(sends.map((send) => [send, findStop(state, send)]));
+  const cause = findCause(state, stops);
+  if (cause !== null) {
+    verdict.notes.add(`A failed send is withdrawn from the outbox, and your code gets its error, as today: ${cause}`);
+    return 'withdraw: true';
+  }
+  for (const node of stops.values()) {
+    if (node === null) continue;
+    edits.wrap(node, 'sendAs', `${quoted(edits.set.open(fileOf(node)).style, 'recovered')}, () => `);
+  }
+  verdict.notes.add(hasRecovery(state) ? OUTAGE_FAILS_NO_REQUEST : WITHOUT_RECOVERY);
+  return 'recover: true';
+}
+
+function hasRecovery({ code: { context } }: ScopeState): boolean {
+  return context.recovery !== 'none' && readRecovery(context.workspace, context.service) !== null;
+}
+
+/** Returns why the code has to get the error of a send, or null. */
+function findCause(state: ScopeState, stops: ReadonlyMap<Send, ts.Node | null>): string | null {
+  const sends = [...stops.keys()];
+  const compensation = findCompensation(state, sends);
+  if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
+  for (const [send, stop] of stops) {
+    const reader = findReader(state, send, stop);
+    if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
+    const watcher = stop === null ? findWatcher(send) : undefined;
+    if (watcher !== undefined)
+      return `${describeReaction(watcher)} has to see that error, and no statement calls only the publisher.`;
+  }
+  if (
+    state.edits.hasFeature(
+      'oneOutcome',
+      sends.map(({ step }) => step.call),
+    )
+  )
+    return null;
+  return "the run time is too old to recover it. Run 'outboxify update --write' before you rewrite.";
+}
+
+function describeReaction(node: ts.Node): string {
+  const isCatch = ts.isBlock(node) && ts.isCatchClause(node.parent);
+  return isCatch ? `the 'catch' at ${fileOf(node)}:${lineOf(node)}` : describe(node);
+}
+
+/** Returns code that would notice a stand-in for the broker's answer. A publisher whose own result is dropped may keep an id. */
+function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.Node | undefined {
+  if (!isInPlace(send) || send.flow.reader === null) return undefined;
+  const { needs, ids, escapes } = findResultUses(code, send.step, false);
+  return needs[0] ?? (stop === null ? (ids[0] ?? escapes[0]) : undefined);
+}
+
+function isInPlace({ isAnswered, isDeferred }: Send): boolean {
+  return isAnswered && !isDeferred;
+}
+
+/** Returns the levels from a send up to the handler's own statement. */
+function listLevels({ step }: Send): readonly Level[] {
+  const levels = levelsOf(step);
+  const handlerAt = levels.findIndex(({ frame }) => frame.kind === 'scope');
+  return handlerAt === -1 ? levels : levels.slice(0, handlerAt + 1);
+}
+
+/** Returns code that cannot do without the error: a publisher's `catch` that does more than log, or a timeout. */
+function findWatcher(send: Send): ts.Node | undefined {
+  if (!isInPlace(send)) return undefined;
+  const levels = listLevels(send);
+  const catches = levels.slice(0, -1).flatMap((level) => listCatchesOutsideBlock(send, level));
+  const reconnects = catches.find(
+    (each) => !isLogOnly(each) && !passesOn(each) && /connect|channel/i.test(each.body.getText()),
+  );
+  return reconnects?.body ?? levels.find(({ node }) => isRaced(node))?.node.parent;
+}
+
+/** The callback of `captureCall` gets the error in any case. */
+function listCatchesOutsideBlock({ block }: Send, level: Level): ReturnType<typeof catchesAt> {
+  return catchesAt(level).filter(({ node }) => block?.statements.some((each) => isInside(node, each)) !== true);
+}
+
+/** Whether a promise or an observable goes to other code, which may stop waiting for it. */
+function isRaced(call: ts.Node): boolean {
+  const { kind, node } = useOf(call);
+  const statement = statementOf(node)?.statement;
+  return (
+    kind === 'value' && /timeout|race|within|deadline/i.test(statement?.getText().replace(call.getText(), '') ?? '')
+  );
+}
+
+/**
+ * Returns the outermost call that does nothing but publish a message, if code inside it would notice a failed send. Without
+ * one, the error stops at the client's call.
+ */
+function findStop(state: ScopeState, send: Send): ts.Node | null {
+  if (!isInPlace(send) || send.lateWork.length > 0) return null;
+  let stop: ts.Node | null = null;
+  let isNoticed = false;
+  let callee: Level | null = null;
+  for (const level of listLevels(send)) {
+    if (callee !== null && !passesOneError(callee)) break;
+    if (callee !== null) isNoticed ||= noticesError(send, callee);
+    const call = findWholeCall(level, callee);
+    if (!onlyPublishes(state, send, { frame: level.frame, node: call ?? level.node })) break;
+    isNoticed ||= isRaced(level.node);
+    const isInBlock = callee === null && send.block !== null;
+    if (call !== null && isNoticed && !isInBlock && canWrap(state, { frame: level.frame, node: call })) stop = call;
+    callee = level;
+  }
+  return stop;
+}
+
+/** Whether a function sends once, perhaps in several attempts, and waits for that. */
+function passesOneError(level: Level): boolean {
+  if (!/^(?:call|retry)$/.test(level.frame.kind) || isDropped(level.node)) return false;
+  return ancestorsOf(level).every((node) => !ts.isIterationStatement(node, false) || isRetryLoop(level, node));
+}
+
+/** A `while` or a counting `for` that a successful send leaves. */
+function isRetryLoop(level: Level, loop: ts.Node): boolean {
+  if (ts.isForOfStatement(loop) || ts.isForInStatement(loop)) return false;
+  const statement = statementOf(level.node);
+  const isExit = (each: ts.Node): boolean => ts.isReturnStatement(each) || ts.isBreakStatement(each);
+  const isCaught = catchesAt(level).some(({ node }) => isInside(node, loop));
+  return isCaught && statement?.list.statements.some((each) => each.end >= level.node.end && isExit(each)) === true;
+}
+
+/** Whether a function has a `catch`, or goes on after its call as if that had succeeded. */
+function noticesError(send: Send, level: Level): boolean {
+  const last = (level.node === send.step.node ? send.block?.statements.at(-1) : undefined) ?? level.node;
+  return listCatchesOutsideBlock(send, level).length > 0 || !isTail(last, level.frame.fn);
+}
+
+/** Returns the expression around a level's call whose value nothing uses, or null. `callee` is the level below. */
+function findWholeCall({ node }: Level, callee: Level | null): ts.Node | null {
+  const use = useOf(node);
+  if (use.kind === 'value' || (use.isStarted && !ts.isArrayLiteralExpression(node.parent))) {
+    const statement = statementOf(node)?.statement;
+    const awaited = statement !== undefined && ts.isExpressionStatement(statement) ? statement.expression : undefined;
+    return awaited !== undefined && ts.isAwaitExpression(awaited) ? awaited.expression : null;
+  }
+  const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  const isUnused = kind === 'discarded' || (kind === 'returned' && callee !== null && !returnsValue(callee));
+  return isUnused && !use.isRead ? node : null;
+}
+
+function returnsValue({ frame: { fn } }: Level): boolean {
+  const givesValue = (node: ts.Node): boolean =>
+    ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === fn;
+  return fn.body === undefined || !ts.isBlock(fn.body) || findIn(fn.body, givesValue) !== undefined;
+}
+
+/** An error that skips other work must not be stopped. */
+function onlyPublishes({ code, steps }: ScopeState, { step, parts }: Send, level: Level): boolean {
+  return stepsUnder(steps, level).every((each) => each === step || parts.has(each) || !isEffect(code, each));
+}
+
+function canWrap({ code: { context }, edits }: ScopeState, level: Level): boolean {
+  const isOwn = canImportOutbox(context.workspace, context.service, fileOf(level.node));
+  return isOwn && fitsInCallback(level) && !edits.isWrapped(level.node, 'sendAs');
+}

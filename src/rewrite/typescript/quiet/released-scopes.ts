@@ -1,0 +1,59 @@
+/** Gives one outcome to the scopes of earlier releases, in which a failed send both throws and is recovered. */
+import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
+import { supports } from '../../../scaffold/api-level.js';
+import { readRecovery } from '../../../scaffold/node/recovery.js';
+import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
+import { refuse } from '../../engine/refusal.js';
+import { Verdict } from '../../engine/verdict.js';
+import { ScopeEdits } from '../captured/scope-edits.js';
+import { findStages } from '../captured/stages.js';
+import { Code } from '../trace/code.js';
+import { fileOf, isPublish } from '../trace/trace.js';
+import { planFailedSends } from './failed-sends.js';
+import { readSend } from './sends.js';
+import { traceRewritten } from './stand-ins.js';
+
+/** Returns the options of a handler's scopes at dual-publish that choose no outcome, where recovery runs. */
+export function findReleasedScopes(
+  findings: HandlerFindings,
+  context: CodemodContext,
+): readonly ts.ObjectLiteralExpression[] {
+  const isAtDualPublish = findings.every(({ stage }) => stage === 'dual-publish');
+  if (!isAtDualPublish || readRecovery(context.workspace, context.service) === null) return [];
+  return findStages(findings, context)
+    .map((stage) => stage.parent.parent)
+    .filter(ts.isObjectLiteralExpression)
+    .filter((options) => !hasOption(options, 'recover') && !hasOption(options, 'withdraw'))
+    .filter(() => new Code(context, true).isJoined);
+}
+
+function hasOption({ properties }: ts.ObjectLiteralExpression, name: string): boolean {
+  return properties.some((each) => each.name?.getText() === name);
+}
+
+export function planReleasedScopes(
+  scopes: readonly ts.ObjectLiteralExpression[],
+  findings: HandlerFindings,
+  context: CodemodContext,
+): CodemodResult {
+  const { workspace, service } = context;
+  if (!supports(workspace, service, 'oneOutcome'))
+    refuse('no-outbox', `The code in '${service.outbox}' is too old for 'recover'. Run 'outboxify update --write'.`);
+  const code = new Code(context, true);
+  const verdict = new Verdict(context.answers);
+  const edits = new ScopeEdits(code, verdict, true);
+  const state = scopes.some((options) => hasOption(options, 'quiet'))
+    ? traceRewritten(findings, edits, code, verdict)
+    : null;
+  const sends = state?.steps.filter(isPublish).map((step) => readSend(state, step, false, false)) ?? [];
+  const quietOption = state === null ? null : planFailedSends(state, sends);
+  for (const options of scopes) {
+    const option = hasOption(options, 'quiet') ? quietOption : null;
+    const { end } = options.properties.at(-1) ?? options;
+    edits.set.insert(fileOf(options), end, `, ${option ?? 'recover: true'}`);
+  }
+  const followUps = state === null ? [OUTAGE_FAILS_NO_REQUEST] : [...verdict.notes];
+  return { kind: 'edits', edits: edits.finish(), newFiles: [], followUps };
+}
