@@ -1,6 +1,8 @@
 import { connect } from 'node:net';
-import { Kafka, logLevel, type Admin, type ISocketFactory, type ProducerConfig } from 'kafkajs';
+import { Kafka, logLevel, type Admin, type ISocketFactory, type Producer, type ProducerConfig } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { watchSend } from '../../packages/runtime/src/legacy-send.js';
+import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
 import { KafkajsPublisher } from '../../packages/runtime/src/relay/kafkajs-publisher.js';
 import type { Route } from '../../packages/runtime/src/route-types.js';
 import { repetitions } from '../repetitions.js';
@@ -84,6 +86,58 @@ describe.skipIf(!kafka.available)('KafkajsPublisher on two brokers', () => {
       (counts) => counts?.length === 2,
     );
   };
+
+  it("reports a service's send as failed if kafkajs has dropped a part of it", async () => {
+    const topic = 'first-send';
+    await createTopic(topic);
+    // Each producer keeps the leaders of its own first send.
+    const connect = async (): Promise<Producer> => {
+      const producer = new Kafka({ brokers: [cluster.url], logLevel: logLevel.NOTHING }).producer();
+      onTestFinished(() => producer.disconnect());
+      await producer.connect();
+      return producer;
+    };
+    const total = async (): Promise<number> =>
+      ((await eventually(() => countMessages(topic), Array.isArray)) ?? []).reduce((sum, each) => sum + each, 0);
+    const send = async (producer: Producer, method: string, record: object) => {
+      const before = await total();
+      let note = 'open';
+      const onSent = Object.assign(() => void (note = 'sent'), {
+        fail: () => void (note = 'failed'),
+        assume: () => void (note = 'assumed'),
+      });
+      await watchSend(producer, method, [record], onSent);
+      return { note, arrived: (await total()) - before };
+    };
+    const messages = [...'abcdefgh'].map((key) => ({ key, value: key }));
+    const calls = [
+      [await connect(), 'send', { topic, messages }],
+      [await connect(), 'sendBatch', { topicMessages: messages.map((each) => ({ topic, messages: [each] })) }],
+      [await connect(), 'send', { topic, messages: messages.map(({ value }) => ({ value })) }],
+    ] as const;
+    for (const [producer, method, record] of calls)
+      expect(await send(producer, method, record)).toEqual({ note: 'sent', arrived: 8 });
+    await admin.alterPartitionReassignments({
+      topics: [{ topic, partitionAssignment: [{ partition: 1, replicas: [1] }] }],
+    });
+    await eventually(
+      () => admin.fetchTopicMetadata({ topics: [topic] }),
+      ({ topics }) => topics[0]?.partitions.every(({ replicas }) => replicas[0] === 1) === true,
+    );
+    for (const [producer, method, record] of calls) {
+      // Whether a part is dropped depends on which broker answers first.
+      const { note, arrived } = await send(producer, method, record);
+      expect(note === 'failed' || arrived >= 8).toBe(true);
+    }
+    const [[producer]] = calls;
+    const astray = [...messages, { value: 'i', partition: 9 }];
+    expect(await send(producer, 'send', { topic, messages })).toEqual({ note: 'sent', arrived: 8 });
+    expect(await send(producer, 'send', { topic, messages: astray })).toEqual({ note: 'failed', arrived: 8 });
+    expect(await send(producer, 'send', { topic, messages, acks: 0 })).toMatchObject({ note: 'assumed' });
+    const delivery = { destination: topic, encoding: 'json', options: { partition: 9 } } as const;
+    const route = { type: topic, transport: 'kafka', destinations: [topic] };
+    await expect(kafkaResender.send(producer, { ...messageOf(), delivery }, route)).rejects.toThrow('no partition 9');
+  });
 
   it.each<[string, ProducerConfig]>([
     ['defaults', {}],

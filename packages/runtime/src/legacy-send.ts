@@ -1,4 +1,5 @@
 import { EventEmitter } from 'events';
+import { types } from 'util';
 
 /** Called when the broker's client has reported that a send succeeded. */
 export interface OnSent {
@@ -139,6 +140,8 @@ function callClient(client: object, method: string, args: readonly unknown[], on
   // An AMQP confirm channel takes a callback after its options.
   if (has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method))
     return call(method, [...Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]), confirm]);
+  const kafka = has('sendBatch') && /^send(?:Batch)?$/.test(method) ? watchKafkaRecord(args[0]) : null;
+  if (kafka !== null) return watchKafkaResult(call(method, [kafka.record, ...args.slice(1)]), kafka, onSent);
   const result = call(method, args);
   // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
   if (result === undefined && has('flush') && has('drain'))
@@ -151,18 +154,7 @@ function callClient(client: object, method: string, args: readonly unknown[], on
 /** Calls `onSent` when the result of a send says that it succeeded. Returns a result that the caller uses in its place. */
 export function watchResult(method: string, result: unknown, onSent: OnSent): unknown {
   const { then, subscribe, promise } = Object(result) as Record<string, unknown>;
-  // A new promise, so that a rejection which nobody handles is still reported.
-  if (typeof then === 'function')
-    return Promise.resolve(result).then(
-      (answer) => {
-        report(answer, onSent);
-        return answer;
-      },
-      (error: unknown) => {
-        onSent.fail?.(error);
-        throw error;
-      },
-    );
+  if (typeof then === 'function') return watchPromise(result, onSent, (answer) => report(answer, onSent));
   // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
   if (typeof subscribe === 'function') {
     if (method === 'emit')
@@ -171,6 +163,20 @@ export function watchResult(method: string, result: unknown, onSent: OnSent): un
   } else if (typeof promise === 'function') watchRequest(Object(result) as object, onSent);
   else onSent();
   return result;
+}
+
+/** Returns a new promise, so that a rejection which nobody handles is still reported. */
+function watchPromise(result: unknown, onSent: OnSent, onAnswer: (answer: unknown) => void): Promise<unknown> {
+  return Promise.resolve(result).then(
+    (answer) => {
+      onAnswer(answer);
+      return answer;
+    },
+    (error: unknown) => {
+      onSent.fail?.(error);
+      throw error;
+    },
+  );
 }
 
 /** A request of AWS SDK v2 is not sent yet. */
@@ -192,6 +198,80 @@ function isWhole(answer: unknown): boolean {
   if (Array.isArray(answer)) return !answer.some((each) => isUnadded(Object(each) as Record<string, unknown>));
   const { Failed: failed, FailedEntryCount: count } = Object(answer) as Record<string, unknown>;
   return !(Array.isArray(failed) && failed.length > 0) && !(Number(count) > 0);
+}
+
+interface KafkaTopic {
+  readonly topic: unknown;
+  readonly messages: readonly unknown[];
+}
+
+interface KafkaSend {
+  /** A copy, to be sent in place of the record. */
+  readonly record: { readonly acks?: unknown };
+  /** Whether the producer's answer covers every message. */
+  isAcknowledged(answer: unknown): boolean;
+}
+
+/**
+ * Watches where kafkajs places the messages of a `send` or `sendBatch`. Returns null for any other argument.
+ * Its retry skips the brokers that have already answered, so it drops the messages whose leader has moved to one of them. It also
+ * skips a partition that the topic lacks. Both times it resolves, with the partitions that were acknowledged.
+ */
+function watchKafkaRecord(given: unknown): KafkaSend | null {
+  const record = Object(given) as { readonly topicMessages?: unknown };
+  const isBatch = Array.isArray(record.topicMessages);
+  const parts = (isBatch ? record.topicMessages : [record]) as readonly KafkaTopic[];
+  if (!parts.every((part) => Array.isArray((Object(part) as KafkaTopic).messages))) return null;
+  const topics = mergeTopics(parts).map(watchPlacements);
+  const watched = topics.map(({ part }) => part);
+  const isSingle = topics.length === 1 && watched[0]?.messages.length === 1;
+  const isAcknowledged = (answer: unknown): boolean => {
+    if (!Array.isArray(answer)) return true;
+    const acknowledged = answer as readonly { readonly topicName?: unknown; readonly partition?: unknown }[];
+    return topics.every(({ part, placements }) =>
+      Array.from(placements.values()).every((partitions) => {
+        if (isSingle) return acknowledged.length > 0;
+        // A message without a key gets another partition in each attempt, whose answer may be that of an earlier attempt.
+        if (partitions.size > 1) return false;
+        return acknowledged.some((each) => each.topicName === part.topic && partitions.has(String(each.partition)));
+      }),
+    );
+  };
+  return { record: (isBatch ? { ...record, topicMessages: watched } : watched[0]) as object, isAcknowledged };
+}
+
+/** kafkajs would do the same, with lists that nothing watches. */
+function mergeTopics(parts: readonly KafkaTopic[]): KafkaTopic[] {
+  const merged = new Map<unknown, KafkaTopic & { readonly messages: unknown[] }>();
+  for (const part of parts) {
+    const first = merged.get(part.topic) ?? { ...part, messages: [] as unknown[] };
+    for (const message of part.messages) first.messages.push(message);
+    merged.set(part.topic, first);
+  }
+  return Array.from(merged.values());
+}
+
+/** The partitioner is out of reach. But in each attempt, kafkajs groups the messages by partition with `reduce` of their list. */
+function watchPlacements(part: KafkaTopic): { part: KafkaTopic; placements: Map<unknown, Set<string>> } {
+  const placements = new Map<unknown, Set<string>>();
+  const reduce = (...args: unknown[]): unknown => {
+    const groups: unknown = Reflect.apply(Array.prototype.reduce, part.messages, args);
+    for (const [partition, messages] of Object.entries(Object(groups) as Record<string, unknown>))
+      for (const message of Array.isArray(messages) ? (messages as unknown[]) : [])
+        placements.set(message, (placements.get(message) ?? new Set<string>()).add(partition));
+    return groups;
+  };
+  Object.defineProperty(part.messages, 'reduce', { value: reduce });
+  return { part, placements };
+}
+
+function watchKafkaResult(result: unknown, { record, isAcknowledged }: KafkaSend, onSent: OnSent): unknown {
+  if (!types.isPromise(result)) return watchResult('send', result, onSent);
+  return watchPromise(result, onSent, (answer) => {
+    if (record.acks === 0) onSent.assume?.();
+    else if (isAcknowledged(answer)) onSent();
+    else onSent.fail?.();
+  });
 }
 
 /** An AMQP channel. Without confirms it only buffers, but a broker that answers a later request has read the messages before. */

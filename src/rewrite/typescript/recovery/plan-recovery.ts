@@ -1,5 +1,10 @@
 /** Hands the routes of a rewrite to recovery, and offers it their clients. */
 import type { CodemodResult, NewFile } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
+import { findIn } from '../../../editing/ast.js';
+import { projectOf } from '../../../editing/project.js';
+import { propertyNameOf } from '../../../editing/reachable.js';
+import { isOfTests } from '../../../workspace/paths.js';
 import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../scaffold/node/recovery.js';
 import type { NewRoute } from '../../../scaffold/node/route-file.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -29,6 +34,11 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
     verdict.notes.add(
       `${describe(mute.call)} does not report whether its send succeeded, so recovery never sends its events. They are protected once a relay runs.`,
     );
+  const unacknowledged = findUnacknowledgedSend(code.context, route.transport);
+  if (unacknowledged !== null)
+    verdict.notes.add(
+      `With 'acks: 0' (${unacknowledged}), Kafka confirms nothing. A message that the broker drops after it was written to the socket is still lost, and its row says that it was sent. Remove that option to protect it.`,
+    );
   if (code.context.recovery === 'none') {
     if (!isRecovered(file.content))
       verdict.notes.add(
@@ -57,6 +67,22 @@ export function withLessRecovery(failed: CodemodResult, context: CodemodContext)
     return { ...context, recovery: 'no-client' };
   const addsRoute = [...written, ...newFiles.map(({ content }) => content)].some(isRecovered);
   return context.recovery !== 'none' && (isBug || addsRoute) ? { ...context, recovery: 'none' } : null;
+}
+
+/** Returns the place of an `acks: 0`, which can stand in a send or in the options of a client. */
+function findUnacknowledgedSend({ workspace, service }: CodemodContext, transport: string): string | null {
+  if (transport !== 'kafka' && transport !== 'nest') return null;
+  const project = projectOf(workspace);
+  const isOption = (node: ts.Node): boolean =>
+    ts.isPropertyAssignment(node) &&
+    /^(?:request\.required\.)?acks$/.test(propertyNameOf(node) ?? '') &&
+    node.initializer.getText() === '0';
+  for (const file of project.filesMentioning('acks', service.root)) {
+    const source = isOfTests(file) ? null : project.source(file);
+    const option = source === null ? undefined : findIn(source, isOption);
+    if (option !== undefined) return file;
+  }
+  return null;
 }
 
 /** A Producer of node-rdkafka only queues a message. A HighLevelProducer calls back. */
