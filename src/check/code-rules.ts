@@ -164,6 +164,16 @@ export const missingRoute: CodeRule = {
     'Add a route for the type: to `routes.ts`, to `routes/` for a captured message, or to `Routes/` in PHP. After adding a file to `routes/`, run `outboxify relay --write`.',
 };
 
+export const connectorMismatch: CodeRule = {
+  id: 'connector-mismatch',
+  title: "Debezium's connector would not send an event as the code does",
+  severity: 'error',
+  problem:
+    'The connector sends every row that is stored. This one would get another topic, lose a header, or arrive although the code has withdrawn it. No baseline accepts this. It is a warning for an entry of `routes.ts`, and for a subscriber that would get both copies without an inbox.',
+  solution:
+    'Delete the connector files and run `outboxify relay --cdc debezium --write`. If that is refused, change what it names, or use the relay.',
+};
+
 export const writeOutsideInbox: CodeRule = {
   id: 'write-outside-inbox',
   title: 'A subscriber writes outside its inbox',
@@ -179,6 +189,7 @@ export const codeRules: readonly CodeRule[] = [
   stageRegression,
   staleBaseline,
   missingRoute,
+  connectorMismatch,
   writeOutsideInbox,
   fileNotRead,
   importNotRead,

@@ -1,6 +1,7 @@
 import { invocation, shellWord } from '../core/invocation.js';
-import { missingRoute, writeOutsideInbox } from '../check/code-rules.js';
-import type { ProjectFacts } from './facts.js';
+import { bearsCopies } from '../core/finding.js';
+import { connectorMismatch, missingRoute, writeOutsideInbox } from '../check/code-rules.js';
+import type { ProjectFacts, ServiceFacts } from './facts.js';
 import { distinctRoutes } from './missing-routes.js';
 import type { KeyedProblem } from './ratchet.js';
 
@@ -38,5 +39,35 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
     })),
   );
   // A function that subscribes to several events is listed once for each.
-  return [...routes, ...new Map(writes.map((problem) => [problem.key, problem])).values()];
+  const others = [...writes, ...services.flatMap(connectorProblems)];
+  return [...routes, ...new Map(others.map((problem) => [problem.key, problem])).values()];
+}
+
+function connectorProblems({ config, handlers, connectorProblems: problems }: ServiceFacts): readonly KeyedProblem[] {
+  if (problems === undefined) return [];
+  const unguarded = handlers
+    .filter(({ stage }) => stage === 'dual-publish')
+    .flatMap(({ subscribers }) => subscribers.filter((subscriber) => !bearsCopies(subscriber)))
+    .map(({ name, file, line }) => ({
+      file,
+      line,
+      message: `'${name}' has no inbox, and gets each event from the handler and from the connector.`,
+      severity: 'warning' as const,
+      fix: `Run '${invocation} inbox ${shellWord(name)} --write'.`,
+    }));
+  const mismatches = problems.map(({ file, line, message, isExplicit }) => ({
+    file,
+    line,
+    message,
+    severity: isExplicit === true ? ('warning' as const) : connectorMismatch.severity,
+    fix: connectorMismatch.solution,
+  }));
+  return [...mismatches, ...unguarded].map((problem) => ({
+    ...problem,
+    rule: connectorMismatch.id,
+    subject: 'code',
+    object: problem.file,
+    key: `${problem.file}#${problem.message}`,
+    handler: config.name,
+  }));
 }

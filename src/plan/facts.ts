@@ -17,7 +17,8 @@ import { isInFolder, joinPath } from '../workspace/paths.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../ops/figures.js';
-import { findConnectorTypes } from './connector.js';
+import type { ConnectorProblem } from './connector-needs.js';
+import { readConnector, type ConnectorFacts } from './connector.js';
 import { handlersOf, mailHandlersOf, type HandlerState } from './handlers.js';
 import { toQueuedMails, type QueuedMail } from './mails.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
@@ -51,6 +52,7 @@ export interface ServiceFacts {
   readonly routes: readonly RouteEntry[];
   /** The types that its Debezium connector delivers; missing: it has none. */
   readonly connectorTypes?: readonly string[] | undefined;
+  readonly connectorProblems?: readonly ConnectorProblem[] | undefined;
   readonly unconfirmedRoutes: readonly UnconfirmedRoute[];
   readonly missingRoutes: readonly MissingRoute[];
   /** Its handlers with a dual write or an outbox. */
@@ -119,7 +121,7 @@ export function factsOf({
       hasRelay: hasRelay(workspace, service),
       recovery: readServiceRecovery(workspace, service),
       routes: readServiceRoutes(workspace, service),
-      connectorTypes: findConnectorTypes(workspace, service),
+      ...toConnectorFields(readConnector(workspace, service, services)),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
       handlers: handlers.filter((handler) => handler.service === service.name),
@@ -225,6 +227,10 @@ export function outboxFigures(
     oldestPendingSeconds: oldestPendingSeconds === undefined ? null : Number(oldestPendingSeconds),
     lastSentAt: lastSentAt === undefined ? null : String(lastSentAt),
   };
+}
+
+function toConnectorFields(connector?: ConnectorFacts): Pick<ServiceFacts, 'connectorTypes' | 'connectorProblems'> {
+  return { connectorTypes: connector?.types, connectorProblems: connector?.problems };
 }
 
 /** Whether a service has a connector in the place of a relay. */

@@ -28,8 +28,17 @@ const weaknesses: Readonly<Record<string, string>> = {
 };
 const confirming: readonly string[] = ['RMQ', 'KAFKA', 'MQTT'];
 
-/** Returns the routes of a service whose Nest client cannot confirm a message, or whose transport is unknown. */
-export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
+/** The Nest client of a route. */
+export interface NestClient {
+  readonly type: string;
+  readonly token: string;
+  /** What its registration can contain. */
+  readonly nodes: readonly Declared<ts.Node>[];
+  /** By their names in Nest's `Transport`. */
+  readonly transports: readonly string[];
+}
+
+export function findNestClients(workspace: Workspace, service: ServiceConfig): readonly NestClient[] {
   const project = projectOf(workspace);
   const files = [
     findCodeFile(workspace, service, 'routes') ?? [],
@@ -37,17 +46,23 @@ export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConf
   ].flat();
   return [...new Set(files)]
     .flatMap((file) => findNestRoutes(project, file))
-    .flatMap(({ type, token }) => {
+    .map(({ type, token }) => {
       const nodes = findRegistrations(project, service, token).flatMap((each) => findReachableNodes(project, each));
-      const transports = nodes.flatMap(({ node }) => transportOf(node) ?? []);
-      const weakness = findWeakness(transports, nodes);
-      if (weakness === null && transports.some((name) => confirming.includes(name))) return [];
-      const message =
-        weakness === null
-          ? `'${type}' goes through the Nest client '${token}', whose transport the code does not show. Only RabbitMQ, Kafka and MQTT confirm a message; on any other transport a row can be marked sent and its event lost.`
-          : `'${type}' goes through the Nest client '${token}' over ${weakness}: a row can be marked sent and its event lost. Use a durable RabbitMQ queue, Kafka or MQTT, or a route to Redis Streams or NATS JetStream.`;
-      return [{ type, isCertain: weakness !== null, message }];
+      return { type, token, nodes, transports: nodes.flatMap(({ node }) => transportOf(node) ?? []) };
     });
+}
+
+/** Returns the routes of a service whose Nest client cannot confirm a message, or whose transport is unknown. */
+export function findUnconfirmedRoutes(workspace: Workspace, service: ServiceConfig): readonly UnconfirmedRoute[] {
+  return findNestClients(workspace, service).flatMap(({ type, token, nodes, transports }) => {
+    const weakness = findWeakness(transports, nodes);
+    if (weakness === null && transports.some((name) => confirming.includes(name))) return [];
+    const message =
+      weakness === null
+        ? `'${type}' goes through the Nest client '${token}', whose transport the code does not show. Only RabbitMQ, Kafka and MQTT confirm a message; on any other transport a row can be marked sent and its event lost.`
+        : `'${type}' goes through the Nest client '${token}' over ${weakness}: a row can be marked sent and its event lost. Use a durable RabbitMQ queue, Kafka or MQTT, or a route to Redis Streams or NATS JetStream.`;
+    return [{ type, isCertain: weakness !== null, message }];
+  });
 }
 
 /** Returns why a handler of these events may not go to outbox-only. */

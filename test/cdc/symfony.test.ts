@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { findConnectorTypes } from '../../src/plan/connector.js';
+import { readConnector } from '../../src/plan/connector.js';
 import { symfonyRuntimeChanges } from '../../src/scaffold/symfony/whitelist.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { detectServices } from '../../src/workspace/services.js';
@@ -22,7 +22,8 @@ const root = temporaryProject({
   'src/Paid.php': "<?php\nnamespace App;\n#[AsMessage('events')]\nfinal class Paid implements Fact {}\n",
 });
 const workspace = () => openWorkspace(root, { exclude: [] });
-const delivered = () => detectServices(workspace()).flatMap((service) => findConnectorTypes(workspace(), service));
+const delivered = () =>
+  detectServices(workspace()).flatMap((service) => readConnector(workspace(), service, [service])?.types);
 
 function allow(messages: readonly string[], ports: readonly string[]): void {
   mkdirSync(path.join(root, 'src/Outbox/Routes'), { recursive: true });

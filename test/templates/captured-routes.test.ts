@@ -94,14 +94,13 @@ export async function pay(id: string): Promise<void> {
     expect(await missing()).toEqual([]);
   });
 
-  it("are refused for Debezium's connector, even on Kafka", async () => {
-    const { exitCode, stdout } = await run(await project(), ['relay', '--cdc', 'debezium', '--write']);
+  it("are refused for Debezium's connector unless they go to Kafka", async () => {
+    const root = await project();
+    write(root, 'src/outbox/routes/mail.ts', routeText('mail', 'mail', 'amqp'));
+    const { exitCode, stdout } = await run(root, ['relay', '--cdc', 'debezium', '--write']);
     expect(exitCode).toBe(1);
     expect((JSON.parse(stdout) as ChangeOutcome).reasons).toEqual([
-      {
-        code: 'route-captured',
-        message: expect.stringContaining("'order.placed' (src/outbox/routes/order-placed.ts)"),
-      },
+      { code: 'route-not-kafka', message: expect.stringContaining("'mail'") },
     ]);
   });
 

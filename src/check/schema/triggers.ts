@@ -1,8 +1,8 @@
 import type { LiveTable, LiveTrigger } from '../../sql/live.js';
 import { specFor } from '../../sql/tables.js';
 
-/** The trigger that `relay --cdc` writes: a connector reads the log, and the row may go. */
-const ofConnector = /_outbox_delete$/;
+/** The triggers that `relay --cdc` writes: a connector reads the log, and the row may go. */
+const ofConnector = /_outbox_(?:delete|copy)$/;
 
 /** What a trigger does to a row that somebody else has written; null: nothing that matters. */
 export function harmOf(table: LiveTable, trigger: LiveTrigger): string | null {

@@ -11,7 +11,7 @@ import { planSymfonyRecovery } from '../../scaffold/symfony/recovery.js';
 import { WHERE_RECOVERY_RUNS } from '../../generate/set-up/symfony.js';
 import { recordFiles } from '../../generate/update/record.js';
 import { followCreatedFiles } from '../../generate/update/undo-records.js';
-import { findConnectorTypes } from '../../plan/connector.js';
+import { hasConnector } from '../../plan/connector.js';
 import { hasRelay } from '../../plan/facts.js';
 import { printable } from '../../report/text.js';
 import { withChanges } from '../../workspace/changes.js';
@@ -50,7 +50,7 @@ async function addRecovery(
   const { workspace, out } = context;
   const { name } = service;
   const present = readServiceRecovery(workspace, service);
-  const isRelayed = hasRelay(workspace, service) || findConnectorTypes(workspace, service) !== undefined;
+  const isRelayed = hasRelay(workspace, service) || hasConnector(workspace, service);
   if (isRelayed || present !== null) {
     const message = isRelayed
       ? `'${name}' has a relay or connector, which sends every stored event.`

@@ -22,6 +22,8 @@ export interface Delivery {
   readonly service: ServiceConfig;
   /** By message type; for Symfony, by transport. */
   readonly topics: ReadonlyMap<string, string>;
+  /** The headers of its captured sends. Missing if it has none of those. */
+  readonly headers?: readonly string[] | undefined;
   /** What stands against a connector. */
   readonly obstacles: readonly Reason[];
   /** What the user has to do or to know besides. */
@@ -54,14 +56,14 @@ export async function runConnector(
       { service, open: options.switch === 'cdc' ? reasons : open },
     );
   const outcome = reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, delivery);
-  print(context, options, { outcome, service, warnings, passed: options.force ? reasons : [] });
+  print(context, options, { outcome, service, warnings, passed: options.force ? reasons : [] }, delivery);
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
 
 async function write(
   { cwd, out, workspace, config }: CommandContext,
   { rows = 'keep', ...options }: RelayOptions,
-  { service, topics, code = [] }: Delivery,
+  { service, topics, headers, code = [] }: Delivery,
 ): Promise<ChangeOutcome> {
   if (rows === 'delete' && service.database !== 'postgresql') {
     throw new UsageError(`A trigger of ${service.database ?? 'this database'} can't delete from its own table.`, {
@@ -71,7 +73,12 @@ async function write(
   }
   const files = await formatNewFiles(
     workspace,
-    renderConnectorFiles(service, { tables: tablesOf(config, readGenerated(workspace, service)), topics, rows }),
+    renderConnectorFiles(service, {
+      tables: tablesOf(config, readGenerated(workspace, service)),
+      topics,
+      rows,
+      headers,
+    }),
   );
   const changes = files.map(({ file, content }): Change => ({ file, before: workspace.read(file), after: content }));
   const different = changes.filter(
@@ -99,6 +106,7 @@ function print(
   { out }: CommandContext,
   options: RelayOptions,
   { outcome, service, passed, warnings }: Omit<RelayResult, 'steps' | 'hasModule' | 'needsCutOver'>,
+  { headers }: Delivery,
 ): void {
   if (options.format === 'json')
     return out.print(
@@ -122,10 +130,15 @@ function print(
     [
       ...(outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : []),
       'Before the connector starts for the first time:',
-      '  1. run outbox-connector.sql on the database of the service, and give the new user a password',
+      `  1. run outbox-connector.sql${headers === undefined ? '' : ' and then outbox-connector.captured.sql'} on the database of the service, and give the new user a password`,
       `  2. give Kafka Connect the config provider 'env' and the variables ${variables}_…; no secret is in the files`,
       `  3. create the connector '${connector}', while the relay still runs: curl -X POST -H 'content-type: application/json' --data @outbox-connector.json <kafka connect>/connectors`,
       `  4. outboxify relay --switch cdc --service ${shellWord(service.name)}${(service.database ?? 'postgresql') === 'postgresql' ? '' : ' --connect <kafka connect>'}   says when the relay may stop`,
+      ...(headers === undefined
+        ? []
+        : [
+            `If it runs already, run outbox-connector.captured.sql, and then PUT the new 'config' to <kafka connect>/connectors/${connector}/config.`,
+          ]),
       "The connector starts at the end of the log. Events that 'outboxify status' counts as missed need the cut-over and the relay, or they are never delivered.",
     ].join('\n'),
   );

@@ -5,6 +5,7 @@ import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { Subscriber } from '../../core/finding.js';
 import { refused, type ChangeOutcome, type Reason } from '../../core/outcome.js';
 import type { ScanResult } from '../../core/report.js';
+import { readCapturedNeeds } from '../../plan/connector-needs.js';
 import { connectorReasons } from '../../plan/connector.js';
 import { handlersOf, subscribersOfStored } from '../../plan/handlers.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
@@ -143,12 +144,23 @@ function routesOf({ workspace }: CommandContext, service: ServiceConfig): readon
   return [...routes, ...readRouteFiles(workspace, service).map(toRouteEntry)];
 }
 
+const capturedWarning: Reason = {
+  code: 'connector-limit',
+  message:
+    "The connector sends every stored row, even if its handler got the send's error. It chooses a key's partition as KafkaJS 2 does by default, so another partitioner's keys move.",
+};
+
 async function deliveryOf(context: CommandContext, service: ServiceConfig): Promise<Delivery> {
+  const { workspace, config } = context;
   const routes = routesOf(context, service);
+  const explicit = routes.filter(({ captured }) => captured === undefined);
+  const { headers, problems } = readCapturedNeeds(workspace, service, resolveServices(workspace, config));
   return {
     service,
-    topics: new Map(routes.map(({ type, destination }) => [type, destination ?? type])),
-    obstacles: connectorReasons(service, routes),
+    topics: new Map(explicit.map(({ type, destination }) => [type, destination ?? type])),
+    headers,
+    obstacles: [...connectorReasons(service, routes), ...problems.map(({ code, message }) => ({ code, message }))],
+    warnings: headers === undefined ? [] : [capturedWarning],
     open: await gate(context, service, routes, (await analyseProject(context)).result),
   };
 }

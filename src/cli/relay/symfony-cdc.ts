@@ -1,11 +1,13 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
+import { readCapturedNeeds } from '../../plan/connector-needs.js';
 import { planSymfonyConnector } from '../../plan/symfony-connector.js';
 import { connectorNames } from '../../scaffold/node/connector.js';
 import { connectorClasses } from '../../scaffold/symfony/optional-parts.js';
 import { placeClasses } from '../../scaffold/symfony/place.js';
 import { readSymfonyRecoveryMode } from '../../scaffold/symfony/recovery.js';
 import { readGenerated, tablesOf, writeGenerated } from '../../workspace/generated.js';
+import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { RelayOptions } from '../options.js';
@@ -18,7 +20,10 @@ export function symfonyDelivery(
   options: RelayOptions,
   service: ServiceConfig,
 ): Omit<Delivery, 'open'> {
-  const { topics, obstacles, undecoded, outdated } = planSymfonyConnector(context.workspace, service);
+  const { workspace, config } = context;
+  const { topics, undecoded, outdated, obstacles: ofRoutes } = planSymfonyConnector(workspace, service);
+  const { problems } = readCapturedNeeds(workspace, service, resolveServices(workspace, config));
+  const obstacles = [...ofRoutes, ...problems.map(({ code, message }) => ({ code, message }))];
   // The serializer can only be configured once it is written.
   if (options.switch !== undefined) return { service, topics, obstacles: [...obstacles, ...undecoded, ...outdated] };
   const warnings = [...undecoded, ...limitsOf(service, topics), ...describeRecovery(context, service)];

@@ -1,9 +1,9 @@
 import { UsageError } from '../../core/errors.js';
 import type { ExitCode } from '../../core/exit-code.js';
-import { isMail, type Finding } from '../../core/finding.js';
+import { isMail, type Finding, type Subscriber } from '../../core/finding.js';
 import { isSameFunction, handlerSubject } from '../../core/subject.js';
-import { serviceFacts } from '../../plan/facts.js';
 import { outcomeStage } from '../../rewrite/engine/undo-records.js';
+import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
@@ -17,6 +17,7 @@ import { findReleasedHandlers } from '../status/released.js';
 import { assertSelection, runAll } from './all.js';
 import { parseAnswers, prepareAnswered, withOwnGap } from './answers.js';
 import { nameAndOptions, report, runJob, undoChange } from './change.js';
+import { checkAgainstConnector } from './connector.js';
 import { gateReasons, refusedBy } from './gate.js';
 import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
@@ -123,6 +124,8 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     analysis.result.findings.map((each) => each.handler),
   );
   const service = serviceOf(resolveServices(workspace, config), handler.file)?.name ?? '';
+  const subscribersIn = ({ handlers }: ProjectFacts): readonly Subscriber[] =>
+    handlers.find((each) => each.findings.includes(finding))?.subscribers ?? [];
   const job: Job = {
     name,
     nameAfter: subjectAfter(name, to, handler),
@@ -135,15 +138,20 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       const isGated = options.force === undefined && findings.every(hasCodemod);
       const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
       if (closed.length > 0) return refusedBy(closed);
-      return prepareAnswered(answers, options, (all) => {
+      const prepared = await prepareAnswered(answers, options, (all) => {
         accepted = { ...accepted, ...all };
         const wishes = { ...options, answers: accepted, gate: [] };
         return prepareRewriteOnce({ workspace, config, analysis, onProgress }, findings, to, wishes);
       });
+      return checkAgainstConnector(context, prepared, {
+        service,
+        isForced: options.force !== undefined,
+        findSubscribers: () => (finding.stage === 'legacy' ? subscribersIn(projectFacts(context, analysis)) : []),
+      });
     },
     sections(prepared, quote) {
       const facts = projectFacts(context, analysis);
-      const subscribers = facts.handlers.find((each) => each.findings.includes(finding))?.subscribers ?? [];
+      const subscribers = subscribersIn(facts);
       const known = serviceFacts(facts, service);
       const hasRelay = known?.hasRelay === true || known?.connectorTypes !== undefined;
       return handlerSections(
@@ -155,6 +163,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
           table: known?.outbox,
           subscribers,
           hasRelay,
+          hasConnector: known?.connectorTypes !== undefined,
           recovery: known?.recovery,
           force: options.force,
         },

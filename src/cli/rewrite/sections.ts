@@ -21,6 +21,7 @@ export interface HandlerChange {
   readonly force: string | undefined;
   /** Whether the service already has a relay or a connector. */
   readonly hasRelay: boolean;
+  readonly hasConnector?: boolean;
   readonly recovery?: ServiceFacts['recovery'] | undefined;
 }
 
@@ -96,10 +97,12 @@ export function outcomeSections(name: string, prepared: Prepared, quote: Quote):
 
 /** Says who sends a stored event whose direct publish has failed. */
 function describeDelivery(
-  { hasRelay, recovery, service, findings }: HandlerChange,
+  { hasRelay, hasConnector, recovery, service, findings }: HandlerChange,
   prepared: Prepared,
   quote: Quote,
 ): string {
+  if (hasConnector === true)
+    return "Debezium's connector sends every stored row too, even if that publish fails, so subscribers get each event twice from the first deployment on.";
   const withdraws = prepared.changes.some(
     ({ before, after }) => before !== null && countWithdrawing(after) > countWithdrawing(before),
   );

@@ -1,4 +1,4 @@
-import { findConnectorTypes } from '../../plan/connector.js';
+import { hasConnector } from '../../plan/connector.js';
 import { forUsualColumns, withConnection } from '../../check/schema/connection.js';
 import { watchConnector } from '../../ops/change-over.js';
 import { requireTable } from '../../ops/table.js';
@@ -15,7 +15,7 @@ import type { NewRecord } from './record.js';
 export async function checkConnector(context: CommandContext, options: StatusOptions): Promise<readonly NewRecord[]> {
   const { workspace, out } = context;
   const { url, tables, service } = databaseTarget({ ...context, out: { ...out, note: () => undefined } }, options);
-  if (service === null || findConnectorTypes(workspace, service) === undefined) return [];
+  if (service === null || !hasConnector(workspace, service)) return [];
   const needsAddress = /^(?:mysql|mariadb):/.test(url) && options.connect === undefined;
   if (
     needsAddress &&

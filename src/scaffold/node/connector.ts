@@ -6,6 +6,7 @@ import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { readTemplate } from '../common/files.js';
 import { unitName } from '../common/units.js';
+import { headerColumn, listHeaders, renderColumnStatements } from './connector-columns.js';
 
 /** What Debezium's connector is written for. */
 export interface ConnectorPlan {
@@ -14,6 +15,8 @@ export interface ConnectorPlan {
   readonly topics: ReadonlyMap<string, string>;
   /** What becomes of a stored row: it stays, or a trigger deletes it at once. */
   readonly rows: 'keep' | 'delete';
+  /** For a service with captured routes: the names of the headers that its sends set. */
+  readonly headers?: readonly string[] | undefined;
 }
 
 type Settings = Readonly<Record<string, string>>;
@@ -41,15 +44,23 @@ export function renderConnectorFiles(service: ServiceConfig, plan: ConnectorPlan
     place('json', `${JSON.stringify({ name: connector, config }, null, 2)}\n`),
     place('strimzi.yaml', strimziResource(service, config)),
     place('sql', statements(service, plan)),
+    ...(plan.headers === undefined
+      ? []
+      : [
+          place(
+            'captured.sql',
+            fillSql(service, plan.tables, renderColumnStatements(isPostgres, plan.tables, plan.headers)),
+          ),
+        ]),
     ...(isPostgres ? [place('alerts.yaml', fill(service, readTemplate('deploy/outbox-connector.alerts.yaml')))] : []),
   ];
 }
 
-function connectorConfig(service: ServiceConfig, { tables, topics }: ConnectorPlan): Settings {
-  const { connector, variables } = connectorNames(service);
+function connectorConfig(service: ServiceConfig, { tables, topics, headers }: ConnectorPlan): Settings {
+  const { connector, variables, slot: schema } = connectorNames(service);
   const setting = (name: string): string => `\${env:${variables}_${name}}`;
   const usesBinlog = service.database === 'mysql' || service.database === 'mariadb';
-  return {
+  const source = {
     ...(usesBinlog ? binlog(service, tables) : slot(service, tables)),
     'tasks.max': '1',
     'topic.prefix': connector,
@@ -61,6 +72,15 @@ function connectorConfig(service: ServiceConfig, { tables, topics }: ConnectorPl
     'snapshot.mode': 'no_data',
     'heartbeat.interval.ms': '10000',
     'extended.headers.enabled': 'false',
+  };
+  if (headers !== undefined)
+    return {
+      ...source,
+      ...(usesBinlog ? {} : { 'table.include.list': pattern(`${schema}.messages`) }),
+      ...capturedRouter(topics, listHeaders(tables, headers)),
+    };
+  return {
+    ...source,
     // The payload is JSON already: another converter would write it as a text within JSON.
     'key.converter': 'org.apache.kafka.connect.storage.StringConverter',
     'value.converter': 'org.apache.kafka.connect.storage.StringConverter',
@@ -142,14 +162,77 @@ function eventRouter(
     'transforms.outbox.route.by.field': column(field),
     ...(regex === undefined ? {} : { 'transforms.outbox.route.topic.regex': regex }),
     'transforms.outbox.route.topic.replacement': `${prefix}\${routedByValue}`,
+    ...renamings(steps),
+  };
+}
+
+function renamings(steps: Routing['steps']): Settings {
+  return Object.fromEntries(
+    steps.flatMap((step, index) => [
+      [`transforms.topic${index + 1}.type`, renaming],
+      [`transforms.topic${index + 1}.regex`, step.regex],
+      [`transforms.topic${index + 1}.replacement`, step.replacement],
+    ]),
+  );
+}
+
+/** Passes bytes through, and leaves other values, such as those of a heartbeat, to its delegate. */
+const bytesConverter = 'io.debezium.converters.BinaryDataConverter';
+
+/**
+ * Reads the columns of `outbox-connector.captured.sql`. The router gives every message every header, so a row's route lists
+ * those that it has, as in `["eventId"]/orders`, and the others are dropped before that list is cut off.
+ */
+function capturedRouter(topics: ReadonlyMap<string, string>, headers: readonly string[]): Settings {
+  const steps = [{ regex: '(?s).*?\\]/(.*)', replacement: '$1' }, ...byType(topics, 'type:').steps];
+  const drops = headers.map((header, index) => ({ header, step: `drop${index + 1}`, test: `has${index + 1}` }));
+  return {
+    'binary.handling.mode': 'bytes',
+    'key.converter': bytesConverter,
+    'key.converter.delegate.converter.type': 'org.apache.kafka.connect.storage.StringConverter',
+    'value.converter': bytesConverter,
+    'value.converter.delegate.converter.type': 'org.apache.kafka.connect.storage.StringConverter',
+    'header.converter': bytesConverter,
+    transforms: ['outbox', ...drops.map(({ step }) => step), ...steps.map((_, index) => `topic${index + 1}`)].join(','),
+    predicates: drops.map(({ test }) => test).join(','),
+    'transforms.outbox.type': router,
+    // The router puts this column into the header `id`.
+    'transforms.outbox.table.field.event.id': headerColumn('id'),
+    'transforms.outbox.table.field.event.key': 'kafka_key',
+    'transforms.outbox.table.field.event.payload': 'kafka_value',
+    'transforms.outbox.table.fields.additional.placement': headers
+      .filter((header) => header !== 'id')
+      .map(toPlacement)
+      .join(','),
+    // The log may still have rows from before a header got its column.
+    'transforms.outbox.table.fields.additional.error.on.missing': 'false',
+    'transforms.outbox.route.tombstone.on.empty.payload': 'true',
+    'transforms.outbox.route.by.field': 'kafka_route',
+    'transforms.outbox.route.topic.replacement': '${routedByValue}',
     ...Object.fromEntries(
-      steps.flatMap((step, index) => [
-        [`transforms.topic${index + 1}.type`, renaming],
-        [`transforms.topic${index + 1}.regex`, step.regex],
-        [`transforms.topic${index + 1}.replacement`, step.replacement],
+      drops.flatMap(({ header, step, test }) => [
+        [`predicates.${test}.type`, 'org.apache.kafka.connect.transforms.predicates.TopicNameMatches'],
+        [`predicates.${test}.pattern`, `(?s).*"${pattern(header)}".*`],
+        [`transforms.${step}.type`, 'org.apache.kafka.connect.transforms.DropHeaders'],
+        [`transforms.${step}.headers`, header],
+        [`transforms.${step}.predicate`, test],
+        [`transforms.${step}.negate`, 'true'],
       ]),
     ),
+    ...renamings(steps),
   };
+}
+
+function toPlacement(header: string): string {
+  return `${headerColumn(header)}:header:${header}`;
+}
+
+/** Returns the headers that the JSON of a connector does not pass on, or null if it reads no captured rows at all. */
+export function findMissingHeaders(json: string, headers: readonly string[]): readonly string[] | null {
+  const config = toObject(toObject(parseLooseJson(json))['config']);
+  const placements = String(config['transforms.outbox.table.fields.additional.placement']).split(',');
+  const isMissing = (header: string): boolean => header !== 'id' && !placements.includes(toPlacement(header));
+  return isMissing('eventId') ? null : headers.filter(isMissing);
 }
 
 /** How a row finds its topic: a column, or the part of it that `regex` takes, gets a prefix and is then renamed. */
@@ -161,10 +244,10 @@ interface Routing {
   readonly typeHeader: string;
 }
 
-function byType(topics: ReadonlyMap<string, string>): Routing {
+function byType(topics: ReadonlyMap<string, string>, givenPrefix?: string): Routing {
   const renamed = [...new Set([...topics].filter(([type, topic]) => type !== topic).map(([, topic]) => topic))];
   // Types that are to be renamed get a prefix first: the topic of one may be called as another type.
-  const prefix = renamed.length === 0 ? '' : 'outbox.event.';
+  const prefix = givenPrefix ?? (renamed.length === 0 ? '' : 'outbox.event.');
   const steps = [
     ...renamed.map((topic) => ({
       regex: `${pattern(prefix)}(?:${[...topics]
@@ -173,7 +256,7 @@ function byType(topics: ReadonlyMap<string, string>): Routing {
         .join('|')})`,
       replacement: topic.replaceAll(/[\\$]/g, String.raw`\$&`),
     })),
-    ...(renamed.length === 0 ? [] : [{ regex: `${pattern(prefix)}(.*)`, replacement: '$1' }]),
+    ...(prefix === '' ? [] : [{ regex: `${pattern(prefix)}(.*)`, replacement: '$1' }]),
   ];
   return { field: 'messageType', prefix, steps, typeHeader: 'eventType' };
 }
@@ -242,16 +325,22 @@ ${Object.entries(config)
 function statements(service: ServiceConfig, { tables, rows }: ConnectorPlan): string {
   const isPostgres = (service.database ?? 'postgresql') === 'postgresql';
   const texts = isPostgres ? ['postgresql', rows] : ['mysql'];
-  const table = isPostgres ? tableName(tables, 'outbox') : tableName(tables, 'outbox').replaceAll('"', '`');
-  const sql = fill(
+  const sql = fillSql(
     service,
+    tables,
     texts.map((name) => readTemplate(`deploy/outbox-connector.${name}.sql`)).join(''),
-  ).replaceAll('"outbox"', () => table);
+  );
   // The inserts of a partition are published as those of the table.
+  return tables.partitions == null
+    ? sql
+    : sql.replace("publish = 'insert'", "publish = 'insert', publish_via_partition_root = true");
+}
+
+function fillSql(service: ServiceConfig, tables: TablesConfig, sql: string): string {
+  const isPostgres = (service.database ?? 'postgresql') === 'postgresql';
+  const table = isPostgres ? tableName(tables, 'outbox') : tableName(tables, 'outbox').replaceAll('"', '`');
   return withOwnColumns(
-    tables.partitions == null
-      ? sql
-      : sql.replace("publish = 'insert'", "publish = 'insert', publish_via_partition_root = true"),
+    fill(service, sql).replaceAll('"outbox"', () => table),
     tables,
   );
 }

@@ -12,7 +12,7 @@ export const notices: Readonly<Record<string, string>> = {
   'connector-limit': 'Names something that the connector does differently from the relay.',
   'connector-missing': 'Kafka Connect has no connector of that name.',
   'connector-outdated':
-    "The connector's file does not send a transport to its topic. Write it again with 'outboxify relay --cdc debezium --write'.",
+    "The connector's file lacks the topic or a header of an event. Write it again with 'outboxify relay --cdc debezium --write'.",
   'connector-stopped': 'The connector does not run. Check its status in Kafka Connect.',
   'custom-serializer':
     'A Messenger transport has its own serializer. Check that it keeps the EventIdStamp, by which the inbox recognises a copy.',
@@ -84,7 +84,7 @@ export const notices: Readonly<Record<string, string>> = {
   'registry-dependency':
     "package.json takes outboxify from a registry, but it is not published on npm. Unless the registry is your own, that package is somebody else's.",
   'route-captured':
-    "The route's rows keep their destination in the column 'delivery', which the connector does not read. Keep the relay.",
+    'A scope needs what the connector cannot do: headers whose names vary, a partition, a timestamp, a serializer, encryption, or an event that is withdrawn. Change that, or use the relay.',
   'route-not-kafka': "A route does not go to Kafka, and Debezium's connector writes nowhere else. Keep the relay.",
   'route-not-recovered':
     "Recovery cannot send one of the routes. Leave out '--inside': a relay process sends every route.",
