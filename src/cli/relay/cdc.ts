@@ -46,7 +46,7 @@ export async function runConnector(
   options: RelayOptions,
   delivery: Delivery,
 ): Promise<ExitCode> {
-  const { service, open, obstacles } = delivery;
+  const { service, open, obstacles, headers } = delivery;
   const warnings = [...(delivery.warnings ?? []), ...(options.rows === 'delete' ? [deletedRowsWarning] : [])];
   const reasons = [...open, ...obstacles];
   if (options.switch !== undefined)
@@ -56,7 +56,7 @@ export async function runConnector(
       { service, open: options.switch === 'cdc' ? reasons : open },
     );
   const outcome = reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, delivery);
-  print(context, options, { outcome, service, warnings, passed: options.force ? reasons : [] }, delivery);
+  print(context, options, { outcome, service, warnings, passed: options.force ? reasons : [], headers });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
 
@@ -102,11 +102,12 @@ async function write(
   );
 }
 
+type Printed = Omit<RelayResult, 'steps' | 'hasModule' | 'needsCutOver'> & Pick<Delivery, 'headers'>;
+
 function print(
   { out }: CommandContext,
   options: RelayOptions,
-  { outcome, service, passed, warnings }: Omit<RelayResult, 'steps' | 'hasModule' | 'needsCutOver'>,
-  { headers }: Delivery,
+  { outcome, service, passed, warnings, headers }: Printed,
 ): void {
   if (options.format === 'json')
     return out.print(
