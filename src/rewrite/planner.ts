@@ -37,7 +37,8 @@ import { toRefusal } from './engine/internal-error.js';
 import { onlyPublishes } from './typescript/explicit/message/other-work.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
-import { planPhpInbox, planPhpRewrite } from './php/planner.js';
+import { planPhpInbox, planPhpRewrite, planReleasedPhp } from './php/planner.js';
+import { findReleasedPhpScopes } from './php/quiet/released.js';
 import { guarded, refuse } from './engine/refusal.js';
 import { Code } from './typescript/trace/code.js';
 import { findIn } from '../editing/ast.js';
@@ -62,7 +63,8 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
 export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean {
   const { file } = finding.handler;
   const findings = findingsOfHandler(input.analysis, finding);
-  return findings !== null && !isPhp(file) && findReleasedScopes(findings, contextFor(input, file, {})).length > 0;
+  const find = isPhp(file) ? findReleasedPhpScopes : findReleasedScopes;
+  return findings !== null && find(findings, contextFor(input, file, {})).length > 0;
 }
 
 /** Refusals of the explicit form that hold for the captured one, too. */
@@ -82,6 +84,8 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
 
 function planHandler(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const isOfPhp = isPhp(findings[0].handler.file);
+  if (isOfPhp && to === 'dual-publish' && findReleasedPhpScopes(findings, context).length > 0)
+    return planReleasedPhp(findings, context);
   const released = to === 'dual-publish' && !isOfPhp ? findReleasedScopes(findings, context) : [];
   if (released.length > 0)
     return { codemod: dualPublishScope.id, result: guarded(() => planReleasedScopes(released, findings, context)) };

@@ -28,6 +28,18 @@ const direct: Program = {
   ],
 };
 
+const undoing: Program = {
+  ...direct,
+  seed: 1003,
+  body: [{ kind: 'try', id: 's3', ending: 'compensate', body: direct.body }],
+};
+
+const twoMessages: Program = {
+  ...direct,
+  seed: 1004,
+  body: [...direct.body, { kind: 'publish', id: 's4', path: 'direct', stamp: 'none', style: 'inline' }],
+};
+
 /** Leaves its second write to the caller's flush. A scope in the handler would store a message without that row. */
 const unflushed: Program = {
   seed: 1000,
@@ -77,7 +89,15 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     const { rewrites, failures } = await runBatch({
       ...setting,
       by: 'tool',
-      programs: [program, unflushed, caughtFlush, ...programsFrom(1, 12), ...ONCE_DIFFERED.map(generate)],
+      programs: [
+        program,
+        undoing,
+        twoMessages,
+        unflushed,
+        caughtFlush,
+        ...programsFrom(1, 12),
+        ...ONCE_DIFFERED.map(generate),
+      ],
     });
     expect(failures).toEqual([]);
     const done = rewrites.filter(({ refusal }) => refusal === null);
@@ -133,14 +153,17 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     expect(comparisons).toBeGreaterThan(50);
   });
 
-  it.each([
+  it.each<[string, string, string, string, Program?]>([
     ['a rewrite that captures a changed variable by value', 'other-result', '&$total', '$total'],
     ['a rewrite that lists the wrong class', 'send-without-row', '[Placed::class]', '[\\stdClass::class]'],
-    ['a scope that holds no write', 'protection-broken', 'withdraw: true', 'withdraw: true, hold: false'],
-    ['a scope that rolls back', 'other-result', '->quiet(together: true, withdraw: true)', ''],
-    ['a row that announces undone work', 'announces-undone-work', '$publish->scope->quiet->withdraw', 'false'],
-  ])('notices %s', async (_, rule, sound, broken) => {
+    ['a scope that holds no write', 'protection-broken', 'recover: true', 'recover: true, hold: false'],
+    ['a scope that rolls back', 'other-result', '->quiet(together: true, recover: true)', ''],
+    ['an error whose event follows', 'other-result', ', recover: true', ''],
+    ['an outage that fails the request', 'outage-fails-request', 'recover: true', 'withdraw: true'],
+    ['an error that a catch does not get', 'error-withheld', 'withdraw: true', 'recover: true', undoing],
+    ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $oldest', 'false', twoMessages],
+  ])('notices %s', async (_, rule, sound, broken, subject = program) => {
     const sabotage = (text: string): string => text.replaceAll(sound, broken);
-    expect(await brokenRules({ programs: [program], sabotage })).toEqual([rule]);
+    expect(await brokenRules({ programs: [subject], sabotage })).toEqual([rule]);
   });
 });

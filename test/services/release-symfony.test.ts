@@ -172,7 +172,7 @@ describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
     const before = await readEffects();
     await query(
       database.url,
-      `UPDATE outbox SET last_error = 'legacy publish: not confirmed', available_at = '2020-01-01'
+      `UPDATE outbox SET last_error = 'legacy publish: not confirmed', available_at = now() - interval '15 hours'
        WHERE id IN (SELECT id FROM outbox ORDER BY id DESC LIMIT 2)`,
     );
     await app.console('messenger:consume', 'async', '--limit=2', '--time-limit=60', '--sleep=0.05');

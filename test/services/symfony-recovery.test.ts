@@ -57,6 +57,117 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect(await states()).toEqual([...closed, 'pending null']);
     });
 
+    const waits = (name: string): string => `pending ${unconfirmed}; waits for '${name}'`;
+    const RECOVERING = `$publish = fn ($message, ...$options) => $this->attempt(
+      fn () => $this->outbox->quiet(...$options, recover: true)->dualPublish([$message::class], fn () => $this->send($message)));`;
+    /** Returns the error of each request. */
+    const place = (ids: readonly number[], env: Record<string, string> = {}): Promise<unknown> =>
+      shop.run(`${RECOVERING} return array_map(fn ($id) => $publish(new OrderPlaced($id)), [${ids.join()}]);`, env);
+    async function during<T>(fault: string, action: () => Promise<T>): Promise<T> {
+      writeFileSync(shop.file(fault), '');
+      return action().finally(() => rmSync(shop.file(fault)));
+    }
+
+    it('fails no request in an outage, and sends the backlog in order before what follows it', async () => {
+      expect(await during('async.down', () => place([9, 8]))).toEqual([null, null]);
+      await place([7]);
+      await shop.run(`${RECOVERING} $publish(new StockChanged(1));
+        $this->em->wrapInTransaction(fn () => $publish(new OrderPlaced(6), inTransaction: true));
+        $this->inbox->handleOnce(new OrderPlaced(0), 'a', fn () => $publish(new OrderPlaced(5)));`);
+      expect(shop.sent().map(({ transport }) => transport)).toEqual(['rabbit']);
+      expect((await states()).filter((each) => each === waits('async'))).toHaveLength(5);
+
+      await work({ OUTBOX_BATCH_SIZE: '2' });
+      await shop.relay();
+      await place([4]);
+      expect(orders().slice(1)).toEqual([9, 8, 7, 6, 5, 4]);
+    });
+
+    it('holds messages back only while recovery works on the backlog', async () => {
+      await during('async.down', async () => {
+        await place([1]);
+        await shop.age('outbox', ['available_at'], 40);
+        await work({});
+      });
+      await place([2]);
+      expect(orders()).toEqual([]);
+      await shop.database.run("UPDATE outbox SET available_at = '2020-01-01' WHERE aggregate_id = '1'");
+      await place([3]);
+      await shop.relay();
+      expect(orders()).toEqual([3, 1, 2]);
+    });
+
+    it('lets one worker at a time send a backlog', async () => {
+      const ids = Array.from({ length: 60 }, (_, at) => 60 - at);
+      await during('async.down', () => place(ids));
+      const env = { OUTBOX_BATCH_SIZE: '7', OUTBOX_IDLE_MAX_MS: '10' };
+      await during('async.slow', async () => {
+        for (const _ of [1, 2, 3]) shop.start(['messenger:consume', 'audit', '--sleep=0.01'], env);
+        await eventually(states, (all) => all.every((each) => each === 'sent recovered'));
+      });
+      expect(orders()).toEqual(ids);
+    });
+
+    it('takes a message out of the backlog that the broker rejects as if it were down', async () => {
+      await during('async.rejects-1', async () => {
+        await place([1, 2]);
+        await shop.relay({ OUTBOX_RETRY_DELAY_MS: '600000' });
+        await place([3]);
+      });
+      expect(orders()).toEqual([2, 3]);
+      expect((await states())[0]).toContain('HTTP 400');
+    });
+
+    it('keeps a backlog for a port, and for the one of two transports that is down', async () => {
+      const publish = `${RECOVERING} $publish(new OrderShipped(1));
+        ${port.replace('quiet()', 'quiet(recover: true)')}(new OrderPlaced(2));`;
+      await during('port.down', () => during('async.down', () => shop.run(publish)));
+      expect(await states()).toEqual([waits('async'), waits('Acme\\Shop\\Bus\\EventBus')]);
+      await during('audit.down', () => work({}));
+      expect(await states()).toEqual([waits('audit'), 'sent recovered']);
+    });
+
+    it('throws, and withdraws the row, where recovery would not deliver it', async () => {
+      const down = 'The broker is down.';
+      await during('async.down', async () => {
+        expect(await place([1], { OUTBOX_RECOVERY: 'off' })).toEqual([down]);
+        const errors = await shop.run(`${RECOVERING}
+          $errors = [$publish(new OrderPlaced(2), withdraw: true), $publish(new Note(2))];
+          return [...$errors, $this->em->wrapInTransaction(fn () => $publish(new OrderPlaced(3)))];`);
+        expect(errors).toEqual([down, down, down]);
+      });
+      const refused = await during('async.refuses', () =>
+        shop.run(`${RECOVERING} return null !== $publish(new OrderPlaced(4));`),
+      );
+      expect([refused, await states()]).toEqual([true, []]);
+    });
+
+    it('gives up a row after a day, until it is retried', async () => {
+      await during('async.down', () => place([1]));
+      await shop.run(`${unsent}(new OrderPlaced(2));`);
+      await shop.age('outbox', ['occurred_at', 'available_at'], 25 * 3600);
+      await during('async.down', () => work({ OUTBOX_RECOVERY_MAX_AGE_HOURS: '26' }));
+      expect(await states()).toEqual([waits('async'), `pending ${unconfirmed}`]);
+      await work();
+      const givenUp: unknown = expect.stringMatching(/^failed .*24 hours.*outboxify ops retry/);
+      expect([orders(), await states()]).toEqual([[], [givenUp, givenUp]]);
+      await shop.outboxify('ops', 'retry', '--all', '--db', shop.database.url, '--write');
+      await work();
+      expect(orders()).toEqual([1, 2]);
+    });
+
+    it("leaves the rows of another broker's server alone", async () => {
+      const publish = `${RECOVERING} $publish(new StockChanged(1)); ${unsent}(new StockChanged(2));`;
+      await during('rabbit.down', () => shop.run(publish));
+      const staging = { ...noGrace, AMQP_DSN: 'file://staging' };
+      await during('staging.down', () => shop.run(`${RECOVERING} $publish(new StockChanged(3));`, staging));
+      expect((await work(staging)).match(/OUTBOX_SAME_SERVERS=rabbit=staging/g)).toHaveLength(1);
+      await shop.relay(staging);
+      expect(await states()).toEqual([waits('rabbit'), `pending ${unconfirmed}`, 'sent recovered']);
+      await shop.relay({ ...staging, OUTBOX_SAME_SERVERS: 'rabbit=staging' });
+      expect(shop.sent()).toHaveLength(3);
+    });
+
     it('closes rows that need no send, leaves those without a route, and purges old ones', async () => {
       await shop.run(`foreach (range(1, 4) as $id) ${unsent}(new OrderPlaced($id));`);
       const where = (id: number): string => `WHERE aggregate_id = '${id}'`;

@@ -45,7 +45,10 @@ function outline(shop: Shop): string {
   return [...body.matchAll(parts)]
     .map(
       ([, options, call]) =>
-        call ?? (options === undefined ? ']' : `${options.replace(/(?:, )?protection: .*|: true|::class|\s/g, '')}[`),
+        call ??
+        (options === undefined
+          ? ']'
+          : `${options.replace(/protection: .*|recover: true|: true|::class|\s/g, '').replace(/^,|,+$|,(?=[,\]])/g, '')}[`),
     )
     .join(' ');
 }
@@ -56,7 +59,7 @@ describe("a handler that calls a bundle's flush", () => {
 
   // prettier-ignore
   it.each([
-    [CRUD, 'EntityManagerInterface', `${PARENT} ${SEND}`, /quiet\(\)->dualPublish\([^]*parent::persistEntity[^]*dispatch[^]*\}\);/],
+    [CRUD, 'EntityManagerInterface', `${PARENT} ${SEND}`, /quiet\(recover: true\)->dualPublish\([^]*parent::persistEntity[^]*dispatch[^]*\}\);/],
     [CRUD, 'EntityManagerInterface', `${SEND} ${PARENT}`, /afterFlush: [^]*dispatch[^]*parent::persistEntity[^]*\},\s*\);/],
     ['', '\\ApiPlatform\\State\\ProcessorInterface', `$saved = $this->inner->process($order); ${SEND} return $saved;`, /dualPublish\([^]*inner->process[^]*dispatch/],
     ['', '\\ApiPlatform\\GraphQl\\Resolver\\Stage\\WriteStageInterface', `($this->inner)($order); ${SEND}`, /dualPublish\([^]*inner\)\([^]*dispatch/],
@@ -126,12 +129,14 @@ describe('the default rewrite', () => {
     ['a notice in a finally before a flush', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
     ['a notice in a catch before a flush', `${PERSIST} try { $this->fail(); } catch (\\DomainException) { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
     ['a notice of a caught throw before a flush', `${PERSIST} try { if ($rows) { ${SEND} $this->fail(); } } catch (\\DomainException) {} ${FLUSH}`, 'gap', '[ dispatch ] flush'],
-    ['a publish and its flush in one catch', `try { $this->fail(); } catch (\\DomainException) { ${PERSIST} ${SEND} ${FLUSH} }`, 'all-writes', 'afterFlush:[OrderPaid,][ dispatch flush ]'],
+    ['a publish and its flush in one catch', `try { $this->fail(); } catch (\\DomainException) { ${PERSIST} ${SEND} ${FLUSH} }`, 'all-writes', 'afterFlush:[OrderPaid][ dispatch flush ]'],
     ['a publish, a notice and a flush', `${PERSIST} ${OTHER} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] [ dispatch ] flush'],
     ['a publish between two flushes', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'gap', '[ flush dispatch ] flush'],
     ['a catch that undoes the work', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { ${INSERT} throw $e; }`, 'all-writes', 'withdraw[ flush dispatch ] insert'],
     ['a catch that logs', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { $this->logger->error('a'); throw $e; }`, 'all-writes', '[ flush dispatch ]'],
-    ['a caller that undoes the work', `${FLUSH} ${SEND}`, 'all-writes', 'withdraw[ flush dispatch ]', caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`)],
+    ['a caller that would undo the work', `${FLUSH} ${SEND}`, 'all-writes', '[ flush dispatch ]', caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`)],
+    ['a finally that writes', `try { ${FLUSH} ${SEND} } finally { ${INSERT} }`, 'all-writes', '[ flush dispatch ] insert'],
+    ["a dispatch's result", `${FLUSH} $sent = ${SEND}`, 'all-writes', 'withdraw[ flush dispatch ]'],
     ["a caller's transaction", `${FLUSH} ${HTTP} ${SEND}`, 'all-writes', 'flush request inTransaction[ dispatch ]', IN_TRANSACTION],
   ])('of a handler with %s', async (_, body, protection, expected, files) => {
     const shop = subject(body, files);
@@ -240,6 +245,68 @@ describe('the rewrites to redo', () => {
     expect(JSON.parse(await run('status', '--format', 'json'))).toMatchObject({ redo: [{ dropsNotice: true }] });
     await run('rewrite', 'Subject.run', '--undo', '--write');
     expect(shop.read('Subject')).not.toContain('quiet(');
+  });
+
+  const port = (reaction: string): Rule['files'] => ({
+    'src/Bus/AmqpPublisher.php': (base['src/Bus/AmqpPublisher.php'] ?? '')
+      .replace(
+        /\$exchange->publish.*/,
+        (call) => `try { ${call} } catch (\\AMQPException $e) { ${reaction} throw $e; }`,
+      )
+      .replace('    public function', '    function __construct(private \\Doctrine\\DBAL\\Connection $db) {}\n$&'),
+  });
+  const THROUGH_PORT = `${FLUSH} $this->publisher->publish(new StockChanged('a', 1));`;
+
+  it.each([
+    ['recover', `${FLUSH} ${SEND}`, {}],
+    ['recover', `${FLUSH} ${FLUSH} ${SEND}`, {}],
+    ['withdraw', `${FLUSH} $sent = ${SEND}`, {}],
+    ['recover', THROUGH_PORT, port('')],
+    ['withdraw', THROUGH_PORT, port(INSERT)],
+  ])('include a released quiet scope, which gets `%s` as a new one does: %s', async (option, body, files) => {
+    const shop = subject(body, files);
+    const answers = { 'duplicates:App\\Message\\StockChanged': 'yes' };
+    expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
+    const before = shop.read('Subject');
+    const released = before.replace(new RegExp(`${option}: true(?:, )?`), '');
+    expect(released).not.toMatch(/recover|withdraw/);
+    shop.write([{ file: 'src/Service/Subject.php', before, after: released }]);
+    const env = { DATABASE_URL: 'postgres://127.0.0.1:1/shop' };
+    const run = async (...args: string[]) => (await outboxify(args, { cwd: shop.folder, env })).stdout;
+    expect(JSON.parse(await run('status', '--format', 'json'))).toMatchObject({
+      throwsAndRecovers: [{ name: 'Subject.run' }],
+    });
+
+    await run('rewrite', 'Subject.run', '--to', 'dual-publish', '--write');
+
+    expect(shop.read('Subject')).toContain(`${option}: true`);
+    expect(await run('status')).not.toContain('is also sent later');
+    await run('rewrite', 'Subject.run', '--undo', '--write');
+    expect(shop.read('Subject')).toBe(released);
+  });
+
+  it('include an explicit form under a catch that writes, which is no longer written', async () => {
+    const work = `\n${FLUSH}\n${SEND}\n`;
+    // The explicit form is refused for a file that names a deferring stamp.
+    const plain = (body: string): Shop => {
+      const text = subject(body).read('Subject').replace('DispatchAfterCurrentBusStamp, ', '');
+      return subject(body, { 'src/Service/Subject.php': text });
+    };
+    const undoing = plain(`try {${work}} catch (\\RuntimeException) { ${INSERT} }`);
+    const refused = await undoing.rewrite('Subject.run', 'dual-publish', { form: 'explicit' });
+    expect(refused.reasons).toMatchObject([{ message: expect.stringContaining('may undo or repeat the work') }]);
+
+    const shop = plain(work);
+    expect((await shop.rewrite('Subject.run', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
+    expect(await findRewritesToRedo(inputOf(shop))).toEqual([]);
+    const [[file = '', after = ''] = []] = Object.entries(
+      caller(`try { ${RUN} } catch (\\Exception) { ${INSERT} }`) ?? {},
+    );
+    shop.write([{ file, before: null, after }]);
+
+    expect(await findRewritesToRedo(inputOf(shop))).toMatchObject([
+      { reason: expect.stringContaining('is sent later') },
+    ]);
   });
 
   const guarded = (reaction: string): string =>

@@ -217,7 +217,7 @@ describe('a queued mail', () => {
   it('leaves a quiet scope to the message before it', async () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
     expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
-    expect(shop.read('Subject')).toContain('quiet()->dualPublish([OrderPaid::class]');
+    expect(shop.read('Subject')).toContain('quiet(recover: true)->dualPublish([OrderPaid::class]');
   });
 
   it('is listed by status and plan, beside the stage and the gates of its handler', async () => {

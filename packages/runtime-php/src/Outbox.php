@@ -8,12 +8,14 @@ use App\Outbox\ClientCall;
 use App\Outbox\EventIdStamp;
 use App\Outbox\OutboxInterface;
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\Servers;
 use App\Outbox\Runtime\Messenger\Transports;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Scope\LegacySends;
 use App\Outbox\Runtime\Scope\QuietPublish;
 use App\Outbox\Runtime\Scope\QuietScope;
 use App\Outbox\Runtime\Scope\QuietScopes;
+use App\Outbox\Runtime\Scope\RecoverableSends;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
 use App\Outbox\Runtime\Scope\ScopeSwitch;
@@ -47,6 +49,8 @@ class Outbox implements OutboxInterface
         private ?ScopeSwitch $switch = null,
         private ?RowCheck $rowCheck = null,
         private ?QuietScopes $quietScopes = null,
+        private ?RecoverableSends $recoverableSends = null,
+        private ?Servers $servers = null,
     ) {
         // In a caller's transaction, a handler may write before its scope begins.
         $scopes->tracer->watchConnection();
@@ -81,6 +85,7 @@ class Outbox implements OutboxInterface
      * @param bool           $withdraw      deletes the row of a message whose send fails, as a catch may undo the work
      * @param bool           $hold          false commits each write at once, for work that others observe
      * @param string         $protection    what a crash can leave, for scans: 'all-writes', 'last-write' or 'gap'
+     * @param bool           $recover       leaves a message to recovery during an outage; other failures withdraw it
      */
     public function quiet(
         bool $together = false,
@@ -89,17 +94,22 @@ class Outbox implements OutboxInterface
         bool $withdraw = false,
         bool $hold = true,
         string $protection = 'all-writes',
+        bool $recover = false,
     ): QuietScope {
         $run = function (QuietScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
             $scope = $this->scope($messageClasses, $alsoSends, false);
             $scope->quiet = $quiet;
             $scope->joinsDeferred = [] === $messageClasses;
-            $scope->delete = fn(array $ids) => $this->legacyNotes?->withdraw($ids);
+            $scope->delete = fn(array $ids): bool => $this->withdraw($ids);
+            $scope->sendOrLeave =
+                null === $this->recoverableSends
+                    ? null
+                    : fn(QuietPublish $publish, array $messages) => $this->recoverableSends->send($publish, $messages);
 
             return $this->run($scope, $work, false, false);
         };
 
-        return QuietScope::create($run, $together, $afterFlush, $inTransaction, $withdraw, $hold);
+        return QuietScope::create($run, $together, $afterFlush, $inTransaction, $withdraw, $hold, $recover);
     }
 
     public function dualPublish(
@@ -134,6 +144,7 @@ class Outbox implements OutboxInterface
             return;
         }
         $this->capturePortCall(
+            $port,
             $messages,
             fn(object $message, bool $alsoSends, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($message),
@@ -157,6 +168,7 @@ class Outbox implements OutboxInterface
         }
         $stamp = new EventIdStamp();
         $this->capturePortCall(
+            $route,
             [ClientCall::create($client, $arguments, $stamp->getEventId())],
             fn(ClientCall $call, bool $alsoSends, bool $isQuiet = false): Envelope => $this->insert(
                 new Envelope($call, [$stamp]),
@@ -215,11 +227,16 @@ class Outbox implements OutboxInterface
      * @param object[]                  $messages
      * @param array<TracedMessage|null> $traced   with the keys of $messages
      */
-    private function capturePortCall(array $messages, \Closure $store, \Closure $send, array $traced): void
-    {
+    private function capturePortCall(
+        string $port,
+        array $messages,
+        \Closure $store,
+        \Closure $send,
+        array $traced,
+    ): void {
         $current = $this->quietScopes?->current();
         if (null === $current) {
-            $this->scopes->capturePortCall($messages, $store, $send, $traced);
+            $this->scopes->capturePortCall($port, $messages, $store, $send, $traced);
 
             return;
         }
@@ -246,7 +263,17 @@ class Outbox implements OutboxInterface
             $call = static fn() => $tracer->send($traced, static fn() => $send($messages));
             null === $this->legacySends ? $call() : $this->legacySends->callPort($stamps, $call);
         };
-        $this->quietScopes->publish(QuietPublish::create($scope, $messages, $storeOne, $sendAll));
+        $publish = QuietPublish::create($scope, $messages, $storeOne, $sendAll);
+        $publish->destinations = [$port];
+        $this->quietScopes->publish($publish);
+    }
+
+    /** @param string[] $ids */
+    private function withdraw(array $ids): bool
+    {
+        $this->legacyNotes?->withdraw($ids);
+
+        return [] === $this->repository->findExisting($ids);
     }
 
     private function run(Scope $scope, callable $work, bool $readCommitted, bool $keep): mixed
@@ -295,14 +322,17 @@ class Outbox implements OutboxInterface
         bool $isQuiet = false,
     ): Envelope {
         $notes = $this->legacyNotes;
+        if ($alsoSends && RecoveryMode::recovers()) {
+            $destination->server = $this->servers?->describe($destination->transports);
+        }
         $note = $alsoSends && null !== $notes ? self::firstNote($destination) : null;
         $insert = fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note);
         $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);
         $this->legacySends?->watch(
             $stamp,
             $destination->transports,
-            fn(array $ids, bool $wasSent) => $this->runAside(static fn() => $notes?->write($ids, $wasSent)),
-            fn(array $ids): array => $this->runAside(static fn() => $notes?->renew($ids) ?? []),
+            fn(array $ids, bool $wasSent) => $this->scopes->runAside(static fn() => $notes?->write($ids, $wasSent)),
+            fn(array $ids): array => $this->scopes->runAside(static fn() => $notes?->renew($ids) ?? []),
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
         if (null !== $this->rowCheck && $this->scopes->tracer->isTracing($envelope->getMessage())) {
@@ -311,14 +341,6 @@ class Outbox implements OutboxInterface
         }
 
         return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
-    }
-
-    /** Hides the statements of a note from the trace, and from a quiet scope that is still open. */
-    private function runAside(\Closure $work): mixed
-    {
-        $held = $this->scopes->held;
-
-        return $this->scopes->tracer->untraced(null === $held ? $work : static fn() => $held->aside($work));
     }
 
     private static function firstNote(Destination $destination): ?string

@@ -12,7 +12,7 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
  *
  * Outbox describes quiet() and afterCommit(). They are not declared, so that an implementation without them loads.
  *
- * @method Scope\QuietScope quiet($together=false, $afterFlush=[], $inTransaction=false, $withdraw=false, $hold=true)
+ * @method Scope\QuietScope quiet(mixed ...$options)
  * @method void afterCommit(callable $call)
  */
 interface OutboxMethods

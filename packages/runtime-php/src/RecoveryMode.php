@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime;
 
 use App\Outbox\RecoverySettings;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 
 /** @internal reads `RecoverySettings`, which a project without recovery does not have */
 final class RecoveryMode
@@ -13,6 +14,12 @@ final class RecoveryMode
     public static function isPresent(): bool
     {
         return class_exists(RecoverySettings::class);
+    }
+
+    /** Whether the workers send nothing from the outbox, by the variable or by the kernel's environment. */
+    public static function isOff(?string $environment): bool
+    {
+        return 'off' === ScopeSwitch::readVariable('OUTBOX_RECOVERY') || 'test' === $environment;
     }
 
     /** Whether a send closes its row, and only unconfirmed rows are sent later. A mistyped mode repeats no message. */

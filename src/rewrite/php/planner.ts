@@ -11,6 +11,7 @@ import { planScoped } from './scoped/dual-publish.js';
 import { planInboxScope } from './scoped/inbox.js';
 import { planOutboxOnly } from './outbox-only.js';
 import { planQuiet } from './quiet/dual-publish.js';
+import { planReleased } from './quiet/released.js';
 import { idOf, type Plan } from './rules/plan-state.js';
 import { canHoldCommits } from './rules/run-time.js';
 import { withProtection } from './scoped/scope.js';
@@ -48,6 +49,11 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
   if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPED, planClosed);
   const quiet = attempt(SCOPED, planQuiet);
   return isPlain ? { ...quiet, result: withPlainAlternative(quiet.result) } : quiet;
+}
+
+/** Plans the rewrite that gives the quiet scopes of an earlier release one outcome for a failed send. */
+export function planReleasedPhp(findings: HandlerFindings, context: CodemodContext): Planned {
+  return { codemod: SCOPED, result: guarded(() => planReleased(planFor(findings[0].handler, context), findings)) };
 }
 
 /** The answer `close`, or one to a question that only follows it. */

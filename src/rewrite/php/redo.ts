@@ -7,7 +7,7 @@ import { Refusal } from '../../editing/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { explainLoss } from './quiet/failure-notices.js';
 import { methodAround } from './rules/callers.js';
-import { findReaction } from './rules/reactions.js';
+import { findReaction, findThrownSendReaction } from './rules/reactions.js';
 import { contains, describe, nameOf, type Located } from './source/nodes.js';
 import { classAround, isTestFile } from './source/project.js';
 import { isQuietScope } from './trace/actions.js';
@@ -23,7 +23,7 @@ export interface RewriteToRedo extends Place {
   readonly dropsNotice?: true;
 }
 
-/** Returns each scope that rolls back under code which reacts to its error or drops a notice, and each call moved without an answer. */
+/** Returns each scope that rolls back under code which reacts to its error or drops a notice, each `store` under such code, and each call moved without an answer. */
 export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRedo[] {
   return resolveServices(input.workspace, input.config)
     .filter(({ orm }) => orm === 'doctrine')
@@ -33,7 +33,7 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
         .sourcesMentioning('utbox')
         .filter(({ path }) => !code.isGenerated(path) && !isTestFile(path))
         .flatMap((file) =>
-          findOutboxCalls({ file, node: file.root }, /^(?:dualPublish|storeOnly|transactional|afterCommit)$/)
+          findOutboxCalls({ file, node: file.root }, /^(?:dualPublish|storeOnly|transactional|afterCommit|store)$/)
             .filter((node) => /^\$this\s*->\s*\w*outbox\d*\s*->/i.test(sourceOf(file, node)))
             .flatMap((node) => {
               const reason = findReason(code, { file, node });
@@ -49,6 +49,7 @@ function findReason(code: PhpCode, call: Located): string | null {
   if (nameOf(call.file, call.node) === 'afterCommit')
     return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes';
   try {
+    if (nameOf(call.file, call.node) === 'store') return findUndoneSend(code, call);
     if (isQuietScope(call)) return findLostNotice(code, call);
     const reaction = findReaction(code, call);
     return reaction === undefined
@@ -56,10 +57,21 @@ function findReason(code: PhpCode, call: Located): string | null {
       : `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time`;
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    return isQuietScope(call)
+    return isQuietScope(call) || nameOf(call.file, call.node) === 'store'
       ? null
       : 'The scope rolls its writes back after an error, and too much code reacts to that error to check it';
   }
+}
+
+/** The explicit form keeps the row of a message whose dispatch fails. */
+function findUndoneSend(code: PhpCode, store: Located): string | null {
+  const method = methodAround(store);
+  const dispatches = method === undefined ? [] : findOutboxCalls(method, /^dispatch$/);
+  const dispatch = dispatches.find(({ start }) => start >= store.node.end);
+  const reaction = dispatch && findThrownSendReaction(code, { file: store.file, node: dispatch });
+  return reaction === undefined
+    ? null
+    : `The stored message is sent later although ${describe(reaction)} may undo or repeat the work when its dispatch fails`;
 }
 
 /** The run time cannot tell a notice of a failure from the message about a write, and drops both after a rollback. */

@@ -61,6 +61,8 @@ const PHP: readonly Sign[] = [
   [5, ['Doctrine/Transactions'], /function undoOnError\(/],
   [5, ['Storage/LegacyNotes'], /function withdraw\(/],
   [5, ['Messenger/OutboxMiddleware', 'Messenger/OutboxSendersLocator'], /QuietSenders/],
+  [6, ['Outbox', 'Scope/QuietScope'], /\$recover\b/],
+  [6, ['Scope/QuietScopes', 'Scope/QuietPublish'], /allowRecovery/],
 ];
 
 /** Returns the files that keep the code below a level. A missing file does not, since it would be written as it is today. */

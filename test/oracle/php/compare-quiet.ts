@@ -40,11 +40,48 @@ function isInAbandonedTransaction({ old }: Runs, { step }: Message): boolean {
   return old.openTransactions > 0 && old.sent.some((each) => each.step === step && each.isInTransaction);
 }
 
+/** Returns the send that the broker has refused to the rewritten handler, and whether its event follows. */
+function refusalOf({ rewritten }: Runs): { readonly message: Message; readonly follows: boolean } | undefined {
+  const message = rewritten.sent.find(({ isRefused }) => isRefused);
+  return message && { message, follows: stepsOf(rewritten.relayed).includes(message.step) };
+}
+
+/** Whether a message was stored behind a failed send, and left to recovery. */
+function isBehindBacklog(runs: Runs, step: string): boolean {
+  const { sent, relayed } = runs.rewritten;
+  return refusalOf(runs)?.follows === true && stepsOf(relayed).includes(step) && !stepsOf(sent).includes(step);
+}
+
+/** Whether the handler reads the result of a send that stays in its place, or undoes its work when that fails. */
+function needsError(runs: Runs, step: string): boolean {
+  const isRead = all(runs.program.body).some(
+    (each) =>
+      each.kind === 'publish' &&
+      each.id === statementOf(step) &&
+      each.path === 'direct' &&
+      each.style === 'result-used',
+  );
+  const isUndone = runs.old.items.some((label) => /^undo s.* publish$/.test(label));
+  return (isRead || isUndone) && !isPhantom(runs, step) && !isPostponed(runs, step);
+}
+
+/** Whether anything in a handler could justify a scope that withdraws. A caller's `catch` does not. */
+function mayNeedError({ program }: Runs): boolean {
+  return all(program.body).some(
+    (each) =>
+      (each.kind === 'publish' && each.style === 'result-used') ||
+      (each.kind === 'try' && (each.ending === 'compensate' || each.ending === 'swallow')),
+  );
+}
+
 /** Returns the runs of the old handler of which the rewritten one has to match one; none if it has no counterpart. */
 function expectedOf(runs: Runs): readonly Outcome[] {
   const { stage, old, undisturbed, oldWithFailedSend } = runs;
   const [send, store] = [stepOf(runs, 'send'), stepOf(runs, 'outbox')];
   if (send !== undefined && stage === 'outbox-only' && isStored(runs, send)) return [undisturbed];
+  // A failed send has one outcome: the event and no error, or the error and no event.
+  const refusal = refusalOf(runs);
+  if (refusal !== undefined) return [refusal.follows ? undisturbed : old];
   if (send !== undefined) return isPhantom(runs, send) ? [old, undisturbed] : [old];
   if (store === undefined || stage === 'dual-publish') return [old];
   // At outbox-only the store takes the place of the send, and its error that of the broker.
@@ -69,7 +106,8 @@ function errorOf({ error }: Outcome, runs: Runs): string | boolean | null {
 function observations({ observed }: Outcome, runs: Runs): unknown {
   return observed.filter(
     ({ kind, step }) =>
-      kind === 'call' || !(isPhantom(runs, step) || (runs.stage === 'outbox-only' && isStored(runs, step))),
+      kind === 'call' ||
+      !(isPhantom(runs, step) || isBehindBacklog(runs, step) || (runs.stage === 'outbox-only' && isStored(runs, step))),
   );
 }
 
@@ -106,6 +144,23 @@ function breaksProtection(runs: Runs, { items, rows }: Snapshot): boolean {
 
 /** Each rule returns true if it is broken. */
 export const quietRules = {
+  'error-withheld': (runs: Runs) => {
+    const refusal = refusalOf(runs);
+    return refusal?.follows === true && needsError(runs, refusal.message.step);
+  },
+  'outage-fails-request': (runs: Runs) => {
+    const refusal = refusalOf(runs);
+    if (refusal === undefined || refusal.follows || refusal.message.isInTransaction) return false;
+    return isStored(runs, refusal.message.step) && !(runs.withdraws && mayNeedError(runs));
+  },
+  'overtakes-backlog': (runs: Runs) => {
+    const refusal = refusalOf(runs);
+    if (refusal?.follows !== true || runs.withdraws) return false;
+    const { sent } = runs.rewritten;
+    return sent
+      .slice(sent.indexOf(refusal.message) + 1)
+      .some((each) => isStored(runs, each.step) && !each.isInTransaction);
+  },
   'other-result': differs((outcome, runs) => [outcome.result, errorOf(outcome, runs)]),
   'other-rows': differs(({ items }) => items),
   'other-trigger-effects': differs(({ triggerEffects }) => triggerEffects),
@@ -119,16 +174,10 @@ export const quietRules = {
     return expected.length > 0 && expected.every((outcome) => accepted(outcome).some(isMissing));
   },
   'new-message': (runs: Runs) => {
-    const { rewritten, undisturbed } = runs;
+    const { sent, relayed } = runs.rewritten;
     const expected = expectedOf(runs);
-    const known = expected.flatMap(({ sent }) => stepsOf(sent));
-    // The messages that were stored together with one whose send failed are delivered later too.
-    const stored = rewritten.sent.some(({ isRefused }) => isRefused) ? stepsOf(undisturbed.sent) : [];
-    return (
-      expected.length > 0 &&
-      (rewritten.sent.some(({ step }) => !known.includes(step)) ||
-        rewritten.relayed.some(({ step }) => !known.includes(step) && !stored.includes(step)))
-    );
+    const known = expected.flatMap((outcome) => stepsOf(outcome.sent));
+    return expected.length > 0 && [...sent, ...relayed].some(({ step }) => !known.includes(step));
   },
   'sent-twice': ({ rewritten }: Runs) => new Set(stepsOf(rewritten.sent)).size < rewritten.sent.length,
   'other-content': ({ old, rewritten }: Runs) =>
@@ -152,7 +201,7 @@ export const quietRules = {
         !each.isRolledBack &&
         !isInAbandonedTransaction(runs, each) &&
         each.step !== stepOf(runs, 'outbox') &&
-        !(each.isRefused && runs.withdraws) &&
+        !(each.isRefused && (runs.withdraws || each.isInTransaction)) &&
         !stepsOf(runs.rewritten.relayed).includes(each.step),
     ),
   'announces-undone-work': ({ rewritten }: Runs) =>

@@ -117,6 +117,16 @@ final class Sql
         };
     }
 
+    /** Selects a key of the payload as text; empty if it is missing. */
+    public function payloadText(string $key): string
+    {
+        return match ($this->dialect()) {
+            'postgresql' => "COALESCE(CAST(payload AS json) ->> '$key', '')",
+            'mysql' => "COALESCE(JSON_UNQUOTE(JSON_EXTRACT(payload, '$.$key')), '')",
+            'sqlite' => "COALESCE(json_extract(payload, '$.$key'), '')",
+        };
+    }
+
     public function skipLocked(): string
     {
         return 'sqlite' === $this->dialect() ? '' : 'FOR UPDATE SKIP LOCKED';

@@ -76,14 +76,16 @@ final class QuietSenders
 
             return $envelope->last(EventIdStamp::class)->getEventId();
         };
-        $send = function (array $messages) use (&$envelope, $brokers, $names, $tracer, $traced): void {
+        $send = function (array $messages) use (&$envelope, &$publish, $brokers, $names, $tracer, $traced): void {
             $envelope = self::withMessage($envelope, $messages[0]);
             foreach ($names as $index => $name) {
                 $sendOne = fn(): Envelope => $this->legacySends->send($envelope, $brokers[$name], $name);
                 $envelope = $tracer->send([$traced[$index]], $sendOne) ?? $envelope;
+                array_shift($publish->destinations);
             }
         };
         $publish = QuietPublish::create($scope, [$message], $store, $send);
+        $publish->destinations = $names;
         $publish->postpone = $this->postponed[$message] ?? null;
         if (DeduplicationLocks::areTakenBy($envelope)) {
             $publish->undo = fn() => $this->locks->release($envelope);

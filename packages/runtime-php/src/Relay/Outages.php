@@ -31,10 +31,16 @@ final class Outages
         unset($this->outages[$destination]);
     }
 
+    /** Whether the destination is not to be tried now. */
+    public function isDown(string $destination): bool
+    {
+        return ($this->outages[$destination]['until'] ?? 0) > self::now();
+    }
+
     /** Returns whether the destination is not to be tried now, and if so lets the type wait. */
     public function holdsBack(string $destination, string $type): bool
     {
-        if (($this->outages[$destination]['until'] ?? 0) <= self::now()) {
+        if (!$this->isDown($destination)) {
             return false;
         }
 

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\Servers;
 use App\Outbox\Runtime\Messenger\Transports;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Storage\Destination;
@@ -31,14 +32,15 @@ final class Publisher
         'PhpAmqpLib\Exception\AMQPTimeoutException',
     ];
 
-    /** RabbitMQ closes the channel over a message that is too large. */
-    private const MESSAGE_FAULT = '/PRECONDITION_FAILED - message size/';
+    /** RabbitMQ closes the channel over a message that is too large. The Redis transport cannot encode some. */
+    private const MESSAGE_FAULT = '/PRECONDITION_FAILED - message size|^Malformed UTF-8|^Message delay is too big/';
 
     public function __construct(
         private Transports $transports,
         private Whitelist $whitelist,
         private Transactions $transactions,
         private AmqpConfirms $confirms,
+        private ?Servers $servers = null,
     ) {}
 
     /** @return list<string> the names of the transports, or the type of the port */
@@ -53,6 +55,16 @@ final class Publisher
             throw new \RuntimeException(
                 'The message is routed to no transport. Add it to "framework.messenger.routing".',
             );
+    }
+
+    /** Throws an OtherServerException if the message was stored for another broker. */
+    public function assertServer(Envelope $envelope, Destination $destination, string $target): void
+    {
+        if (null !== $destination->server) {
+            // The address is known once the transport has been built.
+            $this->transports->get($target, $envelope);
+            $this->servers?->assertSame($target, $destination->server);
+        }
     }
 
     public function publish(Envelope $envelope, Destination $destination, string $target): void
@@ -81,8 +93,13 @@ final class Publisher
      */
     public function reconnects(Envelope $envelope, Destination $destination, string $target): bool
     {
-        return null === $destination->port &&
-            null !== AmqpConfirms::findTransport($this->transports->get($target, $envelope));
+        try {
+            return null === $destination->port &&
+                null !== AmqpConfirms::findTransport($this->transports->get($target, $envelope));
+        } catch (\Exception) {
+            // A transport that connects when it is built is built again for each try.
+            return true;
+        }
     }
 
     public static function isOutage(\Throwable $error): bool

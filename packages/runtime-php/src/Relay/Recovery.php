@@ -5,10 +5,12 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\RecoveryMode;
+use App\Outbox\Runtime\Storage\Backlog;
 use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
 use App\Outbox\Runtime\Storage\LegacyNotes;
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
+use Psr\Log\LoggerInterface;
 
 /** One turn of the relay in a project that has recovery. It also closes the rows that need no send, and purges. */
 final class Recovery
@@ -22,6 +24,8 @@ final class Recovery
         private Relay $relay,
         private DoctrineOutboxRepository $table,
         private EntityManagerInterface $entityManager,
+        private Backlog $backlog,
+        private ?LoggerInterface $logger = null,
     ) {}
 
     /**
@@ -47,7 +51,8 @@ final class Recovery
 
     private function recover(RelayOptions $options, \Closure $shouldStop, bool $isLastTry): int
     {
-        // The only query while there is nothing to do.
+        // These two are the only queries while there is nothing to do.
+        $hasBacklog = [] !== $this->backlog->findDestinations();
         $rows = $this->table->findNoted(self::ROWS_PER_STATEMENT, $options->graceMs, $this->relay->skippedTypes());
         $routed = array_filter($rows, fn(array $row): bool => $this->relay->isKnown($row['type']));
         $settled = array_filter(
@@ -56,9 +61,32 @@ final class Recovery
         );
         $this->table->close(array_column($settled, 'id'), $options->clearsSent);
         $unconfirmed = \count($routed) - \count($settled);
-        $fetched = $unconfirmed > 0 ? $this->relay->relayBatch($options, $shouldStop, $isLastTry) : 0;
+        if (0 === $unconfirmed && !$hasBacklog) {
+            return \count($rows);
+        }
+        $handled = $this->giveUpExpired($options) ?: $this->relay->relayBatch($options, $shouldStop, $isLastTry);
 
-        return \count($rows) - $unconfirmed + $fetched;
+        return \count($rows) - $unconfirmed + $handled;
+    }
+
+    /** Returns the number of rows that it found. An old row may come from a restored dump. */
+    private function giveUpExpired(RelayOptions $options): int
+    {
+        $types = $this->table->findExpired(
+            self::ROWS_PER_STATEMENT,
+            $options->maxAgeHours,
+            $this->relay->unknownTypes(),
+        );
+        $ids = array_keys(array_filter($types, [$this->relay, 'isKnown']));
+        $reason = "older than $options->maxAgeHours hours. To send it all the same, run 'outboxify ops retry'";
+        $this->table->giveUp($ids, LegacyNotes::NOT_CONFIRMED . "; $reason");
+        if ([] !== $ids) {
+            $this->logger?->error("Recovery has given up {count} of its messages, each $reason.", [
+                'count' => \count($ids),
+            ]);
+        }
+
+        return \count($types);
     }
 
     private function purgeIfDue(): int

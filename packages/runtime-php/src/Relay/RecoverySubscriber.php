@@ -6,7 +6,6 @@ namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\RecoveryMode;
-use App\Outbox\Runtime\Scope\ScopeSwitch;
 use Psr\Container\ContainerInterface;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
@@ -65,9 +64,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
 
     private function isOff(): bool
     {
-        return !RecoveryMode::isPresent() ||
-            'off' === ScopeSwitch::readVariable('OUTBOX_RECOVERY') ||
-            'test' === $this->kernel?->getEnvironment();
+        return !RecoveryMode::isPresent() || RecoveryMode::isOff($this->kernel?->getEnvironment());
     }
 
     private function start(): RelayOptions

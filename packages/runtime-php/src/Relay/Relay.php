@@ -4,7 +4,9 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Relay;
 
+use App\Outbox\Runtime\Messenger\OtherServerException;
 use App\Outbox\Runtime\Routing\Whitelist;
+use App\Outbox\Runtime\Storage\Backlog;
 use App\Outbox\Runtime\Storage\Destination;
 use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
 use App\Outbox\Runtime\Storage\LegacyNotes;
@@ -56,6 +58,7 @@ final class Relay
         private ?Sampling $backPressure = null,
         private ?LoggerInterface $logger = null,
         private ?Leader $leader = null,
+        private ?Backlog $backlog = null,
     ) {}
 
     /** Throws if the options cannot work. */
@@ -126,6 +129,9 @@ final class Relay
                     $this->table->clearPayloads([...$sent, ...array_column($dropped, 'id')]);
                 }
                 $this->recordFailures($options);
+                if ($options->recovers) {
+                    $this->backlog?->renew($this->unknownTypes());
+                }
 
                 return \count($rows);
             });
@@ -150,7 +156,13 @@ final class Relay
     /** @return list<string> the types that have no route, or whose broker is down */
     public function skippedTypes(): array
     {
-        return [...array_keys($this->unknownTypes), ...$this->outages->waitingTypes()];
+        return [...$this->unknownTypes(), ...$this->outages->waitingTypes()];
+    }
+
+    /** @return list<string> the types that have been found to have no route */
+    public function unknownTypes(): array
+    {
+        return array_keys($this->unknownTypes);
     }
 
     /** Whether the type has a route. One that has none is logged, and skipped from then on. */
@@ -189,7 +201,23 @@ final class Relay
             ? $this->table->fetchUnconfirmed($limit, $options->graceMs, $exceptTypes)
             : $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes);
 
-        return array_map(static fn(OutboxRow $row): array => [$row, $row->id], $rows);
+        return array_map(
+            static fn(OutboxRow $row): array => [$row, $row->waitsFor ?? $row->id],
+            $options->recovers ? [...$this->claimBacklogs($limit), ...$rows] : $rows,
+        );
+    }
+
+    /** @return list<OutboxRow> */
+    private function claimBacklogs(int $limit): array
+    {
+        $rows = [];
+        foreach ($this->backlog?->findDestinations() ?? [] as $destination) {
+            if (!$this->outages->isDown($destination)) {
+                array_push($rows, ...$this->backlog->claim($destination, $limit, $this->unknownTypes()));
+            }
+        }
+
+        return $rows;
     }
 
     private function relay(OutboxRow $row, RelayOptions $options): bool
@@ -198,6 +226,10 @@ final class Relay
             if (!$this->isKnown($row->type) || !$this->publish($row, $options)) {
                 return false;
             }
+        } catch (OtherServerException $error) {
+            $this->skipServer($error);
+
+            return false;
         } catch (\Throwable $error) {
             $this->noteFailure($row, $error, $options);
 
@@ -213,6 +245,13 @@ final class Relay
         }
 
         return true;
+    }
+
+    private function skipServer(OtherServerException $error): void
+    {
+        if ($this->table->skipServer($error->description)) {
+            $this->logger?->warning($error->getMessage());
+        }
     }
 
     /**
@@ -239,38 +278,68 @@ final class Relay
     {
         [$envelope, $destination] = $this->factory->restore($row);
         $isComplete = true;
-        foreach ($this->publisher->targetsOf($envelope, $destination) as $target) {
+        $targets = $this->publisher->targetsOf($envelope, $destination);
+        // While a row waits for one target, no worker repeats it to the others.
+        foreach (array_unique([...array_intersect($targets, [$row->waitsFor]), ...$targets]) as $target) {
             if (isset($this->delivered[$row->id][$target])) {
                 continue;
             }
-            if ($this->outages->holdsBack($target, $row->type)) {
-                $isComplete = false;
-                continue;
-            }
-            $error = $this->trySend($row, $envelope, $destination, $target);
-            if (
-                null !== $error &&
-                $this->isInDoubt($row, $target, $options) &&
-                $this->takesAnother($target, $options)
-            ) {
-                $isComplete = $this->sendSuspect($row, $envelope, $destination, $target, $options) && $isComplete;
-            } elseif (null !== $error) {
-                $delay = $this->noteOutage($row, $target, $error, $options);
-                $this->needsRestart =
-                    $this->needsRestart ||
-                    ($delay * 1000 >= $options->brokerWaitMaxMs &&
-                        !$this->publisher->reconnects($envelope, $destination, $target));
-                $isComplete = false;
+            $isComplete = $this->publishTo($row, $envelope, $destination, $target, $options) && $isComplete;
+            if (!$isComplete && null !== $row->waitsFor) {
+                $this->moveBacklogRow($row, $target);
+                break;
             }
         }
 
         return $isComplete;
     }
 
-    /** Returns the error if it looks like an outage. Any other is thrown. */
-    private function trySend(OutboxRow $row, Envelope $envelope, Destination $destination, string $target): ?\Throwable
+    /** A row that has got through to one target must not hold that up while another is down. */
+    private function moveBacklogRow(OutboxRow $row, string $target): void
     {
+        if ($target !== $row->waitsFor && $this->outages->isDown($target)) {
+            $this->backlog->add([$row->id], $target);
+        }
+    }
+
+    private function publishTo(
+        OutboxRow $row,
+        Envelope $envelope,
+        Destination $destination,
+        string $target,
+        RelayOptions $options,
+    ): bool {
+        if ($this->outages->holdsBack($target, $row->type)) {
+            return false;
+        }
+        $error = $this->trySend($row, $envelope, $destination, $target, $options);
+        if (null === $error) {
+            return true;
+        }
+        if ($this->isInDoubt($row, $target, $options) && $this->takesAnother($target, $options)) {
+            return $this->sendSuspect($row, $envelope, $destination, $target, $options);
+        }
+        $delay = $this->noteOutage($row, $target, $error, $options);
+        $this->needsRestart =
+            $this->needsRestart ||
+            ($delay * 1000 >= $options->brokerWaitMaxMs &&
+                !$this->publisher->reconnects($envelope, $destination, $target));
+
+        return false;
+    }
+
+    /** Returns the error if it looks like an outage. Any other is thrown. */
+    private function trySend(
+        OutboxRow $row,
+        Envelope $envelope,
+        Destination $destination,
+        string $target,
+        RelayOptions $options,
+    ): ?\Throwable {
         try {
+            if ($options->recovers) {
+                $this->publisher->assertServer($envelope, $destination, $target);
+            }
             $this->publisher->publish($envelope, $destination, $target);
         } catch (\Throwable $error) {
             return Publisher::isOutage($error) ? $error : throw $error;
@@ -300,20 +369,34 @@ final class Relay
     {
         $next = [];
         foreach ($this->fetch($options->batchSize + self::PROBE_ROWS, $options) as [$row, $aggregate]) {
-            if (!isset($this->seen[$row->id])) {
+            if (null !== $row->waitsFor) {
+                // Only a row about something else may pass the first of a backlog.
+                $next["$row->aggregateType $row->aggregateId"] ??= $row;
+            } elseif (!isset($this->seen[$row->id])) {
                 $next[$aggregate] ??= $row;
             }
         }
-        $others = array_filter($next, fn(OutboxRow $row): bool => !isset($this->delivered[$row->id][$target]));
+        $others = array_filter(
+            $next,
+            fn(OutboxRow $row): bool => !isset($this->seen[$row->id]) && !isset($this->delivered[$row->id][$target]),
+        );
         // The next row may have the same fault, so chance decides. Rows that have not failed yet come first.
         shuffle($others);
         usort($others, static fn(OutboxRow $one, OutboxRow $other): int => $one->attempts <=> $other->attempts);
         foreach ($others as $row) {
             try {
                 [$envelope, $destination] = $this->factory->restore($row);
-                if (\in_array($target, $this->publisher->targetsOf($envelope, $destination), true)) {
-                    return null === $this->trySend($row, $envelope, $destination, $target);
+                $targets = $this->publisher->targetsOf($envelope, $destination);
+                if (!\in_array($target, $targets, true)) {
+                    continue;
                 }
+                $isTaken = null === $this->trySend($row, $envelope, $destination, $target, $options);
+                if ($isTaken && null !== $row->waitsFor && [$target] === $targets) {
+                    // Its turn may come in another worker, which would send it again.
+                    $this->table->markRecovered([$row->id]);
+                }
+
+                return $isTaken;
             } catch (\Throwable) {
                 // That row has a fault of its own, which is counted in its turn.
             }
@@ -330,7 +413,7 @@ final class Relay
         string $target,
         RelayOptions $options,
     ): bool {
-        $error = $this->trySend($row, $envelope, $destination, $target);
+        $error = $this->trySend($row, $envelope, $destination, $target, $options);
         if (!($error instanceof RefusedException)) {
             return null === $error ? true : throw $error;
         }

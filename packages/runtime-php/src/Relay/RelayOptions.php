@@ -34,6 +34,7 @@ final class RelayOptions
         /** Only rows whose own send was not confirmed are sent. */
         public bool $recovers,
         public int $graceMs,
+        public int $maxAgeHours = 24,
     ) {
         $this->logsOutageOnce = $recovers;
         if ('redis' === $leader && 1 !== preg_match('/^(redis|valkey)s?:/', $leaderUrl)) {
@@ -86,6 +87,7 @@ final class RelayOptions
             'on' === $word('OUTBOX_CLEAR_SENT', 'off', 'on'),
             $recovers,
             $graceMs,
+            $number('OUTBOX_RECOVERY_MAX_AGE_HOURS', 24),
         );
     }
 

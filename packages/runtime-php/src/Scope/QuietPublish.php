@@ -10,6 +10,9 @@ final class QuietPublish
     /** @var array<array-key, string> the rows that were stored, with the keys of $messages */
     public array $rowIds = [];
 
+    /** @var list<string> the transports, or the port, that do not have the messages yet */
+    public array $destinations = [];
+
     /** Undoes what the dispatch did besides the send, if its work is rolled back. */
     public ?\Closure $undo = null;
 
@@ -53,6 +56,14 @@ final class QuietPublish
     public function isStored(): bool
     {
         return \count($this->rowIds) === \count($this->messages);
+    }
+
+    /** From now on, an outage or a backlog leaves the direct send to recovery. */
+    public function allowRecovery(): void
+    {
+        if (null !== $this->send && null !== $this->scope->sendOrLeave) {
+            $this->send = fn(array $messages) => ($this->scope->sendOrLeave)($this, $messages);
+        }
     }
 
     /** Returns a later call of $send, with the messages as they are now. */

@@ -18,12 +18,19 @@ final class QuietScope
         public bool $inTransaction,
         public bool $withdraw,
         public bool $hold,
+        public bool $recover = false,
     ) {}
 
     /** @internal */
     public static function create(\Closure $run, mixed ...$options): self
     {
         return new self($run, ...$options);
+    }
+
+    /** @internal whether the code never gets the error of a send whose event follows */
+    public function hasOneOutcome(): bool
+    {
+        return $this->recover || $this->withdraw;
     }
 
     /**

@@ -65,6 +65,9 @@ final class QuietScopes
 
     public function publish(QuietPublish $publish): void
     {
+        if ($publish->scope->quiet->recover && !$publish->scope->quiet->withdraw) {
+            $publish->allowRecovery();
+        }
         $flushing = array_filter($this->scopes->quiet, [$publish, 'waitsForFlushIn']);
         if ([] !== $flushing && 0 === end($flushing)->level && null === $publish->postpone) {
             // In a loop, the batch before this one is complete.
@@ -100,7 +103,7 @@ final class QuietScopes
         $send = function () use (&$due, $call): mixed {
             $this->scopes->sendCommitted();
             for (; [] !== $due; array_shift($due)) {
-                $due[0][1]();
+                $this->sendDue(...$due[0]);
             }
 
             return $call?->__invoke();
@@ -110,7 +113,7 @@ final class QuietScopes
         } catch (\Throwable $error) {
             foreach ($due as [$publish]) {
                 $this->legacySends->noteFailed($publish->rowIds);
-                if ($publish->scope->quiet->withdraw) {
+                if ($publish->scope->quiet->hasOneOutcome()) {
                     $this->withdraw($publish);
                 }
             }
@@ -128,6 +131,22 @@ final class QuietScopes
         foreach ($dropped as $publish) {
             $this->withdraw($publish);
             $publish->undo?->__invoke();
+        }
+    }
+
+    /** The code gets the error of a send only if the event does not follow. */
+    private function sendDue(QuietPublish $publish, \Closure $send): void
+    {
+        try {
+            $send();
+        } catch (\Throwable $error) {
+            if (!$publish->scope->quiet->recover || $this->withdraw($publish)) {
+                throw $error;
+            }
+            $this->logger?->error('Could not send a message that stays in the outbox: {error}', [
+                'error' => $error->getMessage(),
+                'exception' => $error,
+            ]);
         }
     }
 
@@ -217,6 +236,9 @@ final class QuietScopes
     /** The work has gone on as if the message were sent, so a failure is logged and left to the relay. */
     private function sendAfterCommit(QuietPublish $publish): void
     {
+        if ($publish->scope->quiet->hasOneOutcome()) {
+            $publish->allowRecovery();
+        }
         $sends = null === $publish->send ? [] : [$publish->defer($publish->send, true)];
         if (null !== $publish->undo && $publish->isStored()) {
             $sends[] = DeferredSend::onRollback(reset($publish->messages), reset($publish->rowIds), $publish->undo);
@@ -252,19 +274,26 @@ final class QuietScopes
         });
     }
 
-    private function withdraw(QuietPublish $publish): void
+    /** Returns false if a row stays, or if a relay has sent it. */
+    private function withdraw(QuietPublish $publish): bool
     {
+        if ([] === $publish->rowIds) {
+            return true;
+        }
+        $delete = fn() => $this->transactions->undoOnError(fn() => ($publish->scope->delete)($publish->rowIds));
         try {
-            if ([] !== $publish->rowIds) {
-                $delete = fn() => $this->transactions->undoOnError(fn() => ($publish->scope->delete)($publish->rowIds));
-                null === $this->scopes->held ? $delete() : $this->scopes->held->run(false, $delete);
-            }
+            $isGone = null === $this->scopes->held ? $delete() : $this->scopes->held->run(false, $delete);
+            $publish->rowIds = $isGone ? [] : $publish->rowIds;
+
+            return $isGone;
         } catch (\Throwable $error) {
             $this->logger?->error('Could not withdraw the outbox rows {ids}, so the relay will send them: {error}', [
                 'ids' => implode(', ', $publish->rowIds),
                 'error' => $error->getMessage(),
                 'exception' => $error,
             ]);
+
+            return false;
         }
     }
 }

@@ -33,8 +33,11 @@ final class Scope
     /** The options of a quiet scope. */
     public ?QuietScope $quiet = null;
 
-    /** Of a quiet scope: deletes the outbox rows with these ids. */
+    /** Of a quiet scope: deletes the outbox rows with these ids, and returns whether all are gone. */
     public ?\Closure $delete = null;
+
+    /** Of a quiet scope: sends the messages of a QuietPublish, or leaves them to recovery. */
+    public ?\Closure $sendOrLeave = null;
 
     /** @param class-string[] $messageClasses */
     private function __construct(

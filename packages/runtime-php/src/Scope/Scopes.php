@@ -149,6 +149,14 @@ final class Scopes
         return $work();
     }
 
+    /** Hides the outbox's own statements from the trace, and from a quiet scope that is still open. */
+    public function runAside(\Closure $work): mixed
+    {
+        $held = $this->held;
+
+        return $this->tracer->untraced(null === $held ? $work : static fn() => $held->aside($work));
+    }
+
     public function afterCommit(callable $call): void
     {
         if ($this->ownsTransaction()) {
@@ -248,7 +256,8 @@ final class Scopes
                 [$traced],
                 fn() => $this->legacySends->send(new Envelope($messages[0], $stamps), $sender, $transport),
             );
-            $this->defer([$envelope->getMessage()], [$this->rowOf($envelope)], $send);
+            [$messages, $rowIds] = [[$envelope->getMessage()], [$this->rowOf($envelope)]];
+            $this->defer($messages, $rowIds, $this->allowRecovery($transport, $messages, $rowIds, $send));
         }
 
         return $envelope;
@@ -260,8 +269,13 @@ final class Scopes
      * @param \Closure(object[]): mixed        $send
      * @param array<TracedMessage|null>        $traced   with the keys of $messages
      */
-    public function capturePortCall(array $messages, \Closure $store, \Closure $send, array $traced = []): void
-    {
+    public function capturePortCall(
+        string $port,
+        array $messages,
+        \Closure $store,
+        \Closure $send,
+        array $traced = [],
+    ): void {
         if (!$this->isOpen()) {
             throw new \LogicException('Outbox::publishThrough() must be called inside dualPublish() or storeOnly().');
         }
@@ -278,12 +292,11 @@ final class Scopes
                 unset($traced[$key]);
             }
         }
-        $this->defer($toSend, $rowIds, function (array $messages) use ($send, $stamps, $traced): void {
-            $this->legacySends->callPort(
-                $stamps,
-                fn() => $this->tracer->send($traced, static fn() => $send($messages)),
-            );
-        });
+        $call = fn(array $messages) => $this->legacySends->callPort(
+            $stamps,
+            fn() => $this->tracer->send($traced, static fn() => $send($messages)),
+        );
+        $this->defer($toSend, $rowIds, $this->allowRecovery($port, $toSend, $rowIds, $call));
     }
 
     /**
@@ -383,6 +396,20 @@ final class Scopes
         $stamp = $envelope->last(EventIdStamp::class);
 
         return null !== $stamp && isset($this->stored[$stamp]) ? $stamp->getEventId() : null;
+    }
+
+    /** A quiet scope inside an inbox, or inside one transaction, still leaves an outage to recovery. */
+    private function allowRecovery(string $destination, array $messages, array $rowIds, \Closure $send): \Closure
+    {
+        $listing = [] === $messages ? null : $this->findListing($messages[0]);
+        if (true !== $listing?->quiet?->hasOneOutcome()) {
+            return $send;
+        }
+        $publish = QuietPublish::create($listing, $messages, static fn() => null, $send);
+        [$publish->rowIds, $publish->destinations] = [array_filter($rowIds), [$destination]];
+        $publish->allowRecovery();
+
+        return $publish->send;
     }
 
     private function defer(array $messages, array $rowIds, \Closure $send): void

@@ -7,6 +7,9 @@ namespace App\Outbox\Runtime\Storage;
 /** Where a stored message goes: to transports of Messenger, or to a method of one of the application's ports. */
 final class Destination
 {
+    /** The addresses of the transports' brokers, as Servers describes them. */
+    public ?string $server = null;
+
     /** @param list<string> $transports */
     private function __construct(public array $transports, public ?string $port, public ?string $method) {}
 
@@ -23,14 +26,17 @@ final class Destination
 
     public static function fromPayload(array $payload): self
     {
-        return new self($payload['transports'] ?? [], $payload['port'] ?? null, $payload['method'] ?? null);
+        $destination = new self($payload['transports'] ?? [], $payload['port'] ?? null, $payload['method'] ?? null);
+        $destination->server = $payload['server'] ?? null;
+
+        return $destination;
     }
 
     /** Debezium's connector routes by `transports`, which has to stay the last and longest key of the payload. */
     public function toPayload(): array
     {
         return null === $this->port
-            ? ['transports' => $this->transports]
+            ? array_filter(['server' => $this->server]) + ['transports' => $this->transports]
             : ['port' => $this->port, 'method' => $this->method];
     }
 }

@@ -20,11 +20,17 @@ final class DoctrineOutboxRepository implements OutboxRepository
     private const AGGREGATE_TYPE = StorageSettings::OUTBOX_AGGREGATE_TYPE_COLUMN;
     private const AGGREGATE_ID = StorageSettings::OUTBOX_AGGREGATE_ID_COLUMN;
 
+    /** Unconfirmed, and in no backlog. */
+    private const IS_ADRIFT = '(' . LegacyNotes::IS_UNCONFIRMED . ' AND NOT (' . LegacyNotes::IS_WAITING . '))';
+
     /** A longer payload is read only when its turn comes, so that a batch stays within PHP's memory limit. */
     private const MAX_INLINE_LENGTH = 32_000;
 
     private string $typeColumn = StorageSettings::OUTBOX_TYPE_COLUMN;
     private string $aggregateColumns = self::AGGREGATE_TYPE . ', ' . self::AGGREGATE_ID;
+
+    /** @var array<string, string> as SQL literals */
+    private array $skippedServers = [];
 
     public function __construct(
         private EntityManagerInterface $entityManager,
@@ -132,7 +138,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     {
         return $this->lock(
             $this->sql->tableByStatus(self::TABLE),
-            "{$this->isPast($graceMs)} AND " . LegacyNotes::IS_UNCONFIRMED . " {$this->oldest($limit, $exceptTypes)}",
+            "{$this->isPast($graceMs)} AND " . self::IS_ADRIFT . " {$this->oldest($limit, $exceptTypes)}",
             array_values($exceptTypes),
         );
     }
@@ -151,7 +157,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             FROM {$this->sql->tableByStatus(self::TABLE)}
             WHERE status = 'pending' AND {$this->isPast($graceMs)}
             AND (last_error IN (?, ?) OR " .
-                LegacyNotes::IS_UNCONFIRMED .
+                self::IS_ADRIFT .
                 ") {$this->oldest($limit, $exceptTypes)}",
             [LegacyNotes::SENT, LegacyNotes::CANNOT_BE_CONFIRMED, ...array_values($exceptTypes)],
         );
@@ -160,6 +166,45 @@ final class DoctrineOutboxRepository implements OutboxRepository
             static fn(array $row): array => ['id' => EventId::fromHex($row[0]), 'type' => $row[1], 'note' => $row[2]],
             $rows,
         );
+    }
+
+    /**
+     * Returns the unconfirmed rows that have been due for longer than $hours. A retry starts that time again.
+     *
+     * @param string[] $exceptTypes
+     *
+     * @return array<string, string> their types by id
+     */
+    public function findExpired(int $limit, int $hours, array $exceptTypes): array
+    {
+        $before = $this->now(-$hours * 3600);
+        $rows = $this->connection()->fetchAllNumeric(
+            "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn FROM {$this->sql->tableByStatus(self::TABLE)}
+            WHERE status = 'pending' AND occurred_at < $before AND " .
+                LegacyNotes::IS_UNCONFIRMED .
+                "
+            AND (available_at < $before OR " .
+                LegacyNotes::IS_WAITING .
+                ") {$this->oldest($limit, $exceptTypes)}",
+            array_values($exceptTypes),
+        );
+
+        return array_combine(array_map([EventId::class, 'fromHex'], array_column($rows, 0)), array_column($rows, 1));
+    }
+
+    /** @param string[] $ids */
+    public function giveUp(array $ids, string $note): void
+    {
+        $this->update($ids, "status = 'failed', last_error = ?", [$note], "AND status = 'pending'");
+    }
+
+    /** Leaves out, from now on, the rows that describe their servers so. Returns whether that is new. */
+    public function skipServer(string $description): bool
+    {
+        $isNew = !isset($this->skippedServers[$description]);
+        $this->skippedServers[$description] = $this->connection()->quote($description);
+
+        return $isNew;
     }
 
     /**
@@ -285,17 +330,24 @@ final class DoctrineOutboxRepository implements OutboxRepository
         );
     }
 
-    /** Ends a condition. It has a placeholder for each type. */
-    private function oldest(int $limit, array $exceptTypes): string
+    /** @internal continues a condition. It has a placeholder for each type */
+    public function excluding(array $types): string
     {
-        $types =
-            [] === $exceptTypes
-                ? ''
-                : "AND $this->typeColumn NOT IN (" . implode(', ', array_fill(0, \count($exceptTypes), '?')) . ')';
+        $except = static fn(string $value, array $list): string => [] === $list
+            ? ''
+            : " AND $value NOT IN (" . implode(', ', $list) . ')';
+
+        return $except($this->typeColumn, array_fill(0, \count($types), '?')) .
+            $except($this->sql->payloadText('server'), $this->skippedServers);
+    }
+
+    /** @internal ends a condition. It has a placeholder for each type */
+    public function oldest(int $limit, array $exceptTypes): string
+    {
         // InnoDB's index ends with the id already. To sort by it, MySQL would read and lock the whole backlog.
         $order = $this->sql->isMysql() ? 'occurred_at' : 'occurred_at, id';
 
-        return "$types ORDER BY $order LIMIT $limit";
+        return "{$this->excluding($exceptTypes)} ORDER BY $order LIMIT $limit";
     }
 
     /** The stored times are rounded down, so a row may look up to a second older than it is. */

@@ -26,6 +26,10 @@ final class LegacyNotes
     /** A failed recovery adds its reason to the note. */
     public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
 
+    /** A row of a backlog has its destination after this, in quotes. */
+    public const WAITS_FOR = self::NOT_CONFIRMED . '; waits for ';
+    public const IS_WAITING = "last_error LIKE '" . self::WAITS_FOR . "%'";
+
     private const TABLE = StorageSettings::OUTBOX_TABLE;
 
     public function __construct(

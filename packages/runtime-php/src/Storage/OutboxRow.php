@@ -10,6 +10,9 @@ final class OutboxRow
     /** What the row is inserted with in `last_error`: see LegacyNotes. */
     public ?string $legacyNote = null;
 
+    /** The transport or port in whose backlog recovery has found the row. */
+    public ?string $waitsFor = null;
+
     private ?\Closure $readPayload = null;
 
     private function __construct(

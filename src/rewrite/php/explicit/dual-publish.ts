@@ -10,13 +10,14 @@ import { Injector } from '../scoped/injection.js';
 import { describeSubject, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { findRegions } from '../trace/regions.js';
 import { hasOwnMiddleware, isAlsoSynchronous } from '../trace/routing.js';
+import { findThrownSendReaction } from '../rules/reactions.js';
 import { checkGeneratedCode } from '../rules/service.js';
 import { blocked, checkScope, isBlocked, readFunction, toResult } from '../scoped/scope.js';
 import { closureHead, planCaptures, surround } from '../source/closure.js';
 import { isBlock } from '../source/flow.js';
 import { Imports } from '../source/imports.js';
 import { indentAt, insert, quote, replace, startsLine } from '../source/layout.js';
-import { argumentsOf, findAll, isCall, nameOf, type Located, type PhpFile } from '../source/nodes.js';
+import { argumentsOf, describe, findAll, isCall, nameOf, type Located, type PhpFile } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
 import { toRegion, type Region } from '../source/region.js';
@@ -45,6 +46,12 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
     refuse(
       'transaction-shape',
       `${describeSubject(plan)} does not call 'flush' and then 'dispatch' as statements of one block, with only the message built between them.`,
+    );
+  const reaction = findThrownSendReaction(code, { file: narrow.file, node: shape.dispatch });
+  if (reaction !== undefined)
+    refuse(
+      'transaction-shape',
+      `${describe(reaction)} may undo or repeat the work when the send fails, and recovery would still send the stored message. Leave out '--form explicit'.`,
     );
   const region = withPersists(narrow, shape.manager);
   const scopePlan = toScopePlan(plan, handler, region, findings);

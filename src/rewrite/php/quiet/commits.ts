@@ -3,7 +3,6 @@ import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../rules/flushes.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { useOf } from '../rules/sends.js';
 import type { Captures } from '../source/closure.js';
 import { ancestorsOf, contains, findAll } from '../source/nodes.js';
 import type { Region } from '../source/region.js';
@@ -20,6 +19,7 @@ import {
   type Step,
 } from '../trace/steps.js';
 import { isUnresolved } from './barriers.js';
+import { isResultUsed } from './failed-sends.js';
 import { leadsTo } from './order.js';
 import { statementOf, type Span } from './spans.js';
 
@@ -124,10 +124,7 @@ function canWait(
   const isCaught = triesAround(publish).some(
     (each) => isIn(region, each) && childrenOfType(each.node, 'catch_clause').length > 0,
   );
-  const isRead =
-    levelsOf(publish)
-      .map(useOf)
-      .findLast((use) => use !== 'returned') !== 'discarded';
+  const isRead = isResultUsed(levelsOf(publish));
   const changesState =
     steps.some((step) => step.kind === 'change' && isIn(region, step) && leadsTo(publish, step)) ||
     findAll(region.statements, (node) => node.start > root.start && assignedProperty(node) !== undefined).length > 0;

@@ -8,7 +8,6 @@ import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
 import { isToOwnDatabase, needsOnlyTransaction, QUIET_OWN_DATABASE } from '../rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-state.js';
-import { findSendReaction } from '../rules/reactions.js';
 import { requireQuietScope } from '../rules/run-time.js';
 import { checkClosures, checkLaterChange, checkResult } from '../rules/sends.js';
 import { checkGeneratedCode } from '../rules/service.js';
@@ -35,10 +34,11 @@ import { referenceTakers } from '../source/references.js';
 import { toRegion } from '../source/region.js';
 import { messageClass } from '../trace/message-class.js';
 import { anchorOf, hasOuterTransaction, isInInbox } from '../trace/regions.js';
-import { publishesAmong, rootOf, viaText, type Step } from '../trace/steps.js';
+import { levelsOf, publishesAmong, rootOf, viaText, type Step } from '../trace/steps.js';
 import { surveyFrom } from '../trace/traces.js';
 import { findBarriers } from './barriers.js';
 import { isIn, planCommits, sendsInPlace, type Commits } from './commits.js';
+import { chooseOutcome, type SendOutcome } from './failed-sends.js';
 import { checkFailureNotice } from './failure-notices.js';
 import { findProtection, type Protected } from './protection.js';
 import { findQuietRegions, findSpans, withClearPositions, type Span } from './spans.js';
@@ -70,7 +70,7 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   const reached = withUntracedWrites(survey, handler, spans, findProtection(survey, commits, barriers));
   const { protection, places } = reached;
   const scopes = planned.map(({ region, captures, commits: own }) => {
-    const scope = checkQuietScope(survey, handler, own, calls);
+    const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
     const edits = [
       ...wrapRegion(region, captures, [
@@ -89,10 +89,14 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   ];
   if (protection === 'gap' && method === 'dualPublish') askAboutGap(survey, commits, reached);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
-  if (verdict.reasons.length === 0) requireQuietScope(plan);
+  if (verdict.reasons.length === 0)
+    requireQuietScope(plan, scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope');
   const result = isBlocked(plan)
     ? blocked(plan, renderSnippet(findings))
-    : toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(survey, spans));
+    : toResult(plan, [...imports.edits(), ...edits], scopes, [
+        ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
+        ...describeChange(survey, spans),
+      ]);
   return withProtection(result, protection, places[0] && describe(places[0]));
 }
 
@@ -139,12 +143,19 @@ interface QuietScope extends StoredCalls {
   readonly isTogether: boolean;
   readonly afterFlush: readonly string[];
   readonly isInTransaction: boolean;
-  readonly withdraws: boolean;
+  /** Undefined if the scope sends nothing that it stores. */
+  readonly outcome: SendOutcome | undefined;
   readonly holds: boolean;
 }
 
+interface HandlerCalls extends StoredCalls {
+  readonly method: ScopeMethod;
+  /** The handler's steps, with those inside the stored calls. */
+  readonly steps: readonly Step[];
+}
+
 /** Applies the rules that still hold where nothing is rolled back or moved, and returns the scope's options. */
-function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, calls: StoredCalls): QuietScope {
+function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, calls: HandlerCalls): QuietScope {
   const { code, verdict } = survey;
   const { region, spans } = commits;
   const findings = survey.findings.filter(
@@ -170,19 +181,20 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     const type = messageClass(code, step, 0);
     return type === null || code.project.lineage(type).some((name) => messages.includes(name));
   };
-  for (const step of publishesAmong(plan.steps))
-    if (spans.some(({ publish }) => publish === step) || mayBeListed(step)) checkFailureNotice(survey, step, hasOuter);
+  const taken = publishesAmong(plan.steps).filter(
+    (step) => spans.some(({ publish }) => publish === step) || mayBeListed(step),
+  );
+  for (const step of taken) checkFailureNotice(survey, step, hasOuter);
   for (const span of spans) {
     checkClosures(plan, span.publish);
     checkLaterChange(plan, span.publish);
     if (span.position === 'ahead' || span.position === 'inside') checkResult(plan, span.publish);
   }
-  const senders = spans.filter((span) => sendsInPlace(plan, span));
-  const [reaction] = senders.flatMap(({ publish }) => findSendReaction(code, publish) ?? []);
-  if (reaction !== undefined)
-    verdict.notes.add(
-      `${describe(reaction)} may undo or repeat the work when a send fails. The scope then withdraws the message's row, so the relay does not deliver it.`,
-    );
+  const senders = taken.filter((step) => spans.every((span) => span.publish !== step || sendsInPlace(plan, span)));
+  // The step of a stored call stands for its whole publisher, whose own `catch` counts too.
+  const ways = senders
+    .flatMap((step) => [step, ...calls.steps.filter(({ index }) => index === step.index)])
+    .map(levelsOf);
   const afterFlush = spans
     .filter(({ position }) => position === 'ahead')
     .flatMap((span) => span.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
@@ -193,7 +205,7 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     afterFlush: [...new Set(afterFlush)],
     isInTransaction:
       hasOuter || spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
-    withdraws: reaction !== undefined,
+    outcome: calls.method === 'dualPublish' && messages.length > 0 ? chooseOutcome(code, ways) : undefined,
     holds: commits.obstacle === undefined,
   };
 }
@@ -210,7 +222,7 @@ function renderWrapper(
     ...(scope.isTogether ? ['together: true'] : []),
     ...(scope.afterFlush.length > 0 ? [`afterFlush: ${listOf(scope.afterFlush)}`] : []),
     ...(scope.isInTransaction ? ['inTransaction: true'] : []),
-    ...(scope.withdraws ? ['withdraw: true'] : []),
+    ...(scope.outcome === undefined ? [] : [`${scope.outcome.option}: true`]),
     ...(scope.holds ? [] : ['hold: false']),
     ...(scope.protection === 'all-writes' ? [] : [`protection: '${scope.protection}'`]),
   ];

@@ -4,14 +4,19 @@ import { ancestorsOf, contains, findOwn, isLoop, type Located } from '../source/
 import type { PhpCode } from '../trace/code.js';
 import { isUnknownCall } from '../trace/external-calls.js';
 import { outsideEffectOf } from '../trace/outside-effects.js';
-import { caughtTypes, isWrite, levelsOf, rethrows, rootOf, type Level, type Step } from '../trace/steps.js';
+import { caughtTypes, isWrite, rethrows, rootOf, type Step } from '../trace/steps.js';
 import { surveyOf } from '../trace/traces.js';
 import { callsOf, methodAround } from './callers.js';
 import { SEND_ERRORS } from './sends.js';
 
-/** Returns a `catch` or `finally` that reacts to a failed send, below the handler, in it or in a known caller. */
-export function findSendReaction(code: PhpCode, publish: Level): Located | undefined {
-  return findAround({ code, types: SEND_ERRORS, seen: new Set() }, levelsOf(publish).toReversed());
+/** Returns a `catch` that reacts to a failed send, in the handler or below it. `calls` lead from the handler to the send. */
+export function findSendReaction(code: PhpCode, calls: readonly Located[]): Located | undefined {
+  return findAround({ code, types: SEND_ERRORS, seen: null }, calls.toReversed());
+}
+
+/** Returns a `catch` or `finally` that reacts to a failed send whose error leaves its function, also in a known caller. */
+export function findThrownSendReaction(code: PhpCode, dispatch: Located): Located | undefined {
+  return findAround({ code, types: SEND_ERRORS, seen: new Set() }, [dispatch]);
 }
 
 /** Returns a `catch` or `finally` that reacts to any error of a call, in its function or in a known caller. */
@@ -23,8 +28,8 @@ interface Search {
   readonly code: PhpCode;
   /** The short names of the classes that the error may have. */
   readonly types: RegExp;
-  /** The methods whose callers have been searched. */
-  readonly seen: Set<PhpNode>;
+  /** The methods whose callers have been searched. Null if the error stops unless a `catch` needs it. */
+  readonly seen: Set<PhpNode> | null;
 }
 
 /** `places` are the calls that the error passes, innermost first. */
@@ -38,7 +43,7 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
           caughtTypes({ file, node: clause }).some((type) => types.test(type)),
       );
       const last = childrenOfType(statement, 'finally_clause').filter((clause) => !contains(clause, node));
-      const found = [...catches, ...last].find((clause) => reacts(code, { file, node: clause }));
+      const found = [...catches, ...(seen === null ? [] : last)].find((clause) => reacts(code, { file, node: clause }));
       if (found !== undefined) return { file, node: found };
       const takesAll = (clause: PhpNode): boolean =>
         caughtTypes({ file, node: clause }).some((type) => /^(?:Throwable|Exception)$/.test(type));
@@ -51,7 +56,7 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
       if (catches.some(throws)) types = /^/;
     }
   const method = methodAround(places.at(-1) as Located);
-  if (method === undefined || seen.has(method.node)) return undefined;
+  if (seen === null || method === undefined || seen.has(method.node)) return undefined;
   seen.add(method.node);
   for (const call of callsOf(code, method)) {
     const site = code.project.locate(call.span);

@@ -30,11 +30,16 @@ export function canHoldCommits({ workspace, service }: CodemodContext): boolean 
   return major > 3 || (major === 3 && minor >= 3);
 }
 
-/** Refuses generated code that has no quiet scope. */
-export function requireQuietScope(plan: Plan): void {
+/** Whether recovery or a relay sends the stored messages. Code that is yet to be generated has recovery. */
+export function sendsStoredMessages({ workspace, service }: CodemodContext): boolean {
+  return !hasSymfonyCode(workspace, service, 'outbox') || readClass(workspace, service, 'Relay/Relay.php') !== null;
+}
+
+/** Refuses generated code whose quiet scope is missing, or lacks a feature. PHP throws over an option that it does not know. */
+export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcome'): void {
   const { workspace, service } = plan.code.context;
   const lacking = findImplementationWithout(plan, 'quiet');
-  if (!supports(workspace, service, 'quietScope') || (lacking !== undefined && plan.code.isGenerated(lacking)))
+  if (!supports(workspace, service, feature) || (lacking !== undefined && plan.code.isGenerated(lacking)))
     plan.verdict.refuse(
       'no-outbox',
       `The code in '${service.outbox}' lacks what this rewrite calls. Run 'outboxify update --write'.`,

@@ -180,7 +180,7 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
 }
 
 const PORT_SNIPPET = `// A scope does not see a call of a broker's client. Move that into a service, and give it a PortRoute and its message a Route.
-$this->outbox->quiet()->dualPublish([YourMessage::class], function (): void {
+$this->outbox->quiet(recover: true)->dualPublish([YourMessage::class], function (): void {
     // The writes, with their flush.
     $this->outbox->publishThrough(YourPublisher::class, 'publish', [new YourMessage()]);
 });`;
@@ -198,7 +198,7 @@ export function renderSnippet(findings: HandlerFindings): string {
     [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
   return [
     '// Inject the generated OutboxInterface, and add a class to its Routes folder for each message.',
-    `$this->outbox->quiet()->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
+    `$this->outbox->quiet(recover: true)->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
     `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
     `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,
     '});',

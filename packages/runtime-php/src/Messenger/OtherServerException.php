@@ -1,0 +1,23 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Messenger;
+
+/** A row was stored for another broker than this process has, as in staging on a copy of production's database. */
+final class OtherServerException extends \RuntimeException
+{
+    /** What the row says about its servers. */
+    public string $description = '';
+
+    public static function create(string $description, string $meant, string $own): self
+    {
+        $error = new self(
+            "Recovery leaves the messages for $meant alone, since this process sends to $own. " .
+                "If both are one server, set OUTBOX_SAME_SERVERS=$meant=$own.",
+        );
+        $error->description = $description;
+
+        return $error;
+    }
+}

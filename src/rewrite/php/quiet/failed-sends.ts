@@ -1,0 +1,42 @@
+/** Chooses the one outcome of a failed send: recovery sends the event, or the code gets the error and the row is withdrawn. */
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
+import { findSendReaction } from '../rules/reactions.js';
+import { sendsStoredMessages } from '../rules/run-time.js';
+import { useOf } from '../rules/sends.js';
+import { describe, type Located } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+
+export interface SendOutcome {
+  /** The option of `quiet()`. */
+  readonly option: 'recover' | 'withdraw';
+  readonly note: string;
+}
+
+/** The calls from a handler down to a send. */
+type Way = readonly Located[];
+
+const NEEDS_RECOVERY =
+  "A failed send still fails this request, and its event is withdrawn, since this service has no recovery. Run 'outboxify recovery --write' to change that.";
+
+/** `ways` lead to the sends whose error would reach the handler. */
+export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome {
+  const [cause] = ways.flatMap((way) => findNeedForError(code, way) ?? []);
+  if (cause !== undefined)
+    return {
+      option: 'withdraw',
+      note: `${cause}. So a failed send throws as before, and the scope withdraws the message's row.`,
+    };
+  return { option: 'recover', note: sendsStoredMessages(code.context) ? OUTAGE_FAILS_NO_REQUEST : NEEDS_RECOVERY };
+}
+
+/** Whether the result of a send is read, or leaves the handler. */
+export function isResultUsed(way: Way): boolean {
+  return way.map(useOf).findLast((use) => use !== 'returned') !== 'discarded';
+}
+
+function findNeedForError(code: PhpCode, way: Way): string | undefined {
+  const send = way.at(-1);
+  if (send !== undefined && isResultUsed(way)) return `The result of ${describe(send)} is used`;
+  const reaction = findSendReaction(code, way);
+  return reaction && `${describe(reaction)} may undo or repeat the work when a send fails`;
+}
