@@ -112,6 +112,24 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
   });
   beforeEach(() => shop.reset());
 
+  it('an outage fails no request, and recovery sends its backlog first', async () => {
+    const [own, proxy] = await Promise.all([Shop.create('postgresql', { recovers: true }), lossyProxy()]);
+    const { queue, env } = newQueue(proxy.url);
+    // Without confirms, the transport does not notice that the proxy drops a message.
+    const confirmed = { AMQP_DSN: `${env.AMQP_DSN}&confirm_timeout=5` };
+    const publish = (id: number): Promise<unknown> =>
+      own.run(dispatch('quiet(recover: true)->dualPublish').replace('Changed(1)', `Changed(${id})`), confirmed);
+    await publish(1);
+    proxy.isLossy = false;
+    await publish(2);
+    await own.relay(confirmed);
+    await publish(3);
+
+    const bodies = (await take(queue, 3)).map(({ content }) => content.toString());
+    expect(bodies.map((body) => /orderId\W+i:(\d)/.exec(body)?.[1])).toEqual(['1', '2', '3']);
+    expect((await own.rows()).map(({ error }) => error)).toEqual(['recovered', 'recovered', 'legacy publish: sent']);
+  });
+
   it('the relay sends the bytes, routing key and properties of the legacy dispatch', async () => {
     const { queue, env } = newQueue();
     await shop.run(dispatch('dualPublish'), env);
