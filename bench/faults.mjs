@@ -8,6 +8,7 @@
 //   node bench/faults.mjs --keep results.jsonl         keeps what each run gave; started again, it goes on with those that are not there
 //   node bench/faults.mjs --point cut-over             only the broker's outage at dual-publish, and the cut-over after it
 //   node bench/faults.mjs --point recovery             only recovery: three replicas at dual-publish, without inbox or relay
+//   node bench/faults.mjs --point outage               only the broker's outage of a minute, on services that the command line has rewritten
 // First it shows that it would notice: without the outbox events are lost, and without the inbox effects come twice. Settings of the
 // relay are taken from the environment (OUTBOX_…). With OUTBOXIFY_TEST_POSTGRES_URL and the like it uses those servers, and leaves out
 // the runs that stop one.
@@ -17,6 +18,7 @@ import { parseArgs } from 'node:util';
 import { brokers } from './faults/brokers.mjs';
 import { buildCode } from './faults/code.mjs';
 import { runCutOver } from './faults/cut-over.mjs';
+import { outages, runOutage } from './faults/outage.mjs';
 import { points } from './faults/points.mjs';
 import { recoveryFaults, runRecovery } from './faults/recovery.mjs';
 import { runOnce } from './faults/run.mjs';
@@ -35,7 +37,7 @@ const places = [['postgresql', 'rabbitmq'], ['mariadb', 'rabbitmq'], ['postgresq
   .map(([dialect, broker]) => ({ dialect, broker }))
   .filter(({ dialect, broker }) => (options.database ?? dialect) === dialect && (options.broker ?? broker) === broker);
 
-const own = points.filter(({ point, server }) => point.includes(options.point ?? '') && (server === undefined || Object.values(shared).every((url) => !url)));
+const own = points.filter(({ point, server }) => options.point !== 'outage' && point.includes(options.point ?? '') && (server === undefined || Object.values(shared).every((url) => !url)));
 /** What is broken in each run, in turn: one point, or with --quick one of each role. */
 const breaks = options.quick
   ? places.filter(({ broker }) => broker === 'rabbitmq').map((where) => ({ ...where, broken: ['producer: after commit', 'relay: confirmed, not marked', 'consumer: committed, not acknowledged'].map(named) }))
@@ -44,12 +46,15 @@ const runs = breaks.length === 0 ? 0 : Number(options.runs ?? breaks.length);
 const strikes = options.quick ? 1 : 3;
 
 const servers = createServers(shared);
-const code = buildCode();
+// The outages rewrite services of their own.
+const code = options.point?.startsWith('outage') ? null : buildCode();
 const results = options.keep !== undefined && existsSync(options.keep) ? readFileSync(options.keep, 'utf8').split('\n').filter(Boolean).map((line) => JSON.parse(line)) : [];
 const wrong = [];
+/** Losses that no client without confirms can prevent. */
+const known = [];
 let ending = null;
 const end = () => {
-  code.remove();
+  code?.remove();
   return (ending ??= servers.end());
 };
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => void end().finally(() => process.exit(130)));
@@ -108,6 +113,22 @@ async function recover() {
   writeBlock('recovery', ['| Fault | Injected | Events | Recovered | Lost | Duplicates |', '|---|--:|--:|--:|--:|--:|', ...rows.map(line)].join('\n'));
 }
 
+/** No request may fail, and no event may be lost or overtaken. Only a send that was under way may be repeated. */
+async function sitOutOutages() {
+  const rows = [];
+  for (const outage of outages.filter(({ point, broker }) => point.includes(options.point ?? '') && !shared[broker])) {
+    const result = await runOutage({ servers, outage });
+    const { requests, failed, recovered, lost, lostOtherwise, overtaken, twice, needlessly, stuck, catchUpSeconds, hasCaughtUp } = result;
+    console.log(`${outage.point.padEnd(80)} ${requests} requests, ${failed} failed; ${recovered} recovered, ${lost} lost (${lostOtherwise} not under way), ${overtaken} overtaken, ${twice} twice (${needlessly} not under way), ${stuck} stuck; caught up in ${catchUpSeconds} s`);
+    rows.push(`| ${[outage.title, ...[requests, failed, recovered, lost, overtaken, twice].map((figure) => figure.toLocaleString('en')), outage.isLegacy ? '' : `${catchUpSeconds} s`].join(' | ')} |`);
+    const isRight = outage.isLegacy ? failed > 0 && lost > 0 : failed + (outage.mayLose ? lostOtherwise : lost) + overtaken + needlessly + stuck === 0 && hasCaughtUp;
+    if (!isRight) wrong.push(outage.point);
+    if (outage.mayLose && lost > 0) known.push(`\nExcept: ${lost} lost that RabbitMQ got just before its kill, on a channel without confirms.`);
+  }
+  if (!options.write || rows.length < outages.length) return;
+  writeBlock('outage', ['| Client | Requests | Failed | Recovered | Lost | Overtaken | Duplicates | Caught up after |', '|---|--:|--:|--:|--:|--:|--:|--:|', ...rows].join('\n'));
+}
+
 /** The cluster runs only the points that name it. A producer does not use the broker, so one broker is enough for its points. */
 function appliesTo(point, broker) {
   if (point.broker !== undefined || broker === 'kafka-cluster') return point.broker === broker;
@@ -120,7 +141,7 @@ function named(name) {
 
 try {
   // Recovery's rows have no such proof: their column of recovered events shows what would be lost.
-  const proving = options.point?.startsWith('recovery') ? null : prove();
+  const proving = /^(?:recovery|outage)/.test(options.point ?? '') ? null : prove();
   if (!options.quick) await proving;
   const all = Array.from({ length: runs }, (_, run) => run);
   if (options.quick) await Promise.all(all.map(breakOne));
@@ -128,11 +149,12 @@ try {
   const proof = await proving;
   await cutOver();
   await recover();
+  if (!options.quick) await sitOutOutages();
   if (options.write && results.length > 0) writeTable(proof);
 } finally {
   await end();
 }
-console.log(wrong.length === 0 ? `\n${runs} runs: nothing lost, nothing twice, nothing stuck.` : `\nWRONG:\n${wrong.join('\n')}`);
+console.log(wrong.length === 0 ? `\n${runs} runs: nothing lost, nothing twice, nothing stuck.${known.join('')}` : `\nWRONG:\n${wrong.join('\n')}`);
 process.exit(wrong.length === 0 ? 0 : 1);
 
 function writeTable(proof) {

@@ -72,9 +72,9 @@ brokers['kafka-cluster'] = {
 };
 
 const queuesOf = (name) => consumers.map((consumer) => `${name}.${consumer}`);
-const clientOf = (url) => new Kafka({ clientId: 'faults', brokers: [url], logLevel: logLevel.NOTHING });
+export const clientOf = (url) => new Kafka({ clientId: 'faults', brokers: [url], logLevel: logLevel.NOTHING });
 
-async function onChannel(url, work) {
+export async function onChannel(url, work) {
   const connection = await connect(url);
   try {
     return await work(await connection.createChannel());
@@ -83,7 +83,7 @@ async function onChannel(url, work) {
   }
 }
 
-async function asAdmin(url, work) {
+export async function asAdmin(url, work) {
   const admin = clientOf(url).admin();
   await admin.connect();
   try {
