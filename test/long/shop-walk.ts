@@ -146,7 +146,7 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
     await clearShop(sql);
     const orders = await demo.crash(context);
     expect(orders.map(({ name }) => name)).toEqual(['dora', 'emil', 'fred', 'gina', 'hugo']);
-    expect(await demo.judge(context, orders, '')).toEqual([]);
+    expect(await demo.judge(context, orders)).toEqual([]);
   });
 }
 

@@ -12,7 +12,7 @@ export interface Demo {
   outboxOf(app: string, service: string): string;
   startRelay(context: Context, service: string): Promise<void>;
   crash(context: Context): Promise<{ readonly name: string }[]>;
-  judge(context: Context, orders: readonly object[], lost: string): Promise<string[]>;
+  judge(context: Context, orders: readonly object[]): Promise<string[]>;
   until<T>(what: string, probe: () => Promise<T>, limitMs?: number): Promise<T>;
 }
 
