@@ -194,14 +194,20 @@ sender.${sendMethod} = function (...args) {
     expect(await this.app.node('--input-type=module', '--eval', script)).toBe('mocked\n');
   }
 
-  /** Adds a query to the repository, which no command has edited. */
+  /** Adds a last write to the repository, which no command has edited. */
   async addQuery(): Promise<void> {
     const [file, method] = this.example.repository;
     const text = readFileSync(path.join(this.app.root, file), 'utf8');
     expect(text).toBe(readFileSync(path.join('fixtures/apps', this.example.name, file), 'utf8'));
     await query(this.url, 'CREATE TABLE audits (id serial)');
-    const added = `await ${method}('INSERT INTO audits DEFAULT VALUES');\nreturn `;
-    writeFileSync(path.join(this.app.root, file), text.replace('return ', added));
+    const added = `const saved = await $1;\nawait ${method.replace('$', '$$$$')}('INSERT INTO audits DEFAULT VALUES');\nreturn saved;`;
+    writeFileSync(path.join(this.app.root, file), text.replace(/return (.*);/, added));
+  }
+
+  /** With one write, the first commit of a request has its event. */
+  removeQuery(): void {
+    const [file] = this.example.repository;
+    writeFileSync(path.join(this.app.root, file), readFileSync(path.join('fixtures/apps', this.example.name, file)));
   }
 
   async toDualPublish(): Promise<void> {
@@ -270,6 +276,7 @@ for (const example of examples.flatMap((each) => (each.name === 'library' ? [eac
       await walk.noticesWith('dual-publish, killed', worker, relay);
       await walk.settle(1, relay);
 
+      walk.removeQuery();
       await walk.toOutboxOnly();
       await walk.runUnitTest();
       await Promise.all([worker.stop('SIGTERM'), relay.stop('SIGTERM')]);
