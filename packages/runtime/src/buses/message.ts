@@ -22,8 +22,9 @@ export interface Envelope {
 }
 
 /** Builds the row's part of a message. */
-export function toMessage(id: string, { payload, ...body }: StoredBody, envelope: Envelope): CapturedMessage {
+export function toMessage(id: string, given: StoredBody, envelope: Envelope): CapturedMessage {
   const { destination, prefix, server, project, name, key, headers, options, dueAt, hashedAt } = envelope;
+  const { payload, ...body } = isSigned(headers) ? keepBytes(given) : given;
   const delivery: Delivery = {
     destination: checkedName('destination', destination),
     ...(prefix === undefined || prefix === '' ? {} : { prefix: checkedName('prefix', prefix) }),
@@ -38,6 +39,17 @@ export function toMessage(id: string, { payload, ...body }: StoredBody, envelope
     ...body,
   };
   return { id, payload, delivery };
+}
+
+/** `eventHash` is the outbox's own, and does not depend on the order of keys. */
+function isSigned(headers: Fields | undefined): boolean {
+  const names = Object.keys(headers ?? {}).filter((name) => name !== 'eventHash');
+  return names.some((name) => /signature|hmac|digest|checksum|hash/i.test(name));
+}
+
+/** A JSON column changes the order of keys and the spacing. */
+function keepBytes(body: StoredBody): StoredBody {
+  return body.encoding === 'json' ? { ...body, payload: JSON.stringify(body.payload), encoding: 'text' } : body;
 }
 
 function checkedName(what: string, value: unknown): string {

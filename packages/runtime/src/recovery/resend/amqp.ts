@@ -1,3 +1,4 @@
+import { clearTimeout, setTimeout } from 'timers';
 import { propertyOf } from '../../driver-types.js';
 import { bytesOf, delayOf, headersOf, optionsOf } from '../../relay/captured.js';
 import { BrokerFault, reasonOf } from '../../relay/publisher.js';
@@ -10,7 +11,12 @@ interface Channel {
   publish(exchange: string, routingKey: string, content: Buffer, options: object): unknown;
   close(): unknown;
   on(event: string, listener: (given?: unknown) => void): unknown;
+  removeListener(event: string, listener: (given?: unknown) => void): unknown;
 }
+
+/** By client: the channel of the last send, which the next row of a batch takes. Opening one takes longer than a send. */
+const spareChannels = new WeakMap<object, () => Channel>();
+const spareMs = 100;
 
 /** The ids of AMQP's methods: the class in the upper half. The answer to each has the next id. */
 const channelOpen = (20 << 16) | 10;
@@ -32,21 +38,55 @@ export const amqpResender: Resender = {
       headers: { ...headersOf(delivery), ...(delay === null ? {} : { 'x-delay': delay }) },
     };
     const { destination, name } = delivery;
-    const channel = await openChannel(client);
+    const channel = spareChannels.get(Object(client) as object)?.() ?? (await openChannel(client));
     try {
-      await new Promise<void>((resolve, reject) => {
-        channel.on('return', () => reject(new Error('No queue takes the message.')));
-        channel.on('nack', () => reject(new BrokerFault('RabbitMQ has refused the message for now.')));
-        channel.on('error', (error) => reject(new Error(reasonOf(error).replace(/^Channel closed by server: /, ''))));
-        channel.on('close', () => reject(new BrokerFault('The connection to RabbitMQ is lost.')));
-        channel.on('ack', () => resolve());
-        channel.publish(name === undefined ? '' : destination, name ?? destination, bytesOf(message), options);
-      });
-    } finally {
-      void (async () => await channel.close())().catch((): undefined => undefined);
+      await confirm(channel, () =>
+        channel.publish(name === undefined ? '' : destination, name ?? destination, bytesOf(message), options),
+      );
+    } catch (error) {
+      close(channel);
+      throw error;
     }
+    keepSpare(Object(client) as object, channel);
   },
 };
+
+/** Resolves when the broker has confirmed the one message that `publish` sends. */
+async function confirm(channel: Channel, publish: () => unknown): Promise<void> {
+  let listeners: [string, (given?: unknown) => void][] = [];
+  try {
+    await new Promise<void>((resolve, reject) => {
+      listeners = [
+        ['return', () => reject(new Error('No queue takes the message.'))],
+        ['nack', () => reject(new BrokerFault('RabbitMQ has refused the message for now.'))],
+        ['error', (error) => reject(new Error(reasonOf(error).replace(/^Channel closed by server: /, '')))],
+        ['close', () => reject(new BrokerFault('The connection to RabbitMQ is lost.'))],
+        ['ack', () => resolve()],
+      ];
+      for (const [event, listener] of listeners) channel.on(event, listener);
+      publish();
+    });
+  } finally {
+    for (const [event, listener] of listeners) channel.removeListener(event, listener);
+  }
+}
+
+function keepSpare(client: object, channel: Channel): void {
+  if (spareChannels.has(client)) return close(channel);
+  const take = (): Channel => {
+    clearTimeout(timer);
+    spareChannels.delete(client);
+    channel.removeListener('close', take);
+    return channel;
+  };
+  const timer = setTimeout(() => close(take()), spareMs).unref();
+  channel.on('close', take);
+  spareChannels.set(client, take);
+}
+
+function close(channel: Channel): void {
+  void (async () => await channel.close())().catch((): undefined => undefined);
+}
 
 async function openChannel(client: unknown): Promise<Channel> {
   const model = [client, propertyOf(client, '_channel')].find((each) => propertyOf(each, 'ch') !== undefined);
