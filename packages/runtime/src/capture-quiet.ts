@@ -55,7 +55,8 @@ export function publishQuietly(publish: Publish): unknown {
     return result;
   }
   const reportsSend = mock === null && call.notesSend === true && reportsResult(call.method, args);
-  const message = { rows, mode, frame, reportsSend, isDeferred: false, isAlwaysSent: mock !== null };
+  const isBlock = call.isBlock === true;
+  const message = { rows, mode, frame, reportsSend, isBlock, isDeferred: false, isAlwaysSent: mock !== null };
   const isSynchronous = prepared.callback === null && bus.forward === undefined && !hasMethod(result, 'then');
   // After the scope's end, nothing would wait for a synchronous send before it closes the client.
   const isLate = isSynchronous && !frame.scope.isOpen && frame.options.stage === 'dual-publish';

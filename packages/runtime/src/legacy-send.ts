@@ -62,7 +62,7 @@ export function expectCall(args: readonly unknown[], onSent: OnSent, block: () =
     throw error;
   };
   const end = (result: unknown): unknown => {
-    if (expected.calls.delete(call)) onSent.fail?.();
+    if (expected.calls.delete(call)) onSent.fail?.(undefined, false);
     return result;
   };
   expected.calls.add(call);

@@ -33,6 +33,8 @@ export class RecoveredSend {
   private readonly rows: readonly OutboxRow[];
   readonly backlog: Backlog;
   private readonly run: RunApart;
+  /** Called when the message is left to recovery. */
+  onQueued: (() => void) | null = null;
 
   constructor(rows: readonly OutboxRow[], backlog: Backlog, run: RunApart) {
     this.rows = rows;
@@ -108,10 +110,12 @@ export class RecoveredSend {
           console.error(`outbox: ${this.name} is sent after the grace period, and may be overtaken.`, error);
         },
       );
-    return (this.queued = runIfConnected(run, (handle) => {
+    this.queued = runIfConnected(run, (handle) => {
       releaseRows(this.rows);
       return this.backlog.add(handle, hasFailed);
-    }));
+    });
+    this.onQueued?.();
+    return this.queued;
   }
 }
 

@@ -63,6 +63,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
         };
   const [outage, changes] = splitOutage(followUps(prepared, quote, 'change'));
   return [
+    { title: 'In an outage', lines: outage },
     {
       title: 'What could be lost',
       lines: [...new Set(findings.map((finding) => risk(finding, quote)))],
@@ -72,7 +73,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
         ...witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
       ]),
     },
-    { title: 'What changes', lines: [...outage, ...texts.changes, ...changes] },
+    { title: 'What changes', lines: [...texts.changes, ...changes] },
     defaults(prepared, quote),
     decisions(prepared, quote, force),
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },

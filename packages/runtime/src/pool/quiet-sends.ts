@@ -36,7 +36,11 @@ export class QuietSends {
   private failure: Failure | null = null;
   /** How many messages the code has published. */
   count = 0;
-  private readonly recovered = new Map<QuietMessage, RecoveredSend>();
+  /** Resolves when the sends that have failed so far are in their backlogs. Null if there are none. */
+  queued: Promise<unknown> | null = null;
+  private readonly recovered = new WeakMap<QuietMessage, RecoveredSend>();
+  /** The names of the backlogs that this scope has added to. */
+  private readonly backlogs = new Set<string>();
   private readonly positions = new WeakMap<QuietMessage, number>();
 
   /** Notes that the code has published a message. */
@@ -50,7 +54,7 @@ export class QuietSends {
     if (messages.length === 0) return;
     if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
     const recovered = findRecoveredSends(messages, stored?.run);
-    recovered.forEach((send, message) => this.recovered.set(message, send));
+    recovered.forEach((send, message) => this.follow(message, send));
     const waiting = ask && recovered.size > 0 ? outside(() => findWaiting(recovered.values(), ask)) : null;
     const made: Promise<void> = outside(() =>
       (this.made ?? Promise.resolve())
@@ -66,10 +70,12 @@ export class QuietSends {
     return this.failure !== null;
   }
 
-  /** Resolves when the sends that have failed so far are in their backlogs. Null if there are none. */
-  get queued(): Promise<unknown> | null {
-    const queued = Array.from(this.recovered.values()).filter(({ isQueued }) => isQueued);
-    return queued.length === 0 ? null : Promise.all(queued.map((send) => send.queued));
+  private follow(message: QuietMessage, send: RecoveredSend): void {
+    this.recovered.set(message, send);
+    send.onQueued = () => {
+      this.backlogs.add(send.backlog.name);
+      this.queued = Promise.all([this.queued, send.queued]);
+    };
   }
 
   /** Throws an error that the code has not seen yet. */
@@ -118,8 +124,7 @@ export class QuietSends {
   }
 
   private isBehind({ backlog: { name } }: RecoveredSend, waiting: ReadonlySet<string> | null): boolean {
-    if (waiting?.has(name) === true) return true;
-    return Array.from(this.recovered.values()).some(({ isQueued, backlog }) => isQueued && backlog.name === name);
+    return waiting?.has(name) === true || this.backlogs.has(name);
   }
 
   /** A publisher may reconnect only when a send fails, and recovery uses its client. So it gets the errors that recovery meets. */
@@ -206,10 +211,16 @@ export class QuietSends {
     const note = watchOutcome(message, () => {
       this.hasNoted = true;
       stored.note(message.rows.map(({ id }) => id));
-      this.recovered.delete(message);
     });
     const send = this.recovered.get(message);
-    return note && (send?.watch(note) ?? note);
+    if (note === undefined || send !== undefined) return note && send?.watch(note);
+    if (message.isBlock !== true || message.frame.options.withdraw !== true) return note;
+    // The publisher's own `catch` or guard may replace the send, and pass no error on.
+    const fail: OnSent['fail'] = (error, wasCalled = true) => {
+      if (error !== undefined || !wasCalled) void withdraw([message], stored);
+      note.fail?.();
+    };
+    return Object.assign((): void => note(), note, { fail });
   }
 }
 

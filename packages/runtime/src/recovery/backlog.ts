@@ -1,4 +1,5 @@
 // The backlog of a destination: the rows whose send failed in an outage, and those that were stored behind them.
+import { performance } from 'perf_hooks';
 import type { Delivery } from '../delivery.js';
 import { toCallFault } from '../relay/call-fault.js';
 import { BrokerFault } from '../relay/publisher.js';
@@ -20,15 +21,20 @@ export interface Recoverer {
   wake(): void;
 }
 
-/** By type: what stopped this process's last batch. */
-export const obstacles = new Map<string, Obstacle>();
+/** By type: what stopped this process's last batch, and until when that counts. Another process may have sent its rows since. */
+export const obstacles = new Map<string, Obstacle & { readonly until: number }>();
+
+function findObstacle(type: string): Obstacle | undefined {
+  const obstacle = obstacles.get(type);
+  return obstacle !== undefined && performance.now() < obstacle.until ? obstacle : undefined;
+}
 
 const maxNameLength = 200;
 
 /** Whether an event of this type follows if its send fails. */
 export function isRecovered(type: string): boolean {
   const route = recoveredRoutes.get(type);
-  return route !== undefined && canSend(route) && obstacles.get(type)?.isOutage !== false;
+  return route !== undefined && canSend(route) && findObstacle(type)?.isOutage !== false;
 }
 
 /** Returns the backlog for the rows of one message, or null if recovery does not run for them. */
@@ -55,7 +61,7 @@ export function findBacklog(rows: readonly OutboxRow[], { settings, isPolling, w
     },
     wake,
     takeOutage() {
-      const obstacle = obstacles.get(route.route.type);
+      const obstacle = findObstacle(route.route.type);
       obstacles.delete(route.route.type);
       // A function of a package is called without `watchSend`, which throws this error.
       return obstacle === undefined || route.route.transport === 'call' ? null : new Error(obstacle.reason);

@@ -1,4 +1,5 @@
 // Claims the rows of one route, sends them, and records what became of them.
+import { performance } from 'perf_hooks';
 import { clearTimeout, setTimeout } from 'timers';
 import { runAlone } from '../pool/alone.js';
 import { limits } from '../pool/pool.js';
@@ -79,7 +80,7 @@ async function sendClaimed(batch: Batch, rows: readonly RecoveredRow[]): Promise
     () => warnOnce(type, `'${type}' waits, since its client has not answered.`),
     5 * limits.patienceMs,
   ).unref();
-  const obstacle = await sendByType(fresh, {
+  const obstacle = await sendByType(fresh, settings, {
     shouldStop: () => batch.shouldStop(),
     onRejected: reject,
     onSent(row) {
@@ -104,6 +105,7 @@ async function sendClaimed(batch: Batch, rows: readonly RecoveredRow[]): Promise
 /** Sends rows in their order, each through the route of its type. A backlog may have several types. */
 async function sendByType(
   rows: readonly RecoveredRow[],
+  settings: Settings,
   outcomes: Parameters<typeof sendRows>[2],
 ): Promise<Obstacle | null> {
   const type = rows[0]?.type ?? '';
@@ -112,13 +114,13 @@ async function sendByType(
   const own = takeWhile(rows, (row) => row.type === type);
   const obstacle = await sendRows(route, own, outcomes);
   if (obstacle !== null) {
-    obstacles.set(type, obstacle);
+    obstacles.set(type, { ...obstacle, until: performance.now() + settings.graceMs });
     warnOnce(type, `'${type}' cannot be sent for now, and its rows wait: ${obstacle.reason}`);
     return obstacle;
   }
   obstacles.delete(type);
   endProblem(type);
-  return sendByType(rows.slice(own.length), outcomes);
+  return sendByType(rows.slice(own.length), settings, outcomes);
 }
 
 /** Closes sent rows while the next ones are sent, so that a crash repeats few of them. */

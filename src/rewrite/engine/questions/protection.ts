@@ -43,4 +43,4 @@ export function describeOtherGap(cause: string | null): string {
 
 /** The first thing to know about a scope with `recover`. */
 export const OUTAGE_FAILS_NO_REQUEST =
-  'An outage of the broker no longer fails this request: the error is logged, and recovery sends the event later. A recovered event can be late.';
+  'An outage of the broker no longer fails this request: the error is logged, and recovery sends the event later. A recovered event can be late, and comes twice if the failed send arrives after all.';

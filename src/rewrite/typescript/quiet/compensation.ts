@@ -30,7 +30,7 @@ export function findCompensation({ code, findings }: PlanState, sends: readonly 
     if (isInTransaction) continue;
     // The root frame ends at the span, and the search goes on to the end of the handler.
     const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
-    const found = search(code, levels, writesLater, isAnswered);
+    const found = search(code, levels, writesLater, isAnswered && step.bus.isAsync);
     if (found !== null) return found;
   }
   return null;

@@ -1,6 +1,7 @@
 /** Gives the failed sends of a scope one outcome: recovery takes them over, or the code gets the error and no event follows. */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, lineOf, statementOf } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
 import { quoted } from '../../../editing/style.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
@@ -48,6 +49,8 @@ function findCause(state: ScopeState, stops: ReadonlyMap<Send, ts.Node | null>):
   const compensation = findCompensation(state, sends);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
   for (const [send, stop] of stops) {
+    const buffer = findBuffer(send);
+    if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
     const reader = findReader(state, send, stop);
     if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
     const watcher = stop === null ? findWatcher(send) : undefined;
@@ -67,6 +70,18 @@ function findCause(state: ScopeState, stops: ReadonlyMap<Send, ts.Node | null>):
 function describeReaction(node: ts.Node): string {
   const isCatch = ts.isBlock(node) && ts.isCatchClause(node.parent);
   return isCatch ? `the 'catch' at ${fileOf(node)}:${lineOf(node)}` : describe(node);
+}
+
+/** Returns where a publisher puts something aside in place of its send, in a list that outlives the call. */
+function findBuffer(send: Send): ts.Node | undefined {
+  const isKept = (node: ts.Node): boolean => {
+    if (!ts.isCallExpression(node) || !/\.(?:push|unshift|enqueue)$/.test(node.expression.getText())) return false;
+    const variable = findVariable(node, /^[\w$]*/.exec(node.getText())?.[0] ?? '');
+    return variable === null || enclosingFunction(variable) !== enclosingFunction(node);
+  };
+  const catches = listLevels(send).slice(0, -1).flatMap(catchesAt);
+  const places = [...catches.map(({ body }) => body), ...(send.block?.moved ?? []), ...(send.block?.statements ?? [])];
+  return places.flatMap((place) => findIn(place, isKept) ?? [])[0];
 }
 
 /** Returns code that would notice a stand-in for the broker's answer. A publisher whose own result is dropped may keep an id. */
@@ -122,7 +137,7 @@ function findStop(state: ScopeState, send: Send): ts.Node | null {
   let isNoticed = false;
   let callee: Level | null = null;
   for (const level of listLevels(send)) {
-    if (callee !== null && !passesOneError(callee)) break;
+    if (callee !== null && !passesOneError(send, callee)) break;
     if (callee !== null) isNoticed ||= noticesError(send, callee);
     const call = findWholeCall(level, callee);
     if (!onlyPublishes(state, send, { frame: level.frame, node: call ?? level.node })) break;
@@ -135,8 +150,10 @@ function findStop(state: ScopeState, send: Send): ts.Node | null {
 }
 
 /** Whether a function sends once, perhaps in several attempts, and waits for that. */
-function passesOneError(level: Level): boolean {
-  if (!/^(?:call|retry)$/.test(level.frame.kind) || isDropped(level.node)) return false;
+function passesOneError({ step }: Send, level: Level): boolean {
+  const throwsAtOnce = level.node === step.node && !step.bus.isAsync;
+  if (!/^(?:call|retry)$/.test(level.frame.kind) || level.frame.isRecursive === true) return false;
+  if (isDropped(level.node) && !throwsAtOnce) return false;
   return ancestorsOf(level).every((node) => !ts.isIterationStatement(node, false) || isRetryLoop(level, node));
 }
 

@@ -51,8 +51,9 @@ export function planReleasedScopes(
   const quietOption = state === null ? null : planFailedSends(state, sends);
   for (const options of scopes) {
     const option = hasOption(options, 'quiet') ? quietOption : null;
-    const { end } = options.properties.at(-1) ?? options;
-    edits.set.insert(fileOf(options), end, `, ${option ?? 'recover: true'}`);
+    const last = options.properties.at(-1) ?? options;
+    const separator = /\r?\n[ \t]*$/.exec(last.getFullText().slice(0, last.getLeadingTriviaWidth()))?.[0] ?? ' ';
+    edits.set.insert(fileOf(options), last.end, `,${separator}${option ?? 'recover: true'}`);
   }
   const followUps = state === null ? [OUTAGE_FAILS_NO_REQUEST] : [...verdict.notes];
   return { kind: 'edits', edits: edits.finish(), newFiles: [], followUps };

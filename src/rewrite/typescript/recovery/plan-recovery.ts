@@ -10,6 +10,7 @@ import type { NewRoute } from '../../../scaffold/node/route-file.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { INTERNAL_ERROR } from '../../engine/internal-error.js';
 import type { PlanState } from '../rules/plan-state.js';
+import { isInSources } from '../trace/sources.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 import { findHome, mayBeMadeLate, type Offer, type RecoveryEdits } from './offer.js';
 import { findRecipe } from './recipe.js';
@@ -38,6 +39,10 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   if (unacknowledged !== null)
     verdict.notes.add(
       `With 'acks: 0' (${unacknowledged}), Kafka confirms nothing. A message that the broker drops after it was written to the socket is still lost, and its row says that it was sent. Remove that option to protect it.`,
+    );
+  if (first.bus.file === 'amqplib' && !isInSources(code, /\bcreateConfirmChannel\b/))
+    verdict.notes.add(
+      "The channel has no confirms, so a row closes once RabbitMQ has read its message. If RabbitMQ is killed before it has stored that, the event is still lost. With 'createConfirmChannel' it is not.",
     );
   if (code.context.recovery === 'none') {
     if (!isRecovered(file.content))
