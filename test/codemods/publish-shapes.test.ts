@@ -20,7 +20,7 @@ test('an observer may log and settle a promise, and the scope treats the error a
   const used = 'publish-result-used';
   expect(await obstacles()).toEqual({ logs: '', rejects: '', swallows: '', counts: 'result', acts: used, reads: used });
   for (const name of ['logs', 'rejects', 'swallows']) await rewrite(`Loans.${name}`);
-  expect(read('src/loans.ts').match(/events: \(\) => \[.*?(?= })/g)).toEqual([
+  expect(read('src/loans.ts').match(/events: \(\) => \[.*?(?=, recover: true)/g)).toEqual([
     "events: () => [aRoute], send: 'unawaited'",
     'events: () => [bRoute]',
     "events: () => [cRoute], send: 'caught'",

@@ -62,7 +62,11 @@ const cases = {
   plain: [add, 'all-writes'],
   twoWrites: [`${second}\n  logger.info(id);\n  await findBook(id);\n  ${add}`, 'last-write'],
   laterWork: [`${add}\n  ${second}\n  ${call}`, 'all-writes'],
-  result: ["const job = await queue.add('lent', { id });\n  await job.waitUntilFinished();", 'all-writes'],
+  result: [
+    "const job = await queue.add('lent', { id });\n  await job.waitUntilFinished();",
+    'all-writes',
+    'withdraw: true',
+  ],
   throwing: [`if (flag) throw new Error('late');\n  ${add}`, 'all-writes'],
   callBeforeLastWrite: [`${call}\n  ${second}\n  ${add}`, 'last-write'],
   bothBranches: [`${call}\n  if (flag) ${second}\n  else await db('books').del();\n  ${add}`, 'last-write'],
@@ -97,7 +101,11 @@ const cases = {
     'defer: true',
     1,
   ],
-  neededFirstSend: [`const job = await mail.add('lent', { id });\n  await job.getState();\n  ${add}`, 'gap'],
+  neededFirstSend: [
+    `const job = await mail.add('lent', { id });\n  await job.getState();\n  ${add}`,
+    'gap',
+    'withdraw: true',
+  ],
   writeAfterSendInHelper: ['await enqueueAndMark(id);', 'all-writes', "holds: 'until-send'"],
   undone: [
     `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`,
@@ -107,7 +115,6 @@ const cases = {
   retried: [
     `for (let n = 0; n < 3; n += 1) {\n    try {\n      ${add}\n      break;\n    } catch (error) {\n      logger.warn(error);\n    }\n  }`,
     'all-writes',
-    'withdraw: true',
   ],
   logged: [`try {\n    ${add}\n  } catch (error) {\n    logger.error(error);\n  }`, 'all-writes'],
   caughtSynchronousSend: [
@@ -199,16 +206,14 @@ it('commits where the code has just waited, so that no other request comes betwe
   expect(await patchOf('guarded')).toMatch(/commitSoFar\(\);\n\+ +if \(!letter\.isBusy\)/);
 });
 
-it('sends at once in a transaction that goes on with the answer, and sees an error middleware', async () => {
+it('sends at once in a transaction that goes on with the answer', async () => {
   const inTransaction = (work) =>
     `return db.transaction(async (trx) => {\n    await trx('books').insert({ id });\n    ${work}\n  });`;
   const handlers = {
     jobId: inTransaction("return (await queue.add('lent', { id })).id;"),
     caught: inTransaction(`try {\n      ${add}\n    } catch {\n      await trx('books').update({ id });\n    }`),
-    plain: add,
   };
-  const middleware = "exports.onError = async (error, req, res, next) => { await db('books').del(); next(error); };";
-  const { run } = await project(script(`${head}\n${middleware}`, handlers), packages);
+  const { run } = await project(script(head, handlers), packages);
   const optionsOf = async (name) => {
     const { patch, reasons, questions } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
     expect([reasons, questions ?? []]).toEqual([[], []]);
@@ -216,19 +221,14 @@ it('sends at once in a transaction that goes on with the answer, and sees an err
   };
   const phantom = "protection: 'gap', withdraw: true, inTransaction: false";
   expect([await optionsOf('jobId'), await optionsOf('caught')]).toEqual([phantom, phantom]);
-  expect(await optionsOf('plain')).toBe('withdraw: true');
 });
 
-it.each([
-  ['res.statusCode = 500;\n    res.end(error.message);\n  }', false],
-  ["ctx.status = 500;\n    ctx.body = 'failed';\n  }", false],
-  ["res.statusCode = 500;\n  }\n  if (res.statusCode === 500) await db('loans').del();", true],
-  ['res.locals.hasFailed = true;\n  }', true],
-])('withdraws nothing for a caller that only answers with the error: %s', async (reaction, withdraws) => {
-  const caller = `exports.serve = async (ctx, res) => {\n  try {\n    await exports.lend(ctx.id);\n  } catch (error) {\n    ${reaction}\n};`;
+it('recovers a failed send whatever a caller does with an error, since that gets none', async () => {
+  const caller = `exports.serve = async (ctx) => {\n  try {\n    await exports.lend(ctx.id);\n  } catch (error) {\n    await db('loans').del();\n  }\n};`;
   const { run } = await project(script(`${head}\n${caller}`, { lend: add }), packages);
-  const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
-  expect(scopeOf(patch).options.includes('withdraw')).toBe(withdraws);
+  const { patch, notes } = await run('rewrite', 'lend', '--to', 'dual-publish');
+  expect(patch).toMatch(/^\+.*recover: true/m);
+  expect(notes.join()).toContain('An outage of the broker no longer fails this request');
 });
 
 it('keeps an answer about a gap for its handler alone', async () => {
@@ -349,37 +349,6 @@ export class Bridge {
   for (const kept of ['{ async: true })', ...Object.values(handlers)]) expect(read('src/loans.ts')).toContain(kept);
 });
 
-describe('a failed send in a service with middleware', () => {
-  const wrap =
-    'const wrap = (fn) => (req, res, next) => fn(req, res).catch(next);\nexports.route = wrap(exports.lend);';
-  const onError = (work) => `exports.onError = async (error, req, res, next) => { ${work} res.status(500).end(); };`;
-  const serve = (reaction) =>
-    `exports.serve = async (req, res, next) => {\n  try {\n    await exports.lend(req.id);\n  } catch (error) {\n    ${reaction}\n  }\n};`;
-  const onFinish = (work) =>
-    `exports.watch = (req, res, next) => { res.on('finish', async () => { if (res.statusCode >= 500) ${work} }); next(); };`;
-  const undo = "await db('loans').del();";
-  const log = "await db('error_logs').insert({ text: 'failed' });";
-
-  it.each([
-    ['is kept if nothing awaits it', [wrap, onError(undo)], "queue.add('lent', { id });", false],
-    ['is kept if the middleware only logs', [wrap, onError(log)], add, false],
-    ['is withdrawn if the middleware deletes', [wrap, onError(undo)], add, true],
-    ['is withdrawn if the middleware calls out', [wrap, onError(call)], add, true],
-    ['is withdrawn if the middleware cannot be seen', [wrap], add, true],
-    ['is withdrawn if a catch passes it to one that deletes', [serve('next(error);'), onError(undo)], add, true],
-    ['is withdrawn if the status leads to a delete', [serve('res.statusCode = 500;'), onFinish(undo)], add, true],
-    ['is kept if the status is only logged', [serve('res.statusCode = 500;'), onFinish(log)], add, false],
-  ])('%s', async (_, around, lend, withdraws) => {
-    const files = script(head, { lend });
-    const { run } = await project(
-      { ...files, 'src/loans.js': [files['src/loans.js'], ...around].join('\n') },
-      packages,
-    );
-    const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
-    expect(scopeOf(patch).options.includes('withdraw')).toBe(withdraws);
-  });
-});
-
 describe('with Sequelize', () => {
   const patchOf = async (helpers, work) => {
     const source = `const { Sequelize } = require('sequelize');
@@ -446,14 +415,14 @@ exports.lend = async function lend(req) {
   });
 });
 
-it('leaves the guard of a publisher that is not async in its place', async () => {
+it('leaves a guard that the run time cannot repeat in its place, in a publisher that is not async', async () => {
   const publisher = `function tell(id) {
-  if (!channel) throw new Error('not connected');
+  if (!channel || !isConnected) throw new Error('not connected');
   channel.sendToQueue('lent', Buffer.from(id));
 }`;
   const { run } = await project(script(`${head}\n${publisher}`, { lend: 'tell(id);' }), packages);
   const { patch } = await run('rewrite', 'lend', '--to', 'dual-publish');
-  expect(patch).toMatch(/^ +if \(!channel\) throw/m);
+  expect(patch).toMatch(/^ +if \(!channel \|\| !isConnected\) throw/m);
   expect(patch).toContain('capture(amqpBus, channel)');
 });
 
@@ -476,7 +445,7 @@ it('keeps a handler that is not async so', async () => {
   const lend = "exports.chained = (id) => db('loans').insert(JSON.parse(id)).then(() => queue.add('lent', { id }));";
   const { rewrite, read } = await project(script(`${head}\n${lend}`, {}), packages);
   expect(await rewrite('chained')).toMatchObject({ outcome: 'written' });
-  expect(read('src/loans.js')).toMatch(/quiet: true,?\s*}, \(\) => db\('loans'\)/);
+  expect(read('src/loans.js')).toMatch(/: true,?\s*}, \(\) => db\('loans'\)/);
 });
 
 it('commits before each read if the pool gives its statements a timeout', async () => {

@@ -180,7 +180,9 @@ export function describeRecovery(stack, engine, server) {
       await handle('old', fail);
       await wait(25 * 3_600);
       expect(await recoverOnce()).toBe(0);
-      expect((await states()).old).toMatch(/^failed: legacy publish: not confirmed; it is older than 24 hours.*ops retry/);
+      expect((await states()).old).toMatch(
+        /^failed: legacy publish: not confirmed; it is older than 24 hours.*ops retry/,
+      );
       const retried = { status: 'pending', last_error: sendNotes.retried };
       if (engine === 'mongodb') await database.collection('outbox').updateMany({}, { $set: retried });
       else await database.query(`UPDATE outbox SET status = 'pending', last_error = '${sendNotes.retried}'`);

@@ -173,7 +173,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         keepsSendErrors,
         told,
         protection,
-        withdraws: Object.values(after).some((text) => text.includes('withdraw: ')),
+        withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): /.test(text)),
         hasTransactions: syntax.own !== undefined,
         hasTimeouts: hasTimeouts(syntax),
       },

@@ -184,5 +184,12 @@ export const quietRules = {
       stepsOf(rewritten.stored).includes(failedSend(runs) ?? '')
     );
   },
+  /** A failed send has one outcome. */
+  'error-and-event': (runs: Runs) => {
+    const { rewritten, undisturbed } = runs;
+    const failed = failedSend(runs);
+    if (failed === null || isLoose(runs, failed) || isInTransaction(runs, failed)) return false;
+    return undisturbed.error === null && rewritten.error !== null && stepsOf(rewritten.stored).includes(failed);
+  },
   'protection-broken': breaksProtection,
 };

@@ -24,7 +24,7 @@ export interface Allowances {
   readonly told: Told;
   /** Set for a quiet scope, to which no other allowance applies. */
   readonly protection?: Protection;
-  /** Whether the rewrite withdraws the row of a send that failed. */
+  /** Whether the rewrite withdraws the row of a send that failed. Recovery does not run here, so `recover` does too. */
   readonly withdraws: boolean;
   /** Whether the ORM has the transactions of the grammar. */
   readonly hasTransactions: boolean;

@@ -45,6 +45,7 @@ describe.skipIf(!postgres.available)('the oracle of quiet scopes', () => {
       'other-visible-rows',
     ],
     ['stores two messages apart', [write, publish, second], 'defer: true', 'defer: []', 'protection-broken'],
+    ['throws and keeps the row', [write, publish], 'recover: true', 'recover: false', 'error-and-event'],
     ['announces work that a catch undoes', [undone], 'withdraw: true', 'withdraw: false', 'announces-undone-work'],
   ] as const)('fails for code that %s', async (_, body, guard, replacement, rule) => {
     const sabotage = (text: string): string =>

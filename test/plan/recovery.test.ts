@@ -120,5 +120,5 @@ test.each([
     { changes, reasons: [], codemod: null, followUps: [], typesChecked: true },
     (text) => text,
   );
-  expect(sections[1]?.lines.join()).toMatch(expected);
+  expect(sections.find(({ title }) => title === 'What changes')?.lines.join()).toMatch(expected);
 });

@@ -86,6 +86,7 @@ describe('the migration of the outbox', () => {
         'crash-pass',
         'delivery',
         'process-wide',
+        'recovered-send',
         'scope-quiet',
         'scope-reports',
         'scope-switch',

@@ -38,7 +38,7 @@ describe('the run time', () => {
       [...readTree(cwd).keys()].filter((file) => /\/(?:store|inbox|enlist|delivery-column)\.js$/.test(file)),
     ).toEqual([]);
     expect(read('src/loans.js').match(/\.\/outbox[^']*/g)).toEqual(['./outbox']);
-    expect(read(record).length).toBeLessThan(8500);
+    expect(read(record).length).toBeLessThan(9000);
   });
 
   it('is replaced whole, though a formatter has been over it, and stops the update if it was edited', async () => {
