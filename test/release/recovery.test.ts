@@ -104,7 +104,8 @@ describe.skipIf(!database.available)('recovery for the Node project of 0.4.0', {
     expect(compile(project)).toEqual([]);
     writeFileSync(path.join(project, 'once.js'), RECOVER_ONCE);
     await query(database.url, "UPDATE outbox SET available_at = now() - interval '1 minute'");
-    const env = { ...process.env, DATABASE_URL: database.url };
+    // The rows are as old as the release.
+    const env = { ...process.env, DATABASE_URL: database.url, OUTBOX_RECOVERY_MAX_AGE_HOURS: '1000000' };
     const sent = execFileSync(process.execPath, ['once.js'], { cwd: project, env, encoding: 'utf8', stdio: 'pipe' });
     for (const name of ['once.js', 'node_modules', 'dist']) rmSync(path.join(project, name), { recursive: true });
     expect(sent.trim().split('\n')).toEqual(['parcel.packed failed', 'parcel.returned sent']);

@@ -226,18 +226,14 @@ function placeEveryOrm(
 }
 
 describe('the generated code', () => {
-  it.each(cases)(
-    'compiles: $name',
-    async (project) => {
-      const root = place(project, project.name.replaceAll(/\W+/g, '-'));
-      const { program, problems } = check(root);
-      expect(problems).toEqual([]);
-      if (project.linted === undefined) return;
-      const [pattern, expectedCount] = project.linted;
-      expect(await lint(program, `${root}/${pattern}`)).toEqual({ count: expectedCount, problems: [] });
-    },
-    120_000,
-  );
+  it.each(cases)('compiles: $name', async (project) => {
+    const root = place(project, project.name.replaceAll(/\W+/g, '-'));
+    const { program, problems } = check(root);
+    expect(problems).toEqual([]);
+    if (project.linted === undefined) return;
+    const [pattern, expectedCount] = project.linted;
+    expect(await lint(program, `${root}/${pattern}`)).toEqual({ count: expectedCount, problems: [] });
+  });
 
   it('compiles and passes the linter for every ORM and driver, with a relay that stands by itself', async () => {
     const root = placeEveryOrm();

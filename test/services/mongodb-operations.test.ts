@@ -172,7 +172,10 @@ module.exports = { place, Order };
         .find({ message_type: 'order.paid' })
         .sort({ occurred_at: 1 })
         .toArray();
-      expect(left).toMatchObject([{ _id: failed, status: 'pending', attempts: 0, last_error: note }, { _id: fresh }]);
+      expect(left).toMatchObject([
+        { _id: failed, status: 'pending', attempts: 0, last_error: `${note}; retried` },
+        { _id: fresh },
+      ]);
       expect(await database.collection('inbox').distinct('event_id')).toEqual([fresh]);
     });
 

@@ -236,6 +236,8 @@ it.skipIf(!released.available || !redis.available)(
       REDIS_URL: broker.url,
       // The old row names the server that it was stored for.
       OUTBOX_SAME_SERVERS: `127.0.0.1:41923=${new URL(broker.url).host}`,
+      // It is as old as the release.
+      OUTBOX_RECOVERY_MAX_AGE_HOURS: '1000000',
     };
     const script = "const orders = require('./src/orders'); orders.startWorker(); orders.placeOrder(3)";
     const child = spawn(process.execPath, ['-e', `${script}.then(require('./src/outbox').recoverOnce)`], {

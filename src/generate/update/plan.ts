@@ -144,9 +144,9 @@ export async function planUpdate(
 }
 
 function olderPackage(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
-  const level = readPackageLevel(workspace, service);
-  if (level >= API_LEVEL) return [];
-  const message = `'${service.name}' has the run time's package of 0.${level}, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
+  // From 0.5 on, the settings name the version that they need.
+  if (readPackageLevel(workspace, service) > 4) return [];
+  const message = `'${service.name}' has the run time's package of 0.4, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
   return [{ code: 'runtime-outdated', message }];
 }
 
