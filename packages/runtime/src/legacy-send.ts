@@ -209,7 +209,7 @@ interface KafkaSend {
   /** A copy, to be sent in place of the record. */
   readonly record: { readonly acks?: unknown };
   /** Whether the producer's answer covers every message. */
-  isAcknowledged(answer: unknown): boolean;
+  readonly isAcknowledged: (answer: unknown) => boolean;
 }
 
 /**
@@ -255,7 +255,7 @@ function mergeTopics(parts: readonly KafkaTopic[]): KafkaTopic[] {
 function watchPlacements(part: KafkaTopic): { part: KafkaTopic; placements: Map<unknown, Set<string>> } {
   const placements = new Map<unknown, Set<string>>();
   const reduce = (...args: unknown[]): unknown => {
-    const groups: unknown = Reflect.apply(Reflect.get(Array.prototype, 'reduce') as () => unknown, part.messages, args);
+    const groups: unknown = Reflect.apply(Array.prototype.reduce, part.messages, args);
     for (const [partition, messages] of Object.entries(Object(groups) as Record<string, unknown>))
       for (const message of Array.isArray(messages) ? (messages as unknown[]) : [])
         placements.set(message, (placements.get(message) ?? new Set<string>()).add(partition));
