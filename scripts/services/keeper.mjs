@@ -18,7 +18,7 @@ import { startMysql } from './mysql.mjs';
 import { sharedNats, startNats } from './nats.mjs';
 import { startBinlogMariadb, startMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
-import { findStrippingNode } from './node.mjs';
+import { findOldNode, findStrippingNode } from './node.mjs';
 import { findChromium } from './chromium.mjs';
 import { findPhp } from './php.mjs';
 import { startEmbeddedPostgres, startLogicalPostgres, startPostgres } from './postgres.mjs';
@@ -63,6 +63,8 @@ export async function keep({ attached, onAddress }) {
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),
     'POST /prisma': async () => ({ url: (await once('prisma', findPrisma)).url }),
     'POST /stripping-node': async () => ({ url: (await once('stripping-node', findStrippingNode)).url }),
+    'POST /node-12': async () => ({ url: (await once('node-12', () => findOldNode('12.22'))).url }),
+    'POST /node-12.18': async () => ({ url: (await once('node-12.18', () => findOldNode('12.18'))).url }),
     'POST /mongoose-5': async () => ({ url: (await once('mongoose-5', findMongoose5)).url }),
     'POST /jest': async () => ({ url: (await once('jest', findJest)).url }),
     'POST /chromium': async () => ({ url: (await once('chromium', findChromium)).url }),

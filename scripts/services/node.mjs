@@ -1,11 +1,18 @@
-// Finds a Node that can run TypeScript files, which Node 20 cannot.
+// Finds versions of Node other than the one that runs the tests.
 import module from 'node:module';
 import path from 'node:path';
 import { fromCondaForge } from './conda-forge.mjs';
 
 const stop = async () => undefined;
 
-/** Its `url` is the path of the program. */
+/** Returns a Node such as `12.22`. Its `url` is the path of the program. */
+export async function findOldNode(version) {
+  const folder = await fromCondaForge(`node-${version}`, `nodejs=${version}`);
+  if (folder === null) throw new Error(`Node ${version} is not here: install micromamba`);
+  return { url: path.join(folder, 'bin', 'node'), stop };
+}
+
+/** One that can run TypeScript files, which Node 20 cannot. */
 export async function findStrippingNode() {
   if ('stripTypeScriptTypes' in module) return { url: process.execPath, stop };
   const folder = await fromCondaForge('node-22', 'nodejs=22');

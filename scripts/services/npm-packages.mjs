@@ -8,12 +8,14 @@ import { keptTool } from './tools.mjs';
 
 /** Returns a `require` that finds these packages, such as `sinon@22.1.0`. */
 export async function requireKept(...packages) {
-  const name = `npm-${createHash('sha256').update(packages.join()).digest('hex').slice(0, 12)}`;
-  const folder = await keptTool(name, async (cwd) => {
+  return createRequire(path.join(await installKept(packages), 'package.json'));
+}
+
+/** Returns the folder in which npm has installed with these arguments. */
+export function installKept(args) {
+  const name = `npm-${createHash('sha256').update(args.join()).digest('hex').slice(0, 12)}`;
+  return keptTool(name, async (cwd) => {
     writeFileSync(path.join(cwd, 'package.json'), '{ "private": true }\n');
-    await run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', ...packages], {
-      cwd,
-    });
+    await run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', ...args], { cwd });
   });
-  return createRequire(path.join(folder, 'package.json'));
 }

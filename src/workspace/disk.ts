@@ -7,6 +7,7 @@ import type { SkippedFile } from '../core/report.js';
 import { openCache } from './cache.js';
 import { decode, isBinary } from './decode.js';
 import { listFiles, type Listing } from './listing.js';
+import { isLockFile } from './lock-files.js';
 import { findMonorepo } from './monorepo.js';
 import { isInside, joinPath, toPosix } from './paths.js';
 import { isBeside, type Surroundings, type Workspace } from './workspace.js';
@@ -122,7 +123,7 @@ function textReader({
       const isLink = own?.isSymbolicLink() === true;
       const stats = isLink ? statSync(absolute, { throwIfNoEntry: false }) : own;
       if (!stats?.isFile() || !isAllowed(absolute, isLink)) return null;
-      if (stats.size > maximumFileSize) {
+      if (stats.size > maximumFileSize && !isLockFile(file)) {
         return {
           file,
           reason: 'too-large',

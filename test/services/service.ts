@@ -48,6 +48,8 @@ export async function service(
     | 'connect'
     | 'etcd'
     | 'stripping-node'
+    | 'node-12'
+    | 'node-12.18'
     | 'mongoose-5'
     | 'jest',
 ): Promise<Service> {

@@ -4,6 +4,7 @@ import { type Workspace } from '../../workspace/workspace.js';
 import { declaredVersion, inheritedVersion, installedVersion, isBefore, type Version } from './compiler-settings.js';
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from '../common/language.js';
+import { findNodeVersions } from '../../workspace/node-version.js';
 import { findRange } from '../../workspace/ranges.js';
 import { hasMongoose5 } from './mongoose-5.js';
 import { hasOldTypeorm } from './old-typeorm.js';
@@ -16,6 +17,8 @@ export interface CodeStyle extends ImportStyle {
   readonly language?: Language;
   /** The oldest TypeScript that has to accept the code. Missing: one that accepts the templates as they are. */
   readonly typescript?: Version;
+  /** For JavaScript: whether Node or Babel may not read `?.`, `??=` or class fields. */
+  readonly needsOldSyntax?: boolean;
   /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
   readonly hasMongoose6?: boolean;
   readonly hasMongoose5?: boolean;
@@ -46,9 +49,19 @@ export const codeStyleOf = whileUnchanged(
       ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
       ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
+      ...(language !== 'ts' && needsOldSyntax(workspace, root) ? { needsOldSyntax: true } : {}),
     };
   },
 );
+
+/** Babel's preset reads class fields from 7.14 on. A service that names no Node may run on an old one. */
+function needsOldSyntax(workspace: Workspace, root: string): boolean {
+  const nodes = findNodeVersions(workspace, root);
+  if (nodes.length === 0 || nodes.some(({ lowest }) => isBefore(lowest, [15, 0]))) return true;
+  return ['@babel/core', '@babel/preset-env'].some((name) =>
+    isBefore(declaredVersion(workspace, root, name) ?? [Infinity, 0], [7, 14]),
+  );
+}
 
 /** The manifest comes first, so that the code is the same before and after an install. */
 function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongoose6'> {

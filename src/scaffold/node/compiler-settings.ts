@@ -1,6 +1,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
+import { isBefore, type Version } from '../../core/version-range.js';
 import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -9,12 +10,7 @@ import { librariesOf } from '../../workspace/prisma.js';
 import { whileUnchanged } from '../../workspace/while-unchanged.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
-/** Major and minor version. */
-export type Version = readonly [number, number];
-
-export function isBefore([major, minor]: Version, [otherMajor, otherMinor]: Version): boolean {
-  return major < otherMajor || (major === otherMajor && minor < otherMinor);
-}
+export { isBefore, type Version };
 
 /** Returns the lowest version of a package that the nearest manifest allows; null if it names none. */
 export function declaredVersion(workspace: Workspace, root: string, name: string): Version | null {

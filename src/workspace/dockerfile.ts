@@ -1,0 +1,52 @@
+import { foldersUp, joinPath } from './paths.js';
+import type { Workspace } from './workspace.js';
+
+export interface Instruction {
+  /** In upper case, such as `COPY`. */
+  readonly keyword: string;
+  /** On one line, with the defaults of `ARG` filled in. */
+  readonly rest: string;
+  /** The offset of its first line. */
+  readonly start: number;
+}
+
+export interface Dockerfile {
+  readonly file: string;
+  readonly text: string;
+  /** Each begins with its `FROM`. */
+  readonly stages: readonly (readonly Instruction[])[];
+}
+
+/** Returns the Dockerfile in a service's folder, or else the nearest above it. */
+export function findDockerfile(workspace: Pick<Workspace, 'read'>, root: string): Dockerfile | null {
+  for (const file of foldersUp(root).map((folder) => joinPath(folder, 'Dockerfile'))) {
+    const text = workspace.read(file);
+    if (text !== null) return { file, text, stages: parseStages(text) };
+  }
+  return null;
+}
+
+function parseStages(text: string): Dockerfile['stages'] {
+  const stages: Instruction[][] = [];
+  const defaults = new Map<string, string>();
+  for (const match of text.matchAll(/^[ \t\uFEFF]*([a-z]+)[ \t]+((?:.*\\[ \t]*\r?\n)*.*)/gim)) {
+    const keyword = (match[1] ?? '').toUpperCase();
+    const rest = (match[2] ?? '')
+      .replace(/\\[ \t]*\r?\n/g, ' ')
+      .replace(/\$\{?(\w+)\}?/g, (variable, name: string) => defaults.get(name) ?? variable)
+      .trim();
+    const [, name, value] = (keyword === 'ARG' ? /^(\w+)=["']?([^"'\s]*)/.exec(rest) : null) ?? [];
+    if (name !== undefined && value !== undefined) defaults.set(name, value);
+    if (keyword === 'FROM') stages.push([]);
+    stages.at(-1)?.push({ keyword, rest, start: match.index });
+  }
+  return stages;
+}
+
+/** Returns what a `COPY` or `ADD` takes from the build context, and where it puts that. Null for any other instruction. */
+export function parseCopy({ keyword, rest }: Instruction): { sources: readonly string[]; target: string } | null {
+  if (!['COPY', 'ADD'].includes(keyword) || /--from\b/.test(rest)) return null;
+  const words = rest.match(/[^\s"[\],]+/g)?.filter((word) => !word.startsWith('--')) ?? [];
+  const target = words.pop();
+  return target === undefined ? null : { sources: words.map((word) => joinPath('.', word).replace(/\/$/, '')), target };
+}
