@@ -14,7 +14,7 @@ import { findMongoose5 } from './mongoose-5.mjs';
 import { sharedKafka, startKafka, startKafkaCluster } from './kafka.mjs';
 import { findKafkaJavascript } from './kafka-javascript.mjs';
 import { startMongodb } from './mongodb.mjs';
-import { startMysql } from './mysql.mjs';
+import { startMysql, startMysql57 } from './mysql.mjs';
 import { sharedNats, startNats } from './nats.mjs';
 import { startBinlogMariadb, startMariadb } from './mariadb.mjs';
 import { startPgbouncer } from './pgbouncer.mjs';
@@ -58,6 +58,7 @@ export async function keep({ attached, onAddress }) {
     'POST /mariadb-binlog': async () => ({ url: (await once('mariadb-binlog', startBinlogMariadb)).url }),
     'POST /mariadb': async () => ({ url: (await once('mariadb', () => startMariadb(scratch))).url }),
     'POST /mysql': async () => ({ url: (await once('mysql', () => startMysql(scratch))).url }),
+    'POST /mysql-5.7': async () => ({ url: (await once('mysql-5.7', () => startMysql57(scratch))).url }),
     'POST /mongodb': async () => ({ url: (await once('mongodb', startMongodb)).url }),
     'POST /kafka-javascript': async () => ({ url: (await once('kafka-javascript', findKafkaJavascript)).url }),
     'POST /data-layers': async () => ({ url: (await once('data-layers', findDataLayers)).url }),

@@ -15,6 +15,15 @@ export async function startMysql(directory) {
   throw new Error('MySQL is not here: install mysqld, micromamba or Docker Compose, or set OUTBOXIFY_TEST_MYSQL_URL');
 }
 
+/** The oldest server that outboxify supports. */
+export async function startMysql57(directory) {
+  const given = process.env.OUTBOXIFY_TEST_MYSQL_57_URL;
+  if (given) return { url: given, stop: async () => {} };
+  const folder = await fromCondaForge('mysql-5.7', 'mysql=5.7');
+  if (folder === null) throw new Error('MySQL 5.7 is not here: install micromamba, or set OUTBOXIFY_TEST_MYSQL_57_URL');
+  return startServer(path.join(folder, 'bin/mysqld'), path.join(directory, '5.7'));
+}
+
 async function find() {
   const installed = findExecutable('mysqld', '/usr/sbin/mysqld', '/opt/homebrew/bin/mysqld', '/usr/local/bin/mysqld');
   if (installed !== null && !(await run(installed, ['--version'])).includes('MariaDB')) return installed;
@@ -25,5 +34,5 @@ async function find() {
 /** It refuses root unless that is said, and its program may lie where no other user can read. */
 function startServer(server, directory) {
   const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
-  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...asRoot] });
+  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--loose-mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...asRoot] });
 }

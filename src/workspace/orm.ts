@@ -2,6 +2,7 @@ import { ormIds, type OrmId, type ServiceConfig } from '../core/config.js';
 import { findSpecifiers } from '../core/import-specifiers.js';
 import { readObject } from './json.js';
 import { isInFolder, isOfTests, joinPath } from './paths.js';
+import { findRange } from './ranges.js';
 import { ormPackages } from './stacks.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { librariesOf } from './prisma.js';
@@ -68,6 +69,13 @@ export function declaredOrms(dependencies: ReadonlySet<string>): {
   const candidates = declared.filter((id) => !declared.some((orm) => standsOn[orm]?.includes(id)));
   // Knex often only runs the migrations of a service that queries through the driver.
   return { candidates, drivers: candidates.join() === 'knex' ? declared.filter((id) => id !== 'knex') : [] };
+}
+
+/** Returns the package that the generated code imports. The data layer `mysql2` also works with `mysql`. */
+export function findMainPackage(workspace: Workspace, root: string, orm: OrmId): string {
+  const [main = orm] = ormPackages[orm];
+  if (orm !== 'mysql2') return main;
+  return ormPackages.mysql2.find((name) => findRange(workspace, root, name) !== null) ?? main;
 }
 
 function importsIn(text: string): readonly string[] {

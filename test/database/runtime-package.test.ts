@@ -52,7 +52,6 @@ it('gives every service the tarball that one of them has', async () => {
 });
 
 it.each([
-  [{ typeorm: '^0.2.45' }, 'typeorm 0.3'],
   [{ mongoose: '^6.0.0', pg: undefined }, 'mongoose 7'],
   [{ jest: '^27.0.0' }, 'jest 28'],
 ])('refuses %o', async (dependencies, needed) => {

@@ -425,7 +425,7 @@ describe('the entity', () => {
     };
     expect(entityOf(old)).not.toContain('primaryKeyConstraintName');
     expect(migrationOf(plan(old)).file).toBe('src/db/migrations/1750000000000-create-outbox.ts');
-    expect(plan(old).followUps.map(({ code }) => code)).toEqual(['table-only']);
+    expect(plan(old).followUps.map(({ code }) => code)).not.toContain('table-only');
   });
 });
 

@@ -31,6 +31,7 @@ export async function service(
     | 'pgbouncer'
     | 'mariadb'
     | 'mysql'
+    | 'mysql-5.7'
     | 'mongodb'
     | 'rabbitmq'
     | 'kafka'

@@ -15,6 +15,7 @@ const dataLayers = {
   'mikro-orm': [],
   mongodb: [],
   mongoose: [],
+  mysql: ['mysql2', 'pool'],
   mysql2: ['pool'],
   pg: ['pool'],
   prisma: [],

@@ -1,4 +1,5 @@
 import type { Connection, Pool, ResultSetHeader } from 'mysql2/promise';
+import { withPromises } from './mysql-promises.js';
 import type { Result } from './types.js';
 
 /** What the service reaches its database by. */
@@ -11,7 +12,9 @@ const statusInTransaction = 1; // SERVER_STATUS_IN_TRANS of the protocol
 
 /** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
 export async function isActive(transaction: Transaction): Promise<boolean> {
-  const [{ serverStatus }] = await transaction.query<ResultSetHeader & { readonly serverStatus: number }>('DO 0');
+  const [{ serverStatus }] = await withPromises(transaction).query<ResultSetHeader & { readonly serverStatus: number }>(
+    'DO 0',
+  );
   return (serverStatus & statusInTransaction) !== 0;
 }
 
@@ -21,7 +24,7 @@ export async function run<Row>(
   statement: string,
   values: readonly unknown[] = [],
 ): Promise<Result<Row>> {
-  const [answer] = await transaction.query(statement, [...values]);
+  const [answer] = await withPromises(transaction).query(statement, [...values]);
   return Array.isArray(answer)
     ? { rows: answer as Row[], affected: answer.length }
     : { rows: [], affected: answer.affectedRows };
@@ -29,7 +32,7 @@ export async function run<Row>(
 
 /** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
 export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
-  const connection = await database.getConnection();
+  const connection = await withPromises(database).getConnection();
   let isUsable = true;
   try {
     await connection.query('SET TRANSACTION ISOLATION LEVEL READ COMMITTED');

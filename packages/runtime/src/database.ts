@@ -23,8 +23,21 @@ export async function run<Row>(
     return { rows, affected: rows.length };
   }
   if (transaction.queryRunner === undefined) throw new Error('this handle has no transaction');
-  const { records, affected } = await transaction.queryRunner.query(statement, [...values], true);
-  return { rows: records as Row[], affected: affected ?? 0 };
+  const runner: { query(statement: string, values: unknown[], isStructured: true): Promise<unknown> } =
+    transaction.queryRunner;
+  return toResult<Row>(await runner.query(statement, [...values], true));
+}
+
+/** Before 0.2.36, a query runner returns no structured result: it returns rows, or MySQL's header, or PostgreSQL's rows and count. */
+function toResult<Row>(answer: unknown): Result<Row> {
+  if (!Array.isArray(answer)) {
+    const result = Object(answer) as { records?: Row[]; affected?: number; affectedRows?: number };
+    return { rows: result.records ?? [], affected: result.affected ?? result.affectedRows ?? 0 };
+  }
+  const [rows, count] = answer as unknown[];
+  return Array.isArray(rows)
+    ? { rows: rows as Row[], affected: Number(count) }
+    : { rows: answer as Row[], affected: answer.length };
 }
 
 /** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */

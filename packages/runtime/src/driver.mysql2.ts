@@ -1,8 +1,9 @@
 import type { Connection, Pool, PoolConnection } from 'mysql2/promise';
 import { commandOf, hasMethod, lastStep, propertyOf, replay, unsupported } from './driver-types.js';
 import type { Driver, Session } from './driver-types.js';
+import { isOfMysql, withPromises } from './mysql-promises.js';
 
-/** mysql2: a pool with promises. Every statement counts as a write, because a SELECT can call a function that writes. */
+/** A pool of mysql2 or mysql. Every statement counts as a write, because a SELECT can call a function that writes. */
 export const driver: Driver<Connection> = {
   isRoot: (target) => isPool(target) || isSingleConnection(target),
   ownerOf({ target }) {
@@ -33,16 +34,21 @@ function corePoolOf(pool: object): object {
 }
 
 function promisePoolOf(pool: object): Pool {
+  if (isOfMysql(pool)) return withPromises(pool as Pool);
   return (corePoolOf(pool) as { promise(): Pool }).promise();
 }
 
 function isPool(value: object): boolean {
-  return hasMethod(value, 'getConnection') && hasMethod(corePoolOf(value), 'promise');
+  return hasMethod(value, 'getConnection') && isOfDriver(corePoolOf(value));
 }
 
 function isSingleConnection(value: object): boolean {
-  const core = propertyOf(value, 'connection') ?? value;
-  return hasMethod(core, 'beginTransaction') && hasMethod(core, 'promise') && !hasMethod(core, 'release');
+  const core = (propertyOf(value, 'connection') ?? value) as object;
+  return hasMethod(core, 'beginTransaction') && isOfDriver(core) && !hasMethod(core, 'release');
+}
+
+function isOfDriver(core: object): boolean {
+  return hasMethod(core, 'promise') || isOfMysql(core);
 }
 
 async function inTransaction(

@@ -1,4 +1,4 @@
-import type { DataSource, EntityManager, EntityTarget, QueryRunner } from 'typeorm';
+import type { DataSource, EntityManager, QueryRunner } from 'typeorm';
 import { allArguments, commandOf, hasMethod, lastStep, propertyOf, replay } from './driver-types.js';
 import type { Driver, Query, Session } from './driver-types.js';
 
@@ -51,15 +51,17 @@ function isBuilder(value: unknown): boolean {
 
 /** Returns the class of an active record, or the value itself if it is such a class. */
 function entityClassOf(value: object): object | null {
-  return (
-    [value, value.constructor].find((each) => typeof each === 'function' && hasMethod(each, 'useDataSource')) ?? null
-  );
+  const isActiveRecord = (each: object): boolean =>
+    hasMethod(each, 'useDataSource') || hasMethod(each, 'useConnection');
+  return [value, value.constructor].find((each) => typeof each === 'function' && isActiveRecord(each)) ?? null;
 }
 
 /** Returns null for an object that has a query runner, as all objects of a transaction do. */
 function dataSourceOf(target: object): DataSource | null {
   const entity = entityClassOf(target);
-  const holder = entity ?? propertyOf(target, 'manager') ?? target;
+  // Before 0.3, the class of an active record does not know its connection.
+  const repository = hasMethod(entity, 'useConnection') ? replay(entity, [{ name: 'getRepository', args: [] }]) : null;
+  const holder = propertyOf(repository, 'manager') ?? entity ?? propertyOf(target, 'manager') ?? target;
   if (propertyOf(holder, 'queryRunner') !== undefined) return null;
   const source = propertyOf(holder, 'dataSource') ?? propertyOf(holder, 'connection');
   return Array.isArray(propertyOf(source, 'entityMetadatas')) ? (source as DataSource) : null;
@@ -83,7 +85,7 @@ function withRepositoryOf(entity: object, manager: EntityManager, call: () => un
   const own = Object.getOwnPropertyDescriptor(entity, 'getRepository');
   Object.defineProperty(entity, 'getRepository', {
     configurable: true,
-    value: () => manager.getRepository(entity as EntityTarget<object>),
+    value: () => manager.getRepository(entity as new () => object),
   });
   try {
     return call();

@@ -13,7 +13,6 @@ import { readGenerated } from '../../workspace/generated.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { MigrationRequest } from './plan.js';
-import { isTypeormTooOld, oldestTypeorm } from '../../scaffold/node/old-typeorm.js';
 import { isRuntimeFile, isSettingsFile } from '../../workspace/layout.js';
 import { withSettings } from '../../scaffold/node/settings.js';
 import { isSharedByTables } from '../../scaffold/legacy/flat-code.js';
@@ -40,9 +39,7 @@ export function codeBeside(
         ? findPhpObstacle({ workspace, config, service })
         : !hasCodeFor(service)
           ? `it is not written for ${service.orm} yet`
-          : isTypeormTooOld(workspace, service)
-            ? `it is written for TypeORM ${oldestTypeorm} and later. Raise 'typeorm' in package.json, and run this again`
-            : null;
+          : null;
   if (why !== null) {
     return { code: 'table-only', message: `This is the table without the code that works with the ${role}: ${why}.` };
   }

@@ -1,7 +1,7 @@
 import { editJson } from '../../workspace/json.js';
 import { joinPath } from '../../workspace/paths.js';
 import { findRange } from '../../workspace/ranges.js';
-import { ormPackages } from '../../workspace/stacks.js';
+import { findMainPackage } from '../../workspace/orm.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import type { MigrationPlan, MigrationRequest } from './plan.js';
 
@@ -10,7 +10,7 @@ export function withOrmDependency(
   { workspace, service: { orm, root } }: MigrationRequest,
   plan: MigrationPlan,
 ): MigrationPlan {
-  const [name] = orm === null ? [] : ormPackages[orm];
+  const name = orm === null ? undefined : findMainPackage(workspace, root, orm);
   const file = joinPath(root, 'package.json');
   const declared = name === undefined ? null : findRange(workspace, root, name);
   if (name === undefined || declared?.isInherited !== true || plan.changes.length === 0) return plan;

@@ -8,7 +8,7 @@ import { joinPath } from '../../workspace/paths.js';
 import { findRange } from '../../workspace/ranges.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
-import { ormPackages } from '../../workspace/stacks.js';
+import { findMainPackage } from '../../workspace/orm.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { Group } from './runtime-library.js';
 
@@ -44,7 +44,10 @@ export function planRuntimePackage(
     private: true,
     type: own['type'],
     ...(isTyped ? { scripts: { build: 'tsc' }, devDependencies: rangesOf(['typescript', '@types/node']) } : {}),
-    dependencies: rangesOf([...(service.orm === null ? [] : ormPackages[service.orm].slice(0, 1)), 'rxjs']),
+    dependencies: rangesOf([
+      ...(service.orm === null ? [] : [findMainPackage(workspace, service.root, service.orm)]),
+      'rxjs',
+    ]),
   };
   const options = findTsconfig(workspace, service.root)?.options ?? {};
   const compilerOptions = {

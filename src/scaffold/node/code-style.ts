@@ -5,6 +5,7 @@ import { declaredVersion, inheritedVersion, installedVersion, isBefore, type Ver
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from '../common/language.js';
 import { findNodeVersions } from '../../workspace/node-version.js';
+import { findMainPackage } from '../../workspace/orm.js';
 import { findRange } from '../../workspace/ranges.js';
 import { hasMongoose5 } from './mongoose-5.js';
 import { hasOldTypeorm } from './old-typeorm.js';
@@ -28,6 +29,8 @@ export interface CodeStyle extends ImportStyle {
   readonly tracing?: 'opentelemetry';
   /** Whether TypeORM is older than 0.3. */
   readonly hasOldTypeorm?: boolean;
+  /** Whether it depends on the driver `mysql`, and not on `mysql2`. */
+  readonly hasMysql?: boolean;
   /** Whether it depends on Postgres.js. */
   readonly hasPostgresJs?: boolean;
 }
@@ -48,6 +51,7 @@ export const codeStyleOf = whileUnchanged(
       ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
       ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
+      ...(findMainPackage(workspace, root, 'mysql2') === 'mysql' ? { hasMysql: true } : {}),
       ...(language === 'ts' ? oldTypeScriptOf(workspace, root) : {}),
       ...(language !== 'ts' && needsOldSyntax(workspace, root) ? { needsOldSyntax: true } : {}),
     };
@@ -76,7 +80,9 @@ function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 't
 }
 
 /** The template of a file, or its variant for what the service keeps metrics with, traces with, or connects with. */
-export function forLibraries(template: string, { metrics, tracing, hasPostgresJs }: CodeStyle): string {
+export function forLibraries(template: string, { metrics, tracing, hasPostgresJs, hasMysql }: CodeStyle): string {
+  if (hasMysql === true && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
+    return template.replace('mysql2', 'mysql');
   if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
   const library = /\bmetrics\.ts$/.test(template)
     ? metrics

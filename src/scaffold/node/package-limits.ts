@@ -5,7 +5,6 @@ import { version } from '../../workspace/package.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { inheritedVersion, installedVersion } from './compiler-settings.js';
-import { hasOldTypeorm } from './old-typeorm.js';
 import { packCommand } from '../../workspace/runtime-package.js';
 
 /** A copy is adapted to an older Mongoose. An older Jest cannot resolve a package's `exports`. */
@@ -16,7 +15,6 @@ export function findPackageObstacle(workspace: Workspace, service: ServiceConfig
   const { name, root } = service;
   const tooOld = (library: string): string =>
     `The run time's package needs ${library} or later, and '${name}' has an older one.`;
-  if (service.orm === 'typeorm' && hasOldTypeorm(workspace, service)) return tooOld('typeorm 0.3');
   for (const [library, oldest] of Object.entries(oldestMajors)) {
     if (library === 'mongoose' && service.orm !== library) continue;
     const found = inheritedVersion(workspace, root, library) ?? installedVersion(workspace, root, library);

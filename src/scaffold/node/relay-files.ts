@@ -120,7 +120,7 @@ function templateOf(service: ServiceConfig, frame: Frame, target: string): strin
 
 /** The file, for a relay that has a `database.ts` beside it, and not that of store and inbox. */
 function withOwnDatabase({ file, content }: NewFile): NewFile {
-  const types = file.endsWith('/relay/database.ts') ? content.replace(/(from ['"])\.\/types/g, '$1../types') : content;
+  const types = file.endsWith('/relay/database.ts') ? content.replace(/(from ['"])\.\//g, '$1../') : content;
   return { file, content: types.replace(/(from ['"])\.\.\/database/g, '$1./database') };
 }
 

@@ -51,7 +51,9 @@ export const client: Client<Raw> = {
     const route = watch.routeTo(plain);
     for (const name of methods)
       raw[name] = (...args) =>
-        watch.passes(textOf(args[0])) ? plain[name]?.(...bindCallback(args)) : send(route, raw, name, args);
+        watch.passes(textOf(args[0]))
+          ? plain[name]?.(...bindCallback(bindCommand(args)))
+          : send(route, raw, name, args);
     const prepare = raw.prepare?.bind(raw);
     if (prepare !== undefined && !takesPromises(raw))
       raw.prepare = (query, callback) =>
@@ -92,6 +94,16 @@ export const client: Client<Raw> = {
     return standIn;
   },
 };
+
+/** A pool's `query` hands its callback on inside a command, which would call back in the context of the socket. */
+function bindCommand(args: unknown[]): unknown[] {
+  if (!(args[0] instanceof EventEmitter)) return args;
+  const command = args[0] as Command;
+  const key = command.onResult === undefined ? '_callback' : 'onResult';
+  const callback = command[key];
+  if (callback !== undefined) command[key] = bindToScope(callback);
+  return args;
+}
 
 /** Returns the callback of `prepare`. A prepared statement bypasses `execute` of its connection, so it is sent there. */
 function routePrepared(
@@ -211,7 +223,7 @@ function stream(route: Route<Raw>, command: Command): Command {
   return command;
 }
 
-/** Joins a pool or a pool cluster of mysql2, with callbacks or with promises. Its `query` goes through `getConnection`. */
+/** Joins a pool or a pool cluster of mysql2 or mysql, with callbacks or with promises. Its `query` goes through `getConnection`. */
 export function joinDriverPool(given: unknown): void {
   const core = (propertyOf(given, 'poolCluster') ?? propertyOf(given, 'pool') ?? given) as object;
   const isPool =

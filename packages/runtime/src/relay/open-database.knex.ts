@@ -7,12 +7,20 @@ const log = { warn: (): undefined => undefined, error: (): undefined => undefine
 
 /** The relay uses a second connection only while it works off a backlog. */
 export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
-  // The default export is the one that Knex has in both module systems.
-  const database = knexPackage.default({
-    client: url.startsWith('postgres') ? 'pg' : 'mysql2',
-    connection: url,
-    pool: { min: 0, max: 2 },
-    log,
-  });
+  const database = url.startsWith('postgres') ? create('pg', url) : createForMysql(url);
   return Promise.resolve({ database, close: () => database.destroy() });
+}
+
+/** Knex throws at once if a driver is not installed. */
+function createForMysql(url: string): Database {
+  try {
+    return create('mysql2', url);
+  } catch {
+    return create('mysql', url);
+  }
+}
+
+function create(client: string, url: string): Database {
+  // The default export is the one that Knex has in both module systems.
+  return knexPackage.default({ client, connection: url, pool: { min: 0, max: 2 }, log });
 }

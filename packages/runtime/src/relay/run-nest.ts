@@ -1,6 +1,7 @@
 import { Logger } from '@nestjs/common';
 import type { Type } from '@nestjs/common';
 import type { Database } from '../database.js';
+import { connect, disconnect } from '../typeorm-versions.js';
 import { RelayMetrics } from './metrics.js';
 import { NestProviders } from './nest-providers.js';
 import { readRelayOptions } from './options.js';
@@ -39,10 +40,10 @@ async function openApplication(
   Logger.overrideLogger({ log: (): undefined => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
   const providers = await NestProviders.scan(rootModule);
   const database = await providers.use((find) => setup.findDatabase(find));
-  if (!database.isInitialized) await database.initialize(); // the application may do that in a lifecycle hook
+  await connect(database); // the application may do that in a lifecycle hook
   const close = async (): Promise<void> => {
     await providers.close();
-    if (database.isInitialized) await database.destroy();
+    await disconnect(database);
   };
   return { providers, database, close };
 }

@@ -23,7 +23,7 @@ export function wakeOnCommit(dataSource: DataSource, wake: () => void): void {
       storing.delete(queryRunner);
     },
   };
-  dataSource.subscribers.push(subscriber);
+  (dataSource.subscribers as object[]).push(subscriber);
 }
 
 /** Databases quote names differently. */

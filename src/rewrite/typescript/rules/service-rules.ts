@@ -35,7 +35,6 @@ import {
   pointsToOtherPool,
 } from './pool-rules.js';
 import { hasMongoose5 } from '../../../scaffold/node/mongoose-5.js';
-import { isTypeormTooOld, oldestTypeorm } from '../../../scaffold/node/old-typeorm.js';
 import { hasTableCode } from '../../../scaffold/node/table-code.js';
 import { poolQuestion } from '../../engine/questions/databases.js';
 
@@ -101,11 +100,6 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
     verdict.refuse('database-unsupported', message);
   if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
   if (orm.id === 'typeorm' && service.database === 'mongodb') checkTypeormOnMongodb(state);
-  if (isTypeormTooOld(code.context.workspace, service))
-    verdict.refuse(
-      'database-unsupported',
-      `The generated code needs typeorm ${oldestTypeorm} or later. Raise 'typeorm' in package.json and install it.`,
-    );
   const ambient = orm.ambient === undefined ? undefined : sourcesWith(code, orm.ambient)[0];
   if (ambient !== undefined && !code.isJoined)
     verdict.refuse(

@@ -162,7 +162,7 @@ const pg: OrmRewriter = {
 
 const mysql2: OrmRewriter = {
   id: 'mysql2',
-  modules: ['mysql2'],
+  modules: ['mysql2', 'mysql'],
   roots: /^Pool$/,
   sessions: /^(?:Connection|PreparedStatementInfo)$/,
   opensSession: /^getConnection$/,

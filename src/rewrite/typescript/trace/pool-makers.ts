@@ -31,7 +31,7 @@ interface NestModule {
 }
 
 const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
-const DRIVERS = /^pg:Pool$|^mysql2(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
+const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
 const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
 const ofNest = (name: string, text: string, from: string): NestModule => ({ name, token: { text, package: from } });
 
