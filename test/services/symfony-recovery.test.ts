@@ -152,6 +152,8 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       const givenUp: unknown = expect.stringMatching(/^failed .*24 hours.*outboxify ops retry/);
       expect([orders(), await states()]).toEqual([[], [givenUp, givenUp]]);
       await shop.outboxify('ops', 'retry', '--all', '--db', shop.database.url, '--write');
+      // The column has whole seconds, and the database may round the time of the retry up.
+      await shop.age('outbox', ['available_at'], 1);
       await work();
       expect(orders()).toEqual([1, 2]);
     });
