@@ -69,7 +69,7 @@ export default defineConfig({
           testTimeout: 360_000,
           hookTimeout: 480_000,
           include: [`test/${name}/**/*.test.ts`, ...(name === 'long' ? repeated : [])],
-          globalSetup: ['test/tools/setup.ts', keeper],
+          globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper],
           provide: { postgres: 'postgres' as const, isLong: name === 'long' },
         },
       })),

@@ -13,6 +13,10 @@ const SLOWEST = [
   'services/oracle-php',
   'services/faults',
   'services/release-stored',
+  'services/default-form',
+  'services/recovery',
+  'services/relay-poison',
+  'services/biome',
   // These start git some thousand times, which costs a worker more once it has grown.
   'cli/pull-requests',
   'cli/proofs',
@@ -34,15 +38,14 @@ const SLOWEST = [
  */
 const BUSY = [
   'services/demo',
-  'services/readme-sequence',
-  'services/generated-code-compiles',
-  'services/example-apps',
   'services/wizard',
-  'services/migration-mikro-orm',
+  'services/generated-code-compiles',
+  'services/readme-sequence',
+  'services/tutorial',
+  'services/prove-stubs',
   'services/release-node',
   'services/older-compilers',
-  'services/schema-migration',
-  'services/migration-typeorm',
+  'services/example-apps',
 ];
 /** The share of the other files that start before the last busy one. The rest fill the time until it ends. */
 const SPREAD = 0.75;

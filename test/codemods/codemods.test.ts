@@ -34,11 +34,11 @@ const update = isUpdating();
 
 const rewritten = cases.filter(({ name }) => !name.startsWith('skip-'));
 
-/** Every sixth fixture of each codemod also runs with other line ends and indentation; in the long tests, all do. */
+/** Every twelfth fixture of each codemod also runs with other line ends and indentation; in the long tests, all do. */
 function variantsOf(fixture: Case): Variant[] {
   if (update) return ['plain'];
   const position = rewritten.filter(({ codemod }) => codemod === fixture.codemod).indexOf(fixture);
-  return position % 6 === 0 ? ['plain', 'crlf and tabs'] : ['plain', ...repetitions('crlf and tabs')];
+  return position % 12 === 0 ? ['plain', 'crlf and tabs'] : ['plain', ...repetitions('crlf and tabs')];
 }
 
 /** Loading the typings takes most of a rewrite, so the results of the other fixtures are checked together below. */

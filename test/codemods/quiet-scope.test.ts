@@ -177,7 +177,7 @@ function scopeOf(patch) {
 }
 
 describe('the default rewrite', async () => {
-  const { run } = await project(script(head, bodies), packages);
+  const { run, write } = await project(script(head, bodies), packages);
   const { findings } = await run('scan');
 
   it.each(Object.entries(cases))('%s', async (name, [, protection, options = '', commits = 0]) => {
@@ -186,6 +186,8 @@ describe('the default rewrite', async () => {
     expect((rewrite.questions ?? []).map(({ id }) => id)).toEqual(
       protection === 'gap' ? [`gap:src/loans.js:${name}`] : [],
     );
+    // A rewrite analyses its file again, so the other handlers are left out.
+    write('src/loans.js', script(head, { [name]: bodies[name] })['src/loans.js']);
     const result = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
     expect(result).toMatchObject({ outcome: 'dry-run', reasons: [] });
     expect(scopeOf(result.patch)).toEqual({ options, commits });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { getOrMake } from '../../src/core/memo.js';
-import { isLong } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { service } from '../services/service.js';
 import { programsFrom, ruleOf, runBatch, subscribersFrom, type Batch } from './campaign.js';
 import { all, type Program } from './grammar.js';
@@ -29,7 +29,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
     expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(6 * rounds);
   });
 
-  it.each(['typeorm', 'knex', 'pg'] as const)(
+  it.each(['typeorm', ...repetitions('knex', 'pg')] as const)(
     'finds no difference in a scope around whole handlers: %s',
     async (orm) => {
       const { failures } = await runBatch({ ...onPostgres, by: 'hand', orm, programs: programsFrom(100, 12) });

@@ -156,7 +156,7 @@ export async function sendThreeWays(trial: Trial, isIdInBody?: boolean): Promise
     // A JSON column may change spacing and the order of keys.
     const isRespaced = delivery.encoding === 'json' && String(third.body) !== String(second.body);
     if (isRespaced) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
-    else expect(third.body).toEqual(second.body);
+    else expect(bytesOf(third)).toEqual(bytesOf(second));
     expect(comparable(trial, third)).toEqual(comparable(trial, second));
     if (isIdInBody !== undefined) expect(second.body?.includes(id) ?? false).toBe(isIdInBody);
     if (trial.idOf !== undefined) expect(String(trial.idOf(second))).toBe(id);
@@ -185,7 +185,7 @@ async function resend(trial: Trial, rows: Copies['rows'], relayed: readonly Arri
     expect(await resender.fits?.(client, row)).not.toBe(false);
     await resender.send(client, row, routeOf(trial));
   }
-  const seen = (all: readonly Arrival[]) => all.map((each) => [each.body, comparable(trial, each)]);
+  const seen = (all: readonly Arrival[]) => all.map((each) => [bytesOf(each), comparable(trial, each)]);
   expect(seen(await trial.receive(rows.length))).toEqual(seen(relayed));
 }
 
@@ -213,12 +213,17 @@ async function sendQuietly(trial: Trial, plain: readonly Arrival[]): Promise<voi
     const [first, second, third] = [plain[at], sent[at], relayed[at]] as [Arrival, Arrival, Arrival];
     // The MQTT broker of these tests speaks version 3, which drops a record's properties.
     const isBeside = JSON.stringify(delivery).includes(id) && delivery.options?.['record'] !== 'MqttRecord';
-    if (isBeside) expect(second.body).toEqual(first.body);
+    if (isBeside) expect(bytesOf(second)).toEqual(bytesOf(first));
     else expect(bus.transport).toMatch(/^(?:redis-pubsub|eventbridge|nest|call)$/);
     if (String(third.body) !== String(second.body)) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
     expect(comparable(trial, third)).toEqual(comparable(trial, second));
     expect(inspect(isBeside ? withText(second) : String(second.body), { depth: null })).toContain(id);
   });
+}
+
+/** `toEqual` takes many seconds for a buffer of a megabyte. */
+function bytesOf({ body }: Arrival): unknown {
+  return Buffer.isBuffer(body) ? { latin1: body.toString('latin1') } : body;
 }
 
 function comparable({ except }: Trial, arrival: Arrival): object {

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 import { mariadb, postgres, target, type Target } from './target.js';
 import { outboxify } from '../cli/in-process.js';
@@ -80,9 +81,9 @@ describe.skipIf(!php.available)('Doctrine', () => {
   // MariaDB has the most to map: lengths, defaults and a collation.
   describe.each([
     ['postgresql', 'symfony/uid', ['attribute']],
-    ['mariadb', 'symfony/uid', ['attribute', 'annotation', 'xml']],
-    ['mariadb', 'ramsey/uuid', ['attribute', 'xml']],
-    ['sqlite', 'symfony/uid', ['attribute']],
+    ['mariadb', 'symfony/uid', ['attribute', 'annotation', ...repetitions('xml')]],
+    ['mariadb', 'ramsey/uuid', [...repetitions('attribute'), 'xml']],
+    ...repetitions(['sqlite', 'symfony/uid', ['attribute']]),
   ] as const)('on %s with %s', (dialect, uuids, mappings) => {
     it
       .skipIf(!databases[dialect])

@@ -75,19 +75,19 @@ const cases: readonly Case[] = [
     traceparent: true,
     linted: ['source/**/*.ts', overThirty],
   },
-  {
+  ...repetitions<Case>({
     name: 'CommonJS with double quotes, Nest clients only, with prom-client',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'double', metrics: 'prom-client' },
     transports: ['nest'],
     linted: ['source/**/*.ts', overThirty],
-  },
-  {
+  }),
+  ...repetitions<Case>({
     name: 'CommonJS for an old target, without strict',
     compilerOptions: { ...nestStarter, target: 'ES2017', strict: false, strictNullChecks: true, noImplicitAny: false },
     style: { importExtension: '', quotes: 'single' },
     transports: ['amqp'],
-  },
+  }),
   {
     name: 'CommonJS with Nest 10, without null checks',
     compilerOptions: nest10,
@@ -128,20 +128,20 @@ const cases: readonly Case[] = [
   {
     name: 'ESM with type stripping and every broker',
     compilerOptions: { ...nodeEsm, allowImportingTsExtensions: true, erasableSyntaxOnly: true, noEmit: true },
-    style: { importExtension: '.ts', quotes: 'double' },
+    style: { importExtension: '.ts', quotes: 'double', metrics: 'prom-client' },
     transports: relayTransports,
     esm: true,
     traceparent: true,
     leaders: ['ioredis', 'etcd'],
     linted: ['source/outbox/relay/*.ts', overThirty],
   },
-  {
+  ...repetitions<Case>({
     name: 'CommonJS with TypeORM 1 and ioredis 6',
     compilerOptions: { ...nestStarter, ...newestMajors },
     style: { importExtension: '', quotes: 'single' },
     transports: ['nest', 'amqp', 'ioredis'],
     leaders: ['ioredis'],
-  },
+  }),
 ];
 
 /** Writes the project; answers its folder. */
@@ -246,7 +246,7 @@ describe('the generated code', () => {
   // Without these checks, `bind`, `call` and `null` give `any`, which is then implicit.
   it('compiles with noImplicitAny alone', () => {
     const compilerOptions = { ...nestStarter, strict: false, noImplicitAny: true, exactOptionalPropertyTypes: false };
-    const orms = ['sequelize', 'knex', 'drizzle'] as const;
+    const orms = ['knex', ...repetitions('sequelize', 'drizzle')] as const;
     expect(problemsOf(placeEveryOrm({ name: 'implicit-any', compilerOptions, orms }))).toEqual([]);
   });
 
@@ -291,8 +291,8 @@ describe('the generated code', () => {
         name,
         esm,
         compilerOptions: { module: 'nodenext', allowJs: true, skipLibCheck: true, rootDir: '.', outDir: 'dist' },
-        orms: ['pg', 'sequelize', 'mysql2'],
-        transports: relayTransports.filter((transport) => transport !== 'nest'),
+        orms: ['pg', ...repetitions('sequelize', 'mysql2')],
+        transports: isLong() ? relayTransports.filter((transport) => transport !== 'nest') : ['amqp'],
       });
       writeFileSync(
         path.join(root, 'pg-postgresql/source/app.js'),

@@ -84,7 +84,7 @@ describe('Drizzle, by drizzle-kit itself', () => {
     },
   );
 
-  for (const dialect of ['postgresql', 'mysql', 'sqlite', ...repetitions('mariadb')] as const) {
+  for (const dialect of ['postgresql', ...repetitions('mysql', 'mariadb', 'sqlite')] as const) {
     it.skipIf(!isHere[dialect])(`on ${dialect}: migrates, and then has nothing to do`, async () => {
       const { root, at, kit } = await project(dialect);
       await kit('generate');

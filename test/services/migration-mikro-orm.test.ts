@@ -118,11 +118,11 @@ function scriptsIn(root: string): readonly string[] {
 }
 
 const cases: readonly Case[] = [
-  { major: 5, dialect: 'postgresql', form: 'decorators' },
   { major: 6, dialect: 'mariadb', form: 'decorators' },
   { major: 7, dialect: 'postgresql', form: 'define', isListed: true },
-  { major: 7, dialect: 'sqlite', form: 'schema' },
   ...repetitions<Case>(
+    { major: 5, dialect: 'postgresql', form: 'decorators' },
+    { major: 7, dialect: 'sqlite', form: 'schema' },
     { major: 5, dialect: 'mariadb', form: 'schema' },
     { major: 6, dialect: 'postgresql', form: 'schema', isListed: true },
     { major: 6, dialect: 'sqlite', form: 'define' },
@@ -203,7 +203,7 @@ describe('MikroORM, by its own migrator', () => {
     );
   }
 
-  it.each([5, 6, 7] as const)(
+  it.each([5, ...repetitions(6), 7] as const)(
     '%i: the compiler accepts what is written',
     async (major) => {
       const forms = major === 5 ? ['decorators', 'schema'] : ['decorators', 'schema', 'define'];

@@ -17,6 +17,7 @@ import { checkUrl } from '../../src/check/schema/check.js';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, outboxTable } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
+import { isLong } from '../repetitions.js';
 import { isHere, keepsApart, postgres, target, type Dialect, type Target } from './target.js';
 import { withKnex } from './with-knex.js';
 
@@ -157,7 +158,9 @@ const tools: readonly Tool[] = [
 
 describe('migrations, run by the real tool', () => {
   for (const tool of tools) {
-    for (const dialect of tool.dialects) {
+    // Knex and plain SQL cover the two forms of migration on every database.
+    const runsEverywhere = isLong() || ['knex', 'sql-pairs'].includes(tool.id);
+    for (const dialect of runsEverywhere ? tool.dialects : tool.dialects.slice(0, 1)) {
       it.skipIf(!isHere[dialect])(`${tool.id} on ${dialect}: up, down, up again`, async () => {
         const at = await target(dialect);
         const root = temporaryProject(tool.files);

@@ -9,6 +9,7 @@ import { withConnection } from '../../src/check/schema/connection.js';
 import { isMysql, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
+import { repetitions } from '../repetitions.js';
 import { isHere, target } from './target.js';
 import { withKnex } from './with-knex.js';
 
@@ -52,7 +53,9 @@ async function migration(root: string, table: TableRole, options: Partial<Migrat
   return { ...outcome, files: outcome.files.filter((file) => !file.path.startsWith('src/outbox/')) };
 }
 
-describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)('a table that is there, on %s', (dialect) => {
+const dialects = ['postgresql', ...repetitions('mysql'), 'mariadb', 'sqlite'] as const;
+
+describe.each(dialects)('a table that is there, on %s', (dialect) => {
   it.skipIf(!isHere[dialect]).each(fixtureTexts('upgrade', dialect))('%s', async (_, text) => {
     const { role, sql, refused, hint, query, rows, says } = read(text);
     const at = await target(dialect);

@@ -9,13 +9,15 @@ import type * as Inbox from '../../packages/runtime/src/inbox.js';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
 import type * as Store from '../../packages/runtime/src/store.js';
 import { problemsOf, strict } from '../templates/problems.js';
+import { repetitions } from '../repetitions.js';
 import { connect, place, stacks, type MongodbProject } from './mongodb/project.js';
 import { service } from './service.js';
 
 const mongodb = await service('mongodb');
+const sample = [stacks[0], stacks[3], ...repetitions(stacks[1], stacks[2])];
 const entry = { type: 'order.placed', aggregateType: 'Order', aggregateId: 7 };
 
-describe.skipIf(!mongodb.available).each(stacks)('store and inbox through $orm of $tool', (stack) => {
+describe.skipIf(!mongodb.available).each(sample)('store and inbox through $orm of $tool', (stack) => {
   let project: MongodbProject;
   beforeAll(async () => {
     project = await connect(stack, mongodb.url);
@@ -153,7 +155,7 @@ it.skipIf(!mongodb.available)('migrate-mongo makes and drops the collections', a
 });
 
 it('the generated code compiles with the types of each driver', () => {
-  const folders = stacks.map((stack) => place(stack));
+  const folders = sample.map((stack) => place(stack));
   const [root = ''] = folders;
   const compilerOptions = {
     ...strict,

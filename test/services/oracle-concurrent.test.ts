@@ -52,17 +52,17 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with co
 describe.skipIf(!postgresql.available || !mariadb.available)('the same with a joined pool', () => {
   const isJoined = true;
 
-  it.each([
-    ['knex', 'postgresql'],
-    ['typeorm', 'mariadb'],
-  ])('finds no difference in handlers and subscribers for %s on %s', async (orm, engine) => {
-    const programs = contentionsOf(orm, isJoined).map((name, at) => contended(at + 1, name));
-    for (const each of [programs, programs.slice(0, 4).map(asSubscriber), ...repetitions(programs.map(closing))]) {
-      const report = await run(orm, engine, [], { isJoined, programs: each });
-      expect(summaryOf(report)).toEqual([]);
-      expect(report.codemods.length).toBeGreaterThan(each.length - 3);
-    }
-  });
+  it.each([['knex', 'postgresql'], ...repetitions(['typeorm', 'mariadb'])])(
+    'finds no difference in handlers and subscribers for %s on %s',
+    async (orm, engine) => {
+      const programs = contentionsOf(orm, isJoined).map((name, at) => contended(at + 1, name));
+      for (const each of [programs, programs.slice(0, 4).map(asSubscriber), ...repetitions(programs.map(closing))]) {
+        const report = await run(orm, engine, [], { isJoined, programs: each });
+        expect(summaryOf(report)).toEqual([]);
+        expect(report.codemods.length).toBeGreaterThan(each.length - 3);
+      }
+    },
+  );
 
   it.each([
     ['the retry', 'mysql2', 'mariadb', 'child-and-parent', ', retry: true', '', 'new-error'],
@@ -116,10 +116,15 @@ describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits 
 
 describe.skipIf(!postgresql.available)('a pool that sets a tenant on each connection', () => {
   it.each([
-    ['knex', 'role'],
-    ['sequelize', 'app.tenant'],
+    // scope-tenants.test.ts has a setting and a role.
     ['knex', 'search_path'],
-    ...repetitions(['knex', 'app.tenant'], ['sequelize', 'role'], ['sequelize', 'search_path']),
+    ...repetitions(
+      ['knex', 'role'],
+      ['sequelize', 'app.tenant'],
+      ['knex', 'app.tenant'],
+      ['sequelize', 'role'],
+      ['sequelize', 'search_path'],
+    ),
   ])('keeps tenants apart with %s and %s', async (orm, tenancy) => {
     const handlers = tenantContentions.map((name, at) => contended(at + 1, name));
     const subscribers = tenantContentions.map((name, at) => asSubscriber(contended(at + 11, name)));

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
 import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { withHazards } from '../oracle/php/hazards.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
@@ -61,7 +62,7 @@ const caughtFlush: Program = {
 const ONCE_DIFFERED = [114, 133, 175, 1053, 1154, 1177, 1209];
 
 /** A dispatch after a timeout in an open transaction, a callee's message before its flush, and a nested begin. */
-const WITH_HAZARDS = [5068, 7024, 7321];
+const WITH_HAZARDS = [5068, ...repetitions(7024, 7321)];
 
 const twoStatements: Program = {
   ...direct,
@@ -121,15 +122,15 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     ]);
   });
 
-  it.each([
-    ['closed', 'symfony-scoped'],
-    ['explicit', 'symfony-explicit'],
-  ] as const)('finds no difference in the %s form that no answer allows', async (form, codemod) => {
-    const programs = [direct, ...programsFrom(40, form === 'closed' ? 10 : 3)];
-    const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form, programs });
-    expect(failures).toEqual([]);
-    expect(rewrites[0]).toMatchObject({ refusal: null, codemods: [codemod] });
-  });
+  it.each([['closed', 'symfony-scoped'], ...repetitions(['explicit', 'symfony-explicit'])] as const)(
+    'finds no difference in the %s form that no answer allows',
+    async (form, codemod) => {
+      const programs = [direct, ...programsFrom(40, form === 'closed' && isLong() ? 10 : 3)];
+      const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', form, programs });
+      expect(failures).toEqual([]);
+      expect(rewrites[0]).toMatchObject({ refusal: null, codemods: [codemod] });
+    },
+  );
 
   it('finds no difference where a gap stays as it is', async () => {
     const programs = [
@@ -147,18 +148,21 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     expect(await brokenRules({ programs, sabotage })).toEqual(['other-observations']);
   });
 
-  it('finds no difference when a scope holds the whole handler', async () => {
+  it.runIf(isLong())('finds no difference when a scope holds the whole handler', async () => {
     const { failures, comparisons } = await runBatch({ ...setting, by: 'hand', programs: programsFrom(100, 10) });
     expect(failures).toEqual([]);
     expect(comparisons).toBeGreaterThan(50);
   });
 
-  it.each<[string, string, string, string, Program?]>([
+  type Sabotage = [what: string, rule: string, sound: string, broken: string, subject?: Program];
+  it.each<Sabotage>([
     ['a rewrite that captures a changed variable by value', 'other-result', '&$total', '$total'],
     ['a rewrite that lists the wrong class', 'send-without-row', '[Placed::class]', '[\\stdClass::class]'],
     ['a scope that holds no write', 'protection-broken', 'recover: true', 'recover: true, hold: false'],
-    ['a scope that rolls back', 'other-result', '->quiet(together: true, recover: true)', ''],
-    ['an error whose event follows', 'other-result', ', recover: true', ''],
+    ...repetitions<Sabotage>(
+      ['a scope that rolls back', 'other-result', '->quiet(together: true, recover: true)', ''],
+      ['an error whose event follows', 'other-result', ', recover: true', ''],
+    ),
     ['an outage that fails the request', 'outage-fails-request', 'recover: true', 'withdraw: true'],
     ['an error that a catch does not get', 'error-withheld', 'withdraw: true', 'recover: true', undoing],
     ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $oldest', 'false', twoMessages],

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch } from '../oracle/campaign.js';
 import { orms, type OrmName } from '../oracle/orms.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { service } from './service.js';
 import '../parse-once.js';
 
@@ -13,9 +13,10 @@ const [postgresql, mariadb, mongodb, prisma] = await Promise.all([
 ]);
 const servers = { postgresql, mariadb, mongodb };
 
-// test/oracle/oracle.test.ts has TypeORM, Knex and pg on PostgreSQL.
+// test/oracle/oracle.test.ts has TypeORM, Knex and pg on PostgreSQL. Objection and Kysely run on the pools of the last two.
 const stacks = (Object.keys(orms) as OrmName[])
   .filter((orm) => orm !== 'pg')
+  .filter((orm) => isLong() || !['typeorm', 'knex', 'objection', 'kysely'].includes(orm))
   .map((orm) => ({ orm, engine: orms[orm].engines.at(-1) ?? 'postgresql' }));
 
 describe.each(stacks)('the oracle for $orm on $engine', ({ orm, engine }) => {

@@ -86,11 +86,14 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   it.each([
     // fault, rows that may be marked when it dies, copies that may arrive
     ['before-publish', 0, 0],
-    ['after-publish', 0, batchSize],
     ['after-publish:13', batchSize, batchSize],
     ['before-mark', 0, batchSize],
     ['before-commit', 0, batchSize],
-    ...repetitions<[string, number, number]>(['before-publish:5', 0, batchSize], ['after-publish:5', 0, batchSize]),
+    ...repetitions<[string, number, number]>(
+      ['before-publish:5', 0, batchSize],
+      ['after-publish', 0, batchSize],
+      ['after-publish:5', 0, batchSize],
+    ),
   ])('loses nothing when it is killed %s', async (fault, marked, copies) => {
     const ids = await storeBoth(20);
     expect(await app.start({ ...env, FAULT: fault }).ended).toBe('SIGKILL');

@@ -15,7 +15,7 @@ import { describeGeneratedExports } from '../release/generated-exports.js';
 import { describeJsonOutput } from '../release/json-output.js';
 import { startService, type RunningService } from '../release/running-service.js';
 import { compile, linkPackages, updateProject, type UpdatedProject } from '../release/updated-project.js';
-import { isLong } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
@@ -170,7 +170,7 @@ describe.skipIf(!database.available)('the project of 0.2.0 after update --write'
   });
 });
 
-describe.skipIf(!database.available).each(['--join', '--join --move-runtime --overwrite'])(
+describe.skipIf(!database.available).each([...repetitions('--join'), '--join --move-runtime --overwrite'])(
   'the project of 0.2.0 after update %s',
   (flags) => {
     let project: UpdatedProject;

@@ -6,7 +6,7 @@ import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 
-for (const release of [secondRelease, ...repetitions(thirdRelease, fourthRelease), fifthRelease]) {
+for (const release of [...repetitions(secondRelease, thirdRelease, fourthRelease), fifthRelease]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {
     lastError: 'The message is too large.',

@@ -46,21 +46,28 @@ const variants: readonly Variant[] = [
     twoColumns: false,
     typeorm: 'typeorm',
   }),
-  { name: 'two columns', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: true, typeorm: 'typeorm' },
-  {
+  ...repetitions<Variant>({
+    name: 'two columns',
+    schema: null,
+    outbox: 'outbox',
+    inbox: 'inbox',
+    twoColumns: true,
+    typeorm: 'typeorm',
+  }),
+  ...repetitions<Variant>({
     name: 'a schema and other names',
     schema: 'messaging',
     outbox: 'order_outbox',
     inbox: 'order_inbox',
     twoColumns: false,
     typeorm: 'typeorm',
-  },
+  }),
   {
-    name: 'other names of columns, keys and index',
-    schema: null,
-    outbox: 'outbox',
-    inbox: 'inbox',
-    twoColumns: false,
+    name: 'a schema, two columns, and other names of tables, columns, keys and index',
+    schema: 'messaging',
+    outbox: 'order_outbox',
+    inbox: 'order_inbox',
+    twoColumns: true,
     typeorm: 'typeorm',
     design: {
       columns: 'debezium',
@@ -70,7 +77,14 @@ const variants: readonly Variant[] = [
       inboxKey: 'inbox_seen',
     },
   },
-  { name: 'TypeORM 1', schema: null, outbox: 'outbox', inbox: 'inbox', twoColumns: false, typeorm: 'typeorm-1' },
+  ...repetitions<Variant>({
+    name: 'TypeORM 1',
+    schema: null,
+    outbox: 'outbox',
+    inbox: 'inbox',
+    twoColumns: false,
+    typeorm: 'typeorm-1',
+  }),
 ];
 
 describe.skipIf(!database.available).each(variants)('generated migrations, with the real TypeORM: $name', (variant) => {

@@ -8,9 +8,10 @@ import { purgeInbox, purgeOutbox } from '../../src/ops/purge.js';
 import { requireTable } from '../../src/ops/table.js';
 import { defaultTables, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
+import { isLong } from '../repetitions.js';
 import { createTables, operatedDatabases, receive, statuses, store, type Operated } from './operated.js';
 
-const databases = await operatedDatabases();
+const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mariadb');
 const day = 86_400;
 
 /** A purge with something that happens in the middle of each batch: the rows are locked, and not yet deleted. */

@@ -3,6 +3,7 @@ import { withConnection } from '../../src/check/schema/connection.js';
 import { countSentOutbox, purgeOutbox, type Purged } from '../../src/ops/purge.js';
 import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
+import { repetitions } from '../repetitions.js';
 import { createTables, operatedDatabases, statuses, store, type Operated } from './operated.js';
 
 const [postgresql, mariadb, , mysql] = await operatedDatabases();
@@ -35,7 +36,7 @@ const partitioned: readonly { readonly name: string; readonly database: Operated
     ...(
       [
         [mariadb, 'RANGE (TO_DAYS(occurred_at))'],
-        [mariadb, 'RANGE COLUMNS (occurred_at)'],
+        ...repetitions([mariadb, 'RANGE COLUMNS (occurred_at)']),
         [mysql, 'RANGE COLUMNS (occurred_at)'],
       ] as const
     ).map(([database, method]) => ({

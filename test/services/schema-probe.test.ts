@@ -6,6 +6,7 @@ import { createStatements } from '../../src/sql/create.js';
 import { probeUrl } from '../../src/check/schema/probe/probe.js';
 import { ownStatements } from '../../src/check/schema/probe/statements.js';
 import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js';
+import { repetitions } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 import { isHere, target, type Target } from './target.js';
 
@@ -125,7 +126,9 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 });
 
-describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))('the probe on %s', (dialect) => {
+const mysqls = (['mysql', ...repetitions('mariadb')] as const).filter((dialect) => isHere[dialect]);
+
+describe.each(mysqls)('the probe on %s', (dialect) => {
   const statements = ownStatements(relay, readFileSync('packages/runtime/src/rows.mysql.ts', 'utf8'));
   let at: Target;
   beforeAll(async () => {

@@ -11,7 +11,7 @@ import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
 import { describeDriver } from '../drivers/table.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
@@ -25,17 +25,15 @@ const prismas = client.available ? [prisma(client.url)] : [];
 const everywhere = [typeorm(), knex, sequelize, drizzle(), kysely(), ...prismas];
 const onPostgres = [
   pg,
-  ...repetitions(objection),
   typeorm('typeorm-0.2'),
-  typeorm('typeorm-1'),
-  mikroOrm(5),
+  ...repetitions(objection, typeorm('typeorm-1'), mikroOrm(5), kysely(true)),
   mikroOrm(6),
   drizzle(true),
-  kysely(true),
 ];
 
 for (const stack of [...everywhere, ...onPostgres]) describeDriver(stack, 'postgresql', postgres, 'joinPool');
-for (const stack of [...everywhere, mysql2]) describeDriver(stack, 'mariadb', mariadb, 'joinPool');
+for (const stack of [mysql2, ...(isLong() ? everywhere : [typeorm(), ...prismas])])
+  describeDriver(stack, 'mariadb', mariadb, 'joinPool');
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mysql', mysql, 'joinPool');
 for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])
   describeDriver(stack, 'mongodb', mongo, 'joinPool');

@@ -32,7 +32,7 @@ for (const stack of [
   ...repetitions(typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)),
 ])
   describeDriver(stack, 'postgresql', postgres);
-for (const stack of [mysql2, mikroOrm(7), ...prismas, ...repetitions(...builders, typeorm(), knex)])
+for (const stack of [mysql2, ...repetitions(mikroOrm(7), ...prismas, ...builders, typeorm(), knex)])
   describeDriver(stack, 'mysql', mysql);
 // Only Prisma differs between the two: it has savepoints on MariaDB.
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mariadb', mariadb);

@@ -216,7 +216,10 @@ const orms: readonly {
   },
   ...[5, 6, 7].map((major) => ({
     name: `mikro-orm ${major}`,
-    dialects: major === 7 ? (['postgresql', 'mysql', 'mariadb'] as const) : (['postgresql', 'mariadb'] as const),
+    dialects:
+      major === 7
+        ? (['postgresql', 'mysql', ...repetitions('mariadb')] as const)
+        : (['postgresql', ...repetitions('mariadb')] as const),
     async connect(url: string, dialect: Dialect): Promise<Connected> {
       const driver = createRequire(path.resolve(`test/tools/mikro-orm-${major}/package.json`)).resolve(
         `@mikro-orm/${dialect}`,

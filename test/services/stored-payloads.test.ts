@@ -1,6 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { repetitions } from '../repetitions.js';
 // This is a second copy of the module, as in another bundle. The generated one has to find its cipher.
 import { setPayloadCipher, type PayloadCipher } from '../../packages/runtime/src/payload-cipher.js';
 import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
@@ -97,7 +98,7 @@ const hex: PayloadCipher = {
 const delivery = { destination: 'mails', encoding: 'text', headers: { to: 'secret' } };
 const captured = { delivery: JSON.stringify(delivery) };
 
-describe.each(['postgresql', 'mysql', 'mariadb', 'mongodb'] as const)('payloads on %s', (name) => {
+describe.each(['postgresql', 'mysql', ...repetitions('mariadb'), 'mongodb'] as const)('payloads on %s', (name) => {
   const test = it.skipIf(name === 'mongodb' ? !mongodb.available : !isHere[name]);
 
   test('are stored and relayed in parts, if together they exceed a packet', async () => {

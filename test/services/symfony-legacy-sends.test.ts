@@ -1,6 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
 
@@ -33,7 +34,7 @@ services:
   );
 }
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each(['postgresql', ...repetitions('mariadb')] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('legacy sends', () => {
     let shop: Shop;
     beforeAll(async () => {

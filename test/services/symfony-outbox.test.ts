@@ -1,12 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
 
 const uuid7 = /^[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
 const ownId = '018f2b6a-0000-4000-8000-000000000001';
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each(['postgresql', ...repetitions('mariadb')] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('outbox and inbox', () => {
     let shop: Shop;
     beforeAll(async () => {

@@ -1,6 +1,7 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
 
@@ -27,7 +28,7 @@ function addCipher(root: string): void {
   appendFileSync(path.join(root, 'config/services.yaml'), `\n    ${alias}\n`);
 }
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each(['postgresql', ...repetitions('mariadb')] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('with a cipher', () => {
     let shop: Shop;
     beforeAll(async () => {

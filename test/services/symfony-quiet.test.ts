@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
 
@@ -11,7 +12,7 @@ const PRELUDE = String.raw`
   $insert = fn (int $id) => $db->insert('purchase', ['id' => $id]);
   $quiet = fn (callable $work, ...$options) => $this->outbox->quiet(...$options)->dualPublish([OrderPlaced::class], $work);`;
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each([...repetitions('postgresql'), 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('a quiet scope', () => {
     const isPostgres = dialect === 'postgresql';
     let shop: Shop;

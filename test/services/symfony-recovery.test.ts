@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
@@ -15,7 +16,7 @@ const port =
 const unsent =
   '(fn ($message) => $this->em->wrapInTransaction(fn () => $this->outbox->store($message, alsoSends: true)))';
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each([...repetitions('postgresql'), 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('recovery', () => {
     let shop: Shop;
     beforeAll(async () => {
@@ -254,7 +255,7 @@ describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (di
       expect([id, await states()]).toEqual([7, [`sent ${sent}`]]);
     });
 
-    it.runIf(dialect === 'postgresql')('does not run in the test environment', async () => {
+    it('does not run in the test environment', async () => {
       await shop.run(`${unsent}(new OrderPlaced(1));`);
       await work({ ...noGrace, SHOP_ENV: 'test' });
       expect(await states()).toEqual([`pending ${unconfirmed}`]);

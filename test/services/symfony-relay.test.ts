@@ -1,6 +1,7 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { repetitions } from '../repetitions.js';
 import { eventually, freePort } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
@@ -23,7 +24,7 @@ const lossless = [
   "array_reduce(range(1, 40), fn ($inner) => ['in' => $inner])",
 ];
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each(['postgresql', ...repetitions('mariadb')] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('relay', () => {
     let shop: Shop;
     beforeAll(async () => {

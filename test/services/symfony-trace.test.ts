@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { crashFile, type TraceRecord } from '../../src/prove/record.js';
+import { repetitions } from '../repetitions.js';
 import { eventually, freePort } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
@@ -23,7 +24,7 @@ class Listener {
   // Naming InMemoryOutbox and $outbox->publishWith() gets their classes generated.
 }`;
 
-describe.each(['postgresql', 'mariadb'] as const)('the generated PHP on %s', (dialect) => {
+describe.each(['postgresql', ...repetitions('mariadb')] as const)('the generated PHP on %s', (dialect) => {
   describe.skipIf(!php.available || !isHere[dialect])('OUTBOX_SCOPES and OUTBOX_TRACE', () => {
     let shop: Shop;
     let passes = 0;

@@ -115,10 +115,8 @@ describe.skipIf(!database.available)('the tests that a service in the flat layou
     },
   );
 
-  it.skipIf(!jestTool.available).each([
-    ['with global functions', { '@types/jest': '*' }],
-    ['with @jest/globals', {}],
-  ])('pass by Jest as the Nest starter has it, %s', async (_, types) => {
+  const typings = [['with global functions', { '@types/jest': '*' }], ...repetitions(['with @jest/globals', {}])];
+  it.skipIf(!jestTool.available).each(typings)('pass by Jest as the Nest starter has it, %s', async (_, types) => {
     const { cwd, tests } = await generate(
       {},
       {

@@ -10,6 +10,7 @@ import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
 import { createDatabase } from '../drivers/server.js';
 import { query } from '../release/fixture.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { freshDatabase, service } from './service.js';
 
 const postgres = await service('postgres');
@@ -244,21 +245,25 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(terminal.shown()).toContain('❯ Rewrite to dual-publish: OrderService.ship');
   });
 
-  test('sets up a Symfony project and commits its first handler', async () => {
-    const root = temporaryProject({});
-    cpSync('fixtures/apps/hotel', root, { recursive: true });
-    const terminal = onTerminal([], committed(root));
-    await terminal.choose('What next?', 'Set up the project');
-    await terminal.choose('Which CI should fail on a new dual write?', 'Neither');
-    await terminal.choose('Set it up?', 'Commit to main');
-    await terminal.choose('What next?', 'Rewrite to dual-publish');
-    await terminal.choose('Keep this change?', 'Commit to main');
-    await terminal.until(' 1 dual-publish');
-    await terminal.choose('What next?', 'Finish');
-    expect(await terminal.done).toBe(0);
-    expect(git(root, 'status', '--porcelain')).toBe('');
-    expect(await outboxify(['check'], { cwd: root })).toMatchObject({ code: 0 });
-  }, 180_000);
+  test.runIf(isLong())(
+    'sets up a Symfony project and commits its first handler',
+    async () => {
+      const root = temporaryProject({});
+      cpSync('fixtures/apps/hotel', root, { recursive: true });
+      const terminal = onTerminal([], committed(root));
+      await terminal.choose('What next?', 'Set up the project');
+      await terminal.choose('Which CI should fail on a new dual write?', 'Neither');
+      await terminal.choose('Set it up?', 'Commit to main');
+      await terminal.choose('What next?', 'Rewrite to dual-publish');
+      await terminal.choose('Keep this change?', 'Commit to main');
+      await terminal.until(' 1 dual-publish');
+      await terminal.choose('What next?', 'Finish');
+      expect(await terminal.done).toBe(0);
+      expect(git(root, 'status', '--porcelain')).toBe('');
+      expect(await outboxify(['check'], { cwd: root })).toMatchObject({ code: 0 });
+    },
+    180_000,
+  );
 
   test("asks a rewrite's question, and Enter alone accepts nothing", async () => {
     const root = await prepared(asking);
@@ -390,11 +395,13 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
 
   test.each([
     { prompt: 'What next?', project: fresh, before: [] },
-    { prompt: 'Which CI', project: fresh, before: [toSetUp] },
     { prompt: 'Set it up?', project: fresh, before: [toSetUp, noCi] },
-    { prompt: 'Write OUTBOX-MIGRATION.md?', project: fresh, before: [['What next?', 'Write the plan']] },
     { prompt: 'Your answer?', project: () => prepared(asking), before: [toRewrite] },
     { prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] },
+    ...repetitions(
+      { prompt: 'Which CI', project: fresh, before: [toSetUp] },
+      { prompt: 'Write OUTBOX-MIGRATION.md?', project: fresh, before: [['What next?', 'Write the plan']] },
+    ),
   ])("Ctrl-C at '$prompt' exits with 130 and changes nothing", async ({ prompt, project, before }) => {
     const root = await project();
     const start = git(root, 'show-ref');

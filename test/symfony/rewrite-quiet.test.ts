@@ -6,6 +6,7 @@ import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { outboxify } from '../cli/in-process.js';
+import { repetitions } from '../repetitions.js';
 import { onMariadb } from './accounts.js';
 import type { Shop } from './rewrites.js';
 import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
@@ -259,9 +260,8 @@ describe('the rewrites to redo', () => {
 
   it.each([
     ['recover', `${FLUSH} ${SEND}`, {}],
-    ['recover', `${FLUSH} ${FLUSH} ${SEND}`, {}],
     ['withdraw', `${FLUSH} $sent = ${SEND}`, {}],
-    ['recover', THROUGH_PORT, port('')],
+    ...repetitions(['recover', `${FLUSH} ${FLUSH} ${SEND}`, {}], ['recover', THROUGH_PORT, port('')]),
     ['withdraw', THROUGH_PORT, port(INSERT)],
   ])('include a released quiet scope, which gets `%s` as a new one does: %s', async (option, body, files) => {
     const shop = subject(body, files);

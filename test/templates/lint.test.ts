@@ -14,7 +14,7 @@ import { shippedNames } from './shipped.js';
 const templates = shippedNames.map((file) => ({ file, content: readTemplate(`outbox/${file}`) }));
 const globals = Object.fromEntries(Object.getOwnPropertyNames(globalThis).map((name) => [name, false]));
 
-it.each(['ts', 'cjs', ...repetitions('esm' as const)] as const)(
+it.each(['ts', ...repetitions('cjs', 'esm')] as const)(
   'generates %s that passes the recommended rules without inline comments',
   (language) => {
     const style = { language, importExtension: '.js', quotes: 'single' } as const;

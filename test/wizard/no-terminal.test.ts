@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { outboxify } from '../cli/run.js';
 import { orderProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
 
 describe('without a terminal nothing is asked', () => {
   test('outboxify alone says what is next', async () => {
@@ -30,16 +31,18 @@ describe('without a terminal nothing is asked', () => {
 
   test.each([
     { args: ['init'], code: 0 },
-    { args: ['scan'], code: 1 },
-    { args: ['explain', 'OrderService.place'], code: 0 },
-    { args: ['plan'], code: 0 },
-    { args: ['status'], code: 0 },
-    { args: ['check'], code: 1 },
+    ...repetitions(
+      { args: ['scan'], code: 1 },
+      { args: ['explain', 'OrderService.place'], code: 0 },
+      { args: ['plan'], code: 0 },
+      { args: ['status'], code: 0 },
+      { args: ['check'], code: 1 },
+    ),
     { args: ['migration', 'outbox'], code: 0 },
     { args: ['rewrite', 'OrderService.place', '--to', 'dual-publish'], code: 1 },
     { args: ['inbox', 'Nobody.onPlaced'], code: 2 },
     { args: ['relay'], code: 2 },
-    { args: ['ops', 'lag'], code: 2 },
+    ...repetitions({ args: ['ops', 'lag'], code: 2 }),
     { args: ['ops', 'cut-over'], code: 2 },
   ])('$args ends by itself with standard input closed', async ({ args, code }) => {
     const result = await outboxify(args, { cwd: temporaryProject(orderProject) });
