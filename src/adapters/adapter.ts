@@ -183,6 +183,7 @@ export type TransactionMatcher =
    * The callback runs inside; its first parameter is the handle. `opens`: without a callback, the call opens a transaction and yields its
    * handle, which `imperative` ends. `batch`: an array of writes in place of the callback runs inside.
    * `joins`: property of an argument that holds the handle of the transaction that this one is a savepoint of.
+   * `bindsModels`: models among the arguments are passed to the callback before the handle, and their queries take part.
    * `ambientBy`: where the project calls this static method, or calls it with this text, `set('name')`, every write inside takes part.
    */
   | {
@@ -194,6 +195,7 @@ export type TransactionMatcher =
       readonly batch?: boolean;
       readonly joins?: string;
       readonly ambientBy?: string;
+      readonly bindsModels?: boolean;
     }
   /** Without `open`, it is open from when it is there. `flushes`: what the function has read or staged is written before the commit. */
   | {

@@ -27,6 +27,7 @@ const bookshelf = {
       targetOf: RELATIONS,
       extendedBy: 'extend',
       fluent: true,
+      joins: ['transacting'],
       isEntity: true,
       collects: { '': 'bookshelf:Model', prototype: 'bookshelf:Model' },
     },
@@ -40,6 +41,8 @@ const bookshelf = {
       joins: 'transacting',
       one: ['save', 'create'],
     },
+    // `Order.query()` gives the builder of Knex.
+    { effect: 'write', on: ['bookshelf:Model'], call: ['insert', 'update', 'del', 'delete', 'increment', 'decrement'] },
     {
       effect: 'read',
       on: ['bookshelf:Model'],

@@ -87,6 +87,7 @@ const objection = {
       call: ['transaction', 'transaction.start'],
       handle: 'knex:Knex.Transaction',
       opens: true,
+      bindsModels: true,
     },
   ],
 } satisfies StackAdapter;

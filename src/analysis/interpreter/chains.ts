@@ -15,9 +15,9 @@ import { pushUnreadValue } from './unread-calls.js';
 /** Methods that continue a promise. */
 const LINKS = new Set(['then', 'catch', 'finally', 'mapErr', 'orElse']);
 /** Links whose callback runs on failure, for promises and neverthrow results. */
-const FAILURE_LINKS = new Set(['catch', 'mapErr', 'orElse']);
+const FAILURE_LINKS = new Set(['catch', 'tapCatch', 'mapErr', 'orElse']);
 /** Bluebird's additional links. ORMs and drivers long returned its promises. */
-const BLUEBIRD_LINKS = new Set(['tap', 'spread', 'asCallback', 'nodeify']);
+const BLUEBIRD_LINKS = new Set(['tap', 'tapCatch', 'spread', 'asCallback', 'nodeify']);
 
 /** True if the method continues a promise. Bluebird's names do not count on an import (`symbol`), as in `_.tap(…)`. */
 export function isLink(method: string | null, object: Value): boolean {
@@ -42,7 +42,8 @@ function callbacksOf({ method, args }: Call): readonly (Value | undefined)[] {
   const [first] = args;
   if (method === 'subscribe' && first?.kind === 'object')
     return [first.fields.get('next') ?? first.fields.get('complete'), first.fields.get('error')];
-  return method !== null && FAILURE_LINKS.has(method) ? [undefined, first] : args;
+  // In Bluebird's `.catch(TypeError, recover)`, filters come first.
+  return method !== null && FAILURE_LINKS.has(method) ? [undefined, args.at(-1)] : args;
 }
 
 /** Returns the arguments for a link's success callback, given the resolved value. `asCallback` and `nodeify` pass `(error, value)`. */

@@ -300,6 +300,8 @@ export function callSymbol(state: InterpreterState, frame: Frame, module: string
     ? (invokeByPath(state, frame, { name, call }) ?? callOverList(state, frame, name, call))
     : null;
   if (overList !== null) return overList;
+  // `isFunction(action)` looks at its argument, and does not call it.
+  if (state.catalog.isListHelper(module) && /(?:^|\.)is[A-Z]\w*$/.test(name)) return UNKNOWN;
   const isWrapper = callWrapper(state, frame, module, name, call);
   const dot = name.lastIndexOf('.');
   const transaction =

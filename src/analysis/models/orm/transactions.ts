@@ -14,6 +14,7 @@ import { allTexts, textOf } from '../../interpreter/arguments.js';
 import { isCalledAnywhere } from '../../interpreter/call-sites.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import type { Call } from '../../interpreter/calls.js';
+import { externalBase } from '../../interpreter/class-hierarchy.js';
 import { handOver } from '../../interpreter/closures.js';
 import { pushWithAwaitState } from '../../interpreter/push-calls.js';
 import { transactionAt, type Frame, type InterpreterState } from '../../interpreter/state.js';
@@ -100,7 +101,8 @@ export function callTransaction(
   frame.reads = false;
   const work = collect(frame, () => {
     if (callback === undefined) frame.nodes.push(...(call.batch ?? []));
-    value = run(matcher.handle === undefined ? [] : [externalOf(matcher.handle, { transaction: ref })]);
+    const models = matcher.style === 'callback' && matcher.bindsModels === true ? bindModels(state, call, ref) : [];
+    value = run(matcher.handle === undefined ? [] : [...models, externalOf(matcher.handle, { transaction: ref })]);
   });
   const body = withFinalFlush(work, frame.reads, matcher, { span, line: call.fact.line });
   frame.reads ||= readsBefore;
@@ -215,4 +217,16 @@ function enclosingTransaction(matcher: TransactionMatcher, receiver: ExternalVal
       : undefined;
   const ref = joined ?? receiver.transaction;
   return ref.kind === 'handle' ? ref.transaction : null;
+}
+
+/** Returns what `transaction(Order, Item, (Order, Item, trx) => …)` passes before its handle. Empty for `transaction(knex, work)`. */
+function bindModels(state: InterpreterState, { args }: Call, transaction: TransactionRef): readonly Value[] {
+  const given = args.slice(0, -1);
+  const models = given.map((arg): Value => {
+    const model = arg.kind === 'class' ? externalBase(state, arg.ref) : arg;
+    const isModel =
+      model?.kind === 'external' && state.catalog.type(`${model.module}:${model.type}`)?.isEntity === true;
+    return isModel ? { ...model, transaction } : UNKNOWN;
+  });
+  return given.length > 1 || models.some(({ kind }) => kind === 'external') ? models : [];
 }

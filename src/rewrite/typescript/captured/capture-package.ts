@@ -90,7 +90,7 @@ function ordinal(index: number): string {
 }
 
 /** The message is the one argument that is neither a destination nor a constant. Returns -1 if there is not exactly one. */
-function findBody(code: Code, { call, frame }: PublishStep): number {
+function findBody(code: Code, { call, frame, repeated }: PublishStep): number {
   if (call.arguments.some((each) => ts.isSpreadElement(each) || isFunctionNode(each))) return -1;
   const isConstant = (node: ts.Expression): boolean =>
     ts.isLiteralExpression(node) ||
@@ -103,5 +103,10 @@ function findBody(code: Code, { call, frame }: PublishStep): number {
   const [only, ...rest] = call.arguments.filter((each) => !isConstant(each) && !isDestination(each));
   const other = rest.find((each) => !OPTIONS.test(each.getText()));
   if (call.arguments.length === 1) return 0;
+  // A job that is always the same, such as `later('Digest', 'send')`.
+  if (repeated?.at === 'entry' && call.arguments.every(isConstant)) {
+    const object = call.arguments.findIndex(ts.isObjectLiteralExpression);
+    return object < 0 ? call.arguments.length - 1 : object;
+  }
   return only === undefined || other !== undefined ? -1 : call.arguments.indexOf(only);
 }

@@ -14,6 +14,7 @@ import { describe } from '../trace/trace.js';
 import { checkOutbox } from '../rules/service-rules.js';
 import type { StatementSpan } from '../trace/span.js';
 import type { ExpressionSpan } from '../trace/sync-span.js';
+import { keepBluebird } from './bluebird-results.js';
 import { canDecorate, decorate } from './decorate.js';
 import type { ScopeEvent } from './routes.js';
 import type { ScopeState } from './scope-edits.js';
@@ -54,7 +55,7 @@ export function finishScopes(
     edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
     edits.loadForLibraries(span.fn, state.steps);
     for (const event of events) edits.needRoute(span.fn, event);
-    return { ...scope, isDecorated };
+    return { ...scope, isDecorated, bluebird: keepBluebird(state, span) };
   });
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   const { reasons, questions, answered: answers } = verdict;
@@ -66,16 +67,15 @@ export function finishScopes(
   if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
-  for (const { span, renderOptions, onError, isDecorated } of placed) {
+  for (const { span, renderOptions, onError, isDecorated, bluebird } of placed) {
     const options = renderOptions(isDecorated);
+    const toCall = (work: string): string => {
+      const scope = `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`;
+      return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
+    };
     if (isDecorated) decorate(edits.set, span.fn, options);
     else
-      wrapSpan(
-        edits.set,
-        'list' in span && onError === null ? withTrailingReturn(span) : span,
-        (work) => `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`,
-        edits.isQuiet,
-      );
+      wrapSpan(edits.set, 'list' in span && onError === null ? withTrailingReturn(span) : span, toCall, edits.isQuiet);
   }
   return {
     kind: 'edits',

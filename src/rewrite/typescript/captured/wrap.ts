@@ -20,6 +20,7 @@ import {
   takenNames,
 } from '../../../editing/scope.js';
 import { indentAt, type TextStyle } from '../../../editing/style.js';
+import { isPromise } from '../trace/bluebird.js';
 import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
 import { covers, endsFunction, hasNext, type StatementSpan } from '../trace/span.js';
 import type { CallbackWork, ExpressionSpan } from '../trace/sync-span.js';
@@ -75,13 +76,11 @@ export function noteLateError(span: StatementSpan, verdict: Verdict, canMakeAsyn
 function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean {
   const [first] = statements;
   if (statements.length === 1 && ts.isReturnStatement(first)) return true;
-  const isPromise = (exit: Exit): boolean => {
-    const value = ts.isReturnStatement(exit) && exit.expression !== undefined ? unwrap(exit.expression) : null;
-    const callee = value !== null && ts.isCallExpression(value) ? value.expression.getText() : '';
-    return /^Promise\.\w+$|\.(?:then|catch|finally)$/.test(callee);
-  };
-  const returnsPromises = /^Promise</.test(fn.type?.getText() ?? '') || findExits(fn, statements).every(isPromise);
-  return isReturned && returnsPromises && alwaysExits(statements.at(-1)) && !isInTry(first);
+  const returnsPromise = (exit: Exit): boolean =>
+    ts.isReturnStatement(exit) && exit.expression !== undefined && isPromise(unwrap(exit.expression));
+  const returnsPromises = /^Promise</.test(fn.type?.getText() ?? '') || findExits(fn, statements).every(returnsPromise);
+  const last = statements.findLast((each) => !ts.isFunctionDeclaration(each));
+  return isReturned && returnsPromises && alwaysExits(last) && !isInTry(first);
 }
 
 function checkExits(span: StatementSpan, verdict: Verdict): void {

@@ -28,7 +28,9 @@ export function catchesAt(level: Level): readonly Catch[] {
 }
 
 function rejectionCallbackOf(call: ts.CallExpression): ts.Node | undefined {
-  const given = { catch: call.arguments[0], then: call.arguments[1] }[methodOf(call)];
+  const given = { catch: call.arguments.at(-1), tapCatch: call.arguments.at(-1), then: call.arguments[1] }[
+    methodOf(call)
+  ];
   return given === undefined ? undefined : unwrap(given);
 }
 

@@ -3,15 +3,23 @@ import { transactionsOf, type Finding, type Write } from '../../../core/finding.
 import { getOrMake } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { isAsync, type FunctionNode } from '../../../editing/ast.js';
+import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { Refusal } from '../../../editing/refusal.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import { ScopeEdits, type ScopeState } from '../captured/scope-edits.js';
 import { checkMovable } from '../captured/wrap.js';
 import type { Code } from '../trace/code.js';
+import { findWaitingPromise } from '../trace/query-callbacks.js';
 import { resetComparisons } from '../trace/limits.js';
-import { anchorsOf, findSpan, findSpanInTransaction, openersOf, type StatementSpan } from '../trace/span.js';
+import {
+  anchorsOf,
+  findPassingOf,
+  findSpan,
+  findSpanInTransaction,
+  openersOf,
+  type StatementSpan,
+} from '../trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '../trace/sync-span.js';
 import { rangeOf, type ExternalStep } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
@@ -157,14 +165,19 @@ function spanOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): Sta
   );
   if (inner !== null && !opensInside) return inner;
   const anchors = [...anchorsOf(fn, findings), ...openersOf(code, fn, findings)];
-  return spanAround(code, fn, anchors);
+  return spanAround(code, fn, [...anchors, ...anchors.map((anchor) => findPassingOf(fn, anchor, anchors))]);
 }
 
-/** A callback that is not async cannot wait for a scope, so the span takes in the call that runs it. */
+/** A callback that is not async cannot wait for a scope, so the span takes in the call that runs it, or the promise that it settles. */
 function spanAround(code: Code, fn: FunctionNode, anchors: readonly ts.Node[]): StatementSpan | ExpressionSpan | null {
   const found = findSpan(code, fn, anchors);
   if (found === null) return findExpressionSpan(fn, anchors);
   const { parent } = found.fn;
   const isCallback = found.fn !== fn && !isAsync(found.fn) && ts.isCallExpression(parent) && !anchors.includes(parent);
-  return isCallback && isAsync(fn) ? spanAround(code, fn, [...anchors, parent]) : toSyncSpan(code, found, anchors);
+  if (isCallback && isAsync(fn)) return spanAround(code, fn, [...anchors, parent]);
+  const span = toSyncSpan(code, found, anchors);
+  const canWait = found.fn === fn || isAsync(found.fn) || span.chain !== undefined;
+  const promise = canWait ? null : findWaitingPromise(code, found.fn);
+  const isWider = promise !== null && isInside(promise, fn) && !anchors.includes(promise);
+  return isWider ? spanAround(code, fn, [...anchors, promise]) : span;
 }

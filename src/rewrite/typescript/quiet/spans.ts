@@ -3,13 +3,14 @@ import { transactionsOf, type Finding, type TransactionSite, type Write } from '
 import { groupBy } from '../../../core/group.js';
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
+import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Refusal } from '../../../editing/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import type { Code } from '../trace/code.js';
-import { anchorsOf, covers } from '../trace/span.js';
+import { anchorsOf, covers, findPassingOf } from '../trace/span.js';
 import { rangeOf } from '../trace/trace.js';
 import { createDrafter, type Draft, type DraftScope } from './draft.js';
 
@@ -147,7 +148,7 @@ function startsOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): r
 
 /** True for a write that comes before its publish, or that shares a transaction of the code's own with it. */
 export function isEarlier(code: Code, fn: FunctionNode, write: Write, finding: Finding): boolean {
-  if (write.order !== 'after') return startOf(fn, write, finding) <= endOf(fn, finding);
+  if (write.order !== 'after') return startOf(fn, write, finding) <= (placesOf(fn, write, finding)[0]?.end ?? fn.end);
   const isOpenAtPublish = (site: TransactionSite | null): boolean => {
     if (site === null) return false;
     if (isWithin(site.span, finding.handler.span)) return site.span.start <= endOf(fn, finding);
@@ -161,8 +162,13 @@ export function isEarlier(code: Code, fn: FunctionNode, write: Write, finding: F
 }
 
 function startOf(fn: FunctionNode, write: Write, finding: Finding): number {
-  const [, own] = anchorsOf(fn, [{ ...finding, writes: [write] }]);
-  return own?.getStart() ?? 0;
+  return placesOf(fn, write, finding)[1]?.getStart() ?? 0;
+}
+
+/** Returns where the handler runs the publish, and where the write. */
+function placesOf(fn: FunctionNode, write: Write, finding: Finding): readonly ts.Node[] {
+  const anchors = anchorsOf(fn, [{ ...finding, writes: [write] }]);
+  return anchors.map((anchor) => findPassingOf(fn, anchor, anchors));
 }
 
 function endOf(fn: FunctionNode, finding: Finding): number {

@@ -66,7 +66,8 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
   const { service } = code.context;
   const queries = steps.filter(isQuery);
   const serviceOrm = ormRewriters.find(({ id }) => id === service.orm);
-  const ormOf = (step: QueryStep): OrmRewriter | undefined => (usesMongooseClient(state, step) ? serviceOrm : step.orm);
+  const ormOf = (step: QueryStep): OrmRewriter | undefined =>
+    step.orm.id === service.orm || usesMongooseClient(state, step) ? serviceOrm : step.orm;
   const [orm = state.kind === 'subscriber' ? serviceOrm : undefined] = steps.filter(isWrite).map(ormOf);
   if (orm === undefined) return null;
   const foreign = queries.find((step) => ormOf(step) !== serviceOrm && state.edits.isEnlisted(step));

@@ -71,6 +71,17 @@ const knex: OrmRewriter = {
   ambient: /@nestjs-cls\/transactional/,
 };
 
+/** Bookshelf runs on Knex. `enlist` does not know its models, so its queries need a joined pool. */
+const bookshelf: OrmRewriter = {
+  ...knex,
+  modules: ['bookshelf'],
+  roots: /^Knex$/,
+  reads: /^(?:fetch\w*|count|load|refresh)$/,
+  local:
+    /^(?:forge|get|set|unset|has|pick|omit|related|toJSON|serialize|previous\w*|hasChanged|isNew|clone|where|query)$/,
+  unsupported: /^(?:stream|asCallback|nodeify)$/,
+};
+
 const drizzle: OrmRewriter = {
   id: 'drizzle',
   modules: ['drizzle-orm'],
@@ -179,6 +190,7 @@ export const ormRewriters: readonly OrmRewriter[] = [
   prisma,
   sequelize,
   knex,
+  bookshelf,
   drizzle,
   kysely,
   mikroOrm,

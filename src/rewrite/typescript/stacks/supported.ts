@@ -24,6 +24,12 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
   return (transport === 'unknown' || transport === 'broker') && bus !== OUTBOX && !knownBuses.has(bus);
 }
 
+/** True for a broker's client that the scan knows, and that can be captured only at a function of the project around it. */
+export function needsWrapper({ bus, transport, route }: Publish): boolean {
+  if (transport !== 'broker' || route.transport !== 'unknown') return false;
+  return knownBuses.has(bus) && !capturedBuses.has(bus) && !repeatedBuses.test(bus);
+}
+
 /** Whether codemods exist for the language and the libraries of a finding. Whether one accepts the handler, only a preview tells. */
 export function hasCodemod(finding: Finding): boolean {
   const { handler, publish, writes } = finding;
@@ -32,6 +38,7 @@ export function hasCodemod(finding: Finding): boolean {
     capturedBuses.has(publish.bus) ||
     repeatedBuses.test(publish.bus) ||
     isOfPackage(publish) ||
+    (needsWrapper(publish) && publish.path.length > 0) ||
     publish.route.transport !== 'unknown';
   const isEnlistable = ({ orm }: Write): boolean =>
     ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));

@@ -3,7 +3,8 @@ import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { outlineOf } from '../../../editing/outline.js';
-import { callbackKind } from './callbacks.js';
+import { isNewPromise } from './bluebird.js';
+import { callbackKind, continuesPromise } from './callbacks.js';
 import { oncePerView } from './code.js';
 import { externalRole, isAssertion, isInProcess, isListValue, methodOf } from './external-calls.js';
 import { effectOfCall, findPackage } from './outside-effects.js';
@@ -27,10 +28,6 @@ function isDefinition(node: ts.Node): boolean {
   return ts.isFunctionLike(node) || ts.isClassLike(node) || ts.isTypeNode(node);
 }
 
-export function isNewPromise(node: ts.Node): node is ts.NewExpression {
-  return ts.isNewExpression(node) && node.expression.getText().endsWith('Promise');
-}
-
 /** Returns the outermost actions below a node, skipping nested functions, classes and types. */
 export const actionsBelow = outlineOf(isAction, isDefinition);
 
@@ -41,7 +38,8 @@ export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] =>
 
 /** Returns a call's callee and effects (`call`), its ORM query (`chain`), and the name of the outboxify function that it runs (`generated`). */
 export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
-  const isContinued = ts.isCallExpression(node) && /^(?:then|catch|finally)$/.test(methodOf(node));
+  const isContinued =
+    ts.isCallExpression(node) && (/^(?:then|catch|finally)$/.test(methodOf(node)) || continuesPromise(code, node));
   return {
     call: code.resolved(node),
     chain: isContinued ? null : findChain(code, node),
@@ -60,11 +58,11 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     const [tracked] =
       ts.isCallExpression(argument) && code.generatedName(argument) === 'waitFor' ? argument.arguments : [];
     const callback = tracked ?? argument;
-    return hasEffects || isFunctionNode(callback) || callbackKind(node, call, index) !== null
+    return hasEffects || isFunctionNode(callback) || callbackKind(code, node, index) !== null
       ? { index, written: callback }
       : [];
   });
-  const role = externalRole(node, call);
+  const role = continuesPromise(code, node) ? null : externalRole(node, call);
   const isLocal =
     role === 'other' &&
     ((call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '')) ||

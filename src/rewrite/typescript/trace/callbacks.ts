@@ -4,6 +4,9 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findOrmRewriter } from '../stacks/orms.js';
+import { findStaticName, isBluebirdLink, isIterationName, readMethodCall } from './bluebird.js';
+import type { Code } from './code.js';
+import { findChain } from './queries.js';
 import { useOf } from './uses.js';
 import { methodOf } from './external-calls.js';
 import { levelsOf, type Frame, type FrameKind } from './trace.js';
@@ -15,11 +18,16 @@ const CONTEXTS =
   /^(?:(?:node:)?async_hooks:run|nestjs-pino(?:\/storage)?:run|newrelic:start(?:BackgroundTransaction|Segment)|@sentry\/\w+:(?:startSpan|withScope))$/;
 
 /** Returns how a function outside the project runs the callback at an argument position, or null if that is not known. */
-export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undefined, index: number): FrameKind | null {
+export function callbackKind(code: Code, node: ts.CallExpression, index: number): FrameKind | null {
+  const call = code.resolved(node);
   const method = methodOf(node);
   const module = call?.callee.kind === 'external' ? call.callee.module : null;
   if (method === 'then') return index === 0 ? 'then' : 'catch';
   if (method === 'catch' || method === 'finally') return 'catch';
+  if (continuesPromise(code, node)) return method === 'tapCatch' ? 'catch' : isIterationName(method) ? 'map' : 'then';
+  const staticName = module === 'bluebird' ? method : (findStaticName(node) ?? '');
+  if (isIterationName(staticName)) return 'map';
+  if (/^(?:try|attempt|join)$/.test(staticName)) return 'then';
   if (module !== null && RETRIES.test(module)) return 'retry';
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
   // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call back later.
@@ -27,6 +35,18 @@ export function callbackKind(node: ts.CallExpression, call: ResolvedCall | undef
   if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
   return ITERATORS.test(method) ? 'for-each' : null;
+}
+
+/** True for a link of Bluebird. On a query that nothing has awaited, `map` and `each` are such links too. */
+export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
+  if (isBluebirdLink(node)) return true;
+  const method = readMethodCall(node);
+  if (method === null || !isIterationName(method.name) || !ts.isCallExpression(method.receiver)) return false;
+  const chain = findChain(code, method.receiver);
+  if (chain === null || !/^(?:sequelize|knex)$/.test(chain.orm.id)) return false;
+  return chain.links.some(
+    ({ call, type }) => call?.effects.read === true || call?.effects.write === true || chain.orm.lazy?.test(type ?? ''),
+  );
 }
 
 /** True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait for its promise. */
@@ -39,14 +59,14 @@ export function isIteration(site: ts.Expression): boolean {
 
 /** Whether a call returns the list of its callback's promises, as opposed to one promise for them all. */
 export function returnsList(site: ts.Expression): boolean {
-  if (!ts.isCallExpression(site)) return false;
+  if (!ts.isCallExpression(site) || isBluebirdLink(site)) return false;
   const isArrayMap = /^(?:map|flatMap)$/.test(methodOf(site)) && site.arguments.length === 1;
   return isArrayMap || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
 }
 
 /** Functions whose promise settles when those of their callbacks have. They share no queue or lock between calls. */
 const COMBINATORS =
-  /^(?:bluebird:(?:each|map|mapSeries|reduce|filter|try)|p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
+  /^(?:p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
 
 /**
  * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has `joinPool`:

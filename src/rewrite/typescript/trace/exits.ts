@@ -2,6 +2,7 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isAsync, isInside, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { isPromise } from './bluebird.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { findChain } from './queries.js';
@@ -54,7 +55,7 @@ function mayBePromise(code: Code, expression: ts.Expression, helpers: readonly t
   if (ts.isBinaryExpression(node))
     return /^(?:&&|\|\||\?\?|,|=)$/.test(node.operatorToken.getText()) && [node.left, node.right].some(test);
   if (ts.isNewExpression(node)) return /Promise$|^Bluebird$/.test(node.expression.getText());
-  if (ts.isCallExpression(node)) return callMayBePromise(code, node, helpers);
+  if (ts.isCallExpression(node)) return isPromise(node) || callMayBePromise(code, node, helpers);
   if (ts.isIdentifier(node)) {
     const value = findVariable(node, node.text)?.initializer;
     if (value !== undefined && value.end <= node.pos) return test(value);

@@ -5,6 +5,7 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
+import { isNewPromise } from './bluebird.js';
 import { levelsOf, type ExternalStep, type Frame } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
 import { assignedTo } from '../../../editing/outline.js';
@@ -38,6 +39,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
+  if (isSettler(node.expression)) return null;
   // A method of a built-in array, map or string.
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
   // 'database' is the analysis's placeholder module for a row whose model it could not determine.
@@ -75,6 +77,12 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+}
+
+/** True for a parameter of a promise's executor. */
+function isSettler(callee: ts.Expression): boolean {
+  const parameter = ts.isIdentifier(callee) ? findVariable(callee, callee.text) : null;
+  return parameter !== null && ts.isParameter(parameter) && isNewPromise(parameter.parent.parent);
 }
 
 /** True for a call that ends an HTTP response, whatever the response is named and whatever becomes of the result. */
@@ -212,7 +220,7 @@ export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: 
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
   const creation = parameter.parent.parent;
   const isInSpan = levelsOf({ frame, node: expression }).some((level) => level.frame.site === creation);
-  return ts.isNewExpression(creation) && creation.expression.getText().endsWith('Promise') && !isInSpan;
+  return isNewPromise(creation) && !isInSpan;
 }
 
 export function isTelemetry({ expression }: ts.CallExpression): boolean {

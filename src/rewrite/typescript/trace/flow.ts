@@ -3,9 +3,11 @@ import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isAssignment, isAsync, isInside } from '../../../editing/ast.js';
 import { referencedNames } from '../../../editing/scope.js';
+import { isBluebirdIteration } from './bluebird.js';
 import { isIteration, returnsList } from './callbacks.js';
 import { methodOf } from './external-calls.js';
 import { useIn } from './passed-promises.js';
+import { findExecutor } from './query-callbacks.js';
 import { ancestorsOf, isInFailurePath, levelsOf, type Frame, type Level, type Step } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
 import { isTrackableListener, isWrappedInWaitFor } from './listeners.js';
@@ -74,7 +76,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     const isDropped = isPromise && kind !== 'awaited' && kind !== 'returned';
     isUnawaited ||= isDropped;
     // Once the promise is dropped, its error no longer propagates.
-    isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !RUNS_AT_ONCE.has(frame.kind);
+    isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !runsAtOnce(frame);
     if (frame.parent === null || frame.site === null) continue;
     const site = { frame: frame.parent, node: frame.site };
     if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
@@ -136,6 +138,10 @@ export function isForEach(site: ts.Expression | null): boolean {
 /** The frame kinds whose function is called synchronously. The others, such as a `then` callback, always yield a promise. */
 const RUNS_AT_ONCE: ReadonlySet<Frame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);
 
+function runsAtOnce({ kind, site }: Frame): boolean {
+  return RUNS_AT_ONCE.has(kind) && (site === null || !isBluebirdIteration(site));
+}
+
 /** Cuts a use off at the end of `chain`, the part of a promise chain that the scope returns. Later links see the whole scope's result or error. */
 function cutAtChainEnd(chain: ts.Node | undefined, use: Use): Use {
   if (chain === undefined || !isInside(chain, use.node)) return use;
@@ -146,9 +152,10 @@ function cutAtChainEnd(chain: ts.Node | undefined, use: Use): Use {
 function kindIn(frame: Frame, use: Use): Use['kind'] {
   // The promise is kept in a variable, and awaited only after the span.
   if (frame.statements?.some((statement) => isInside(use.node, statement)) === false) return 'value';
-  if (frame.kind !== 'executor' || use.kind !== 'discarded') return use.kind;
+  const executor = use.kind === 'discarded' ? findExecutor(frame) : null;
+  if (executor === null) return use.kind;
   // `new Promise((resolve, reject) => { query.then(resolve).catch(reject); })`
-  const resolve = frame.fn.parameters[0]?.name.getText() ?? 'resolve';
+  const resolve = executor.parameters[0]?.name.getText() ?? 'resolve';
   const settles = referencedNames(use.node).has(resolve);
   return settles && isTail(use.node, frame.fn) ? 'returned' : use.kind;
 }

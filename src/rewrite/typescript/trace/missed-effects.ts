@@ -18,7 +18,7 @@ export function findMissedEffect(
   // `Boolean(callback)` does not call its argument.
   if (node.expression.getText() === 'Boolean') return null;
   // The calls in a traced callback were checked already.
-  if (node.arguments.some(isFunctionNode) && callbackKind(node, call, 0) !== null) return null;
+  if (node.arguments.some(isFunctionNode) && callbackKind(code, node, 0) !== null) return null;
   // With `joinPool`, an untraced read joins the transaction anyway, and the user is asked about the external call that makes it.
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);

@@ -1,7 +1,7 @@
 /** Resolves an expression to the places in the source that its value may come from, regardless of the call stack. */
 import { getOrMake } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
+import { isFunctionNode, isInside, unwrap, walk } from '../../../editing/ast.js';
 import { isRequire } from '../../../editing/requires.js';
 import { findVariable, isReference } from '../../../editing/scope.js';
 import { importOf } from './client-source.js';
@@ -157,6 +157,8 @@ export function packageExportOf(
 function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): readonly ts.Node[] {
   const source = at.getSourceFile();
   const declaration = findVariable(at, name);
+  const inner = findInnerFunction(at, name);
+  if (inner !== undefined && (declaration === null || !isInside(declaration, inner.parent))) return [inner];
   const isLocal = declaration !== null && ts.findAncestor(declaration, isFunctionNode) !== undefined;
   const imported = isLocal ? null : importOf(code, source, name);
   if (imported !== null && 'package' in imported) {
@@ -182,6 +184,13 @@ function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): rea
     ? []
     : assignedTo(source, name).filter((each) => findVariable(each, name) === declaration);
   return [declaration.initializer ?? [], assigned].flat().filter(isNotNullish);
+}
+
+/** Returns the function of a name that a block around a node declares. */
+function findInnerFunction(at: ts.Node, name: string): ts.Statement | undefined {
+  const isNamed = (each: ts.Statement): boolean => ts.isFunctionDeclaration(each) && each.name?.text === name;
+  const block = ts.findAncestor(at, (node): node is ts.Block => ts.isBlock(node) && node.statements.some(isNamed));
+  return block?.statements.findLast(isNamed);
 }
 
 function valuesOfField(field: ts.PropertyAccessExpression): readonly ts.Node[] {

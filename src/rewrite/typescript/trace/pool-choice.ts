@@ -6,7 +6,7 @@ import { importOf } from './client-source.js';
 import type { Code } from './code.js';
 import { bare, keyOf, originOf, packageExportOf } from './origins.js';
 import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
-import { isNamedConnection, nameOf, tokenOf } from './pool-makers.js';
+import { isNamedConnection, nameOf, tokenOf, type Maker } from './pool-makers.js';
 import { baseOf, countInstances, countRuns, toDuplicatePoolTest, runsPerElement } from './pools.js';
 import { findInSources, oncePerService } from './sources.js';
 import { fileOf } from './trace.js';
@@ -71,7 +71,9 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     (remaining, test) => (isOneGroup(remaining) || !remaining.some(test) ? remaining : remaining.filter(test)),
     all,
   );
-  const isClear = isOneGroup(best) && !best.some(({ at }) => runsPerElement(at) || hasManyObjects(code, at));
+  const isRepeated = ({ maker, at }: PoolInstance): boolean =>
+    !isCached(code, maker) && (runsPerElement(at) || hasManyObjects(code, at));
+  const isClear = isOneGroup(best) && !best.some(isRepeated);
   const chosen = isClear
     ? all.filter((each) => best.some((one) => isSamePool(code, one, each) || isAlike(one, each)))
     : [];
@@ -155,11 +157,34 @@ function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
   if (tokenOf(code, maker) !== null) return isNamedConnection(maker) ? null : 'nest';
   const name = nameOf(code, maker);
   if (name === 'mongoose:connect') return name;
+  if (isCached(code, maker)) return `${fileOf(maker)} ${maker.pos}`;
   if (!name.endsWith(':PrismaClient') || ts.isIdentifier(maker) || !hasPlainOptions(maker)) return null;
   // The clients of one schema and address share a scope's transaction.
   const [base = ''] = (ts.isClassLike(maker) ? baseOf(maker) : maker.expression)?.getText().split('.') ?? [];
   const imported = importOf(code, maker.getSourceFile(), base);
   return imported === null ? `${fileOf(maker)} ${base}` : 'file' in imported ? imported.file : imported.package;
+}
+
+/** True if every call of the helper around a maker gets the same pool. */
+function isCached(code: Code, maker: Maker): boolean {
+  return isMemoized(maker) || (nameOf(code, maker) === 'typeorm:createConnection' && opensDefaultConnection(maker));
+}
+
+/** True for the pool of `once(() => new Pool())`. With a parameter, a cache may hold several. */
+function isMemoized(maker: ts.Node): boolean {
+  const fn = enclosingFunction(maker);
+  if (fn === null || fn.parameters.length > 0 || !ts.isCallExpression(fn.parent)) return false;
+  return (
+    enclosingFunction(fn.parent) === null && /(?:^|\.)(?:once|p?[mM]emoize|mem)$/.test(fn.parent.expression.getText())
+  );
+}
+
+/** TypeORM keeps connections by name, and refuses to open a second `default`. A helper that looks for that one first opens no other. */
+function opensDefaultConnection(maker: ts.Node): boolean {
+  if (ts.isCallExpression(maker) && maker.arguments.length === 0) return true;
+  const helper = enclosingFunction(maker)?.getText() ?? '';
+  const looksForDefault = /\bgetConnection\(\)|\.(?:has|get)\(['"]default['"]\)/.test(helper);
+  return looksForDefault && !isNamedConnection(maker) && helper.split('createConnection(').length === 2;
 }
 
 /** Whether a Prisma client takes its address from its schema. */

@@ -95,8 +95,14 @@ function toLink(code: Code, node: Invocation): Link {
     node,
     call,
     method: ts.isPropertyAccessExpression(callee) ? callee.name.text : '',
-    type: isOrmCall && call.callee.kind === 'external' ? call.callee.type : null,
+    type: isOrmCall && call.callee.kind === 'external' ? (call.callee.type ?? typeOfOpener(call)) : null,
   };
+}
+
+/** Objection's `transaction(Model, work)` is a function of the package. No ORM lists this type as a root, so it needs a joined pool. */
+function typeOfOpener({ callee, effects }: ResolvedCall): string | null {
+  const isOfObjection = callee.kind === 'external' && callee.module === 'objection';
+  return isOfObjection && callee.member === 'transaction' && effects.transaction ? 'Objection' : null;
 }
 
 /** Statements that cannot run in a scope: PostgreSQL refuses them in a transaction, they make MySQL commit, or they change the transaction. */
@@ -137,8 +143,10 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
     return null;
   }
   if (action === null) return null;
-  const hasOptions = ({ method, node: call }: Link): boolean =>
-    /transaction/i.test(method) && hasTransactionOptions(code, method, argumentsOf(call), frame);
+  const hasOptions = ({ method, type, node: call }: Link): boolean =>
+    /transaction/i.test(method) &&
+    type !== 'Objection' &&
+    hasTransactionOptions(code, method, argumentsOf(call), frame);
   if (action === 'transaction' && links.some(hasOptions))
     verdict.refuse(
       'transaction-shape',

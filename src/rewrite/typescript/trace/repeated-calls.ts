@@ -4,16 +4,18 @@ import { isForOutbox, type Publish } from '../../../core/finding.js';
 import { isSameSpan } from '../../../core/place.js';
 import type { ScanResult } from '../../../core/report.js';
 import { ts } from '../../../core/typescript.js';
-import { findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
-import { bindingNames } from '../../../editing/scope.js';
+import { enclosingFunction, findIn, isFunctionNode, isInside, type FunctionNode } from '../../../editing/ast.js';
+import { bindingNames, identifiersIn, referencedNames } from '../../../editing/scope.js';
 import { findBusRewriter } from '../stacks/buses.js';
 import { findRepeatedClient, type Repeated, type RepeatedClient } from '../stacks/repeated-clients.js';
-import { isOfPackage } from '../stacks/supported.js';
+import { isOfPackage, needsWrapper } from '../stacks/supported.js';
 import { toPatterns } from './alternatives.js';
+import { isNewPromise } from './bluebird.js';
 import { findBuffer } from './buffers.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { fileOf, isPublish, isQuery, levelsOf, rangeOf, type Frame, type PublishStep, type Step } from './trace.js';
+import { useOf } from './uses.js';
 
 /** Traces a function's body without recording refusals or questions. */
 export type TraceQuietly = (root: Frame) => readonly Step[];
@@ -54,8 +56,10 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   const fn = only === undefined || other !== undefined || publishes.length === 0 ? null : code.functionAt(only.span);
   if (fn?.body === undefined || publishes.some(({ isCommand }) => isCommand) || callsItsArguments(fn)) return null;
   const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
+  // A promisified method has no client at its call, so only the scan knows its bus.
+  const hasNoBus = publishes.every(needsWrapper);
   const isBeyondCapture = (send: ts.CallExpression): boolean =>
-    fileOf(send) === fileOf(fn) && (lacksBus(code, send) || connectionAround(send) !== null);
+    fileOf(send) === fileOf(fn) && (hasNoBus || lacksBus(code, send) || connectionAround(send) !== null);
   // Two kinds of wrapper qualify: one whose broker calls all cannot be captured, and one that adds the message to a buffer.
   const [send] = sends.every(isBeyondCapture) ? sends : [];
   if (send === undefined && !/\.(?:push|unshift|add|set)\(/.test(fn.getText())) return null;
@@ -99,7 +103,20 @@ function connectionAround(send: ts.Node): ts.Node | null {
 
 /** True if the wrapper may return before the broker has the message: the send only queues it, or is not awaited. */
 function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
-  return /^(?:write|enqueueEvents?)$/.test(methodOf(send)) || code.resolved(send)?.awaited !== true;
+  if (/^(?:write|enqueueEvents?)$/.test(methodOf(send))) return true;
+  return code.resolved(send)?.awaited !== true && !isSettledByCallback(send);
+}
+
+/** True for `return new Promise((resolve, reject) => { job.save((error) => …); })`, if only that callback resolves, and can reject. */
+function isSettledByCallback(send: ts.CallExpression): boolean {
+  const executor = enclosingFunction(send);
+  const callback = send.arguments.find(isFunctionNode);
+  if (executor === null || callback === undefined || !isNewPromise(executor.parent)) return false;
+  if (!/^(?:awaited|returned)$/.test(useOf(executor.parent).kind)) return false;
+  const [resolve = '', reject = ''] = executor.parameters.map(({ name }) => name.getText());
+  const resolves = identifiersIn(executor.body ?? executor).filter(({ text }) => text === resolve);
+  const resolvesThere = resolves.length > 0 && resolves.every((each) => isInside(each, callback));
+  return resolvesThere && referencedNames(callback).has(reject);
 }
 
 /** Returns the array or map that a publish drains, if the wrapper adds to it. Null if the wrapper only flushes. */

@@ -5,6 +5,7 @@ import { decoratorNames, enclosingFunction, isDiscarded, isFunctionNode } from '
 import { isTestFile } from '../../../editing/project.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import type { StandIn } from '../stacks/stand-ins.js';
+import { isBluebirdLink, readMethodCall } from './bluebird.js';
 import type { Code } from './code.js';
 import { isLogging, isTelemetry, methodOf } from './external-calls.js';
 import { canFollowSettling, isNullish, observerOf, onlyReports, settlerOf } from './observers.js';
@@ -151,6 +152,8 @@ export class ResultWalk {
     if (kind === 'listener' || kind === 'awaited-listener') return;
     const host = ts.isCallExpression(fn.parent) && kind !== 'call' ? methodOf(fn.parent) : '';
     if (/^(?:forEach|finally|subscribe|setTimeout|setImmediate|nextTick)$/.test(host)) return;
+    // Bluebird waits for these callbacks, and drops their results.
+    if (kind !== 'call' && site !== null && /^(?:tap|tapCatch|each)$/.test(readMethodCall(site)?.name ?? '')) return;
     const outer = /map/i.test(host) ? { ...held, lists: held.lists + 1 } : held;
     if (site !== null && parent !== null) return this.follow(site, parent, outer);
     if (/^(?:map|then|catch|withOutbox|withInbox|sendAs|\$?transaction)$/.test(host))
@@ -193,7 +196,12 @@ export class ResultWalk {
     const [first] = call.arguments;
     if (name === 'then' && !isNullish(first))
       return canFollowSettling(call, at) ? this.passTo(first, call, 'then', at, held) : this.markNeeded(call);
-    if (/^(?:then|catch|finally|promise)$/.test(name)) return this.follow(call, at, held);
+    if (/^(?:then|catch|finally|promise|tapCatch)$/.test(name)) return this.follow(call, at, held);
+    if (/^(?:return|thenReturn)$/.test(name) && isBluebirdLink(call)) return;
+    if (name === 'tap' && isBluebirdLink(call)) {
+      this.passTo(first, call, 'then', at, held);
+      return this.follow(call, at, held);
+    }
     if (held.lists > 0) return this.followListMethod(call, at, held);
     if (held.as === 'container') return JOB_METHODS.test(name) ? this.markNeeded(call) : this.markDoubtful(call);
     if (held.as !== 'observable') return this.markNeeded(call);

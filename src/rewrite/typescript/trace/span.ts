@@ -7,6 +7,7 @@ import {
   findIn,
   findNode,
   isAsync,
+  isFunctionNode,
   isInTry,
   isInside,
   isStatementList,
@@ -15,7 +16,7 @@ import {
   type FunctionNode,
   type StatementList,
 } from '../../../editing/ast.js';
-import { assignedNames, findVariable, identifiersIn } from '../../../editing/scope.js';
+import { assignedNames, findVariable, identifiersIn, isReference } from '../../../editing/scope.js';
 import { oncePerView, type Code } from './code.js';
 import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
 import { findNarrowings, isNarrowable } from './narrowing.js';
@@ -52,9 +53,14 @@ export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.N
   const small = growSpan(code, handler, nodes, () => []);
   if (small?.isReturned !== true) return small;
   // The span can exit early. Prefer extending it to the end of its block, so that the function can just `return withOutbox(…)`.
-  const whole = growSpan(code, handler, nodes, ({ list }) => list.statements.slice(-1)) ?? small;
+  const whole = growSpan(code, handler, nodes, ({ list }) => lastStatementsOf(list)) ?? small;
   if (!isAsync(whole.fn) || (endsFunction(whole) && !prefersSmallSpan(small, whole))) return whole;
   return { ...small, exits: findExits(small.fn, small.statements) };
+}
+
+/** Returns the last statement that runs, as a list. Functions that are declared below it stay where they are. */
+function lastStatementsOf({ statements }: StatementList): readonly ts.Statement[] {
+  return statements.filter((each) => !ts.isFunctionDeclaration(each)).slice(-1);
 }
 
 /** Like `findSpan`, but inside the transaction that holds all writes and publishes. Returns null if there is none. */
@@ -154,6 +160,19 @@ export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): 
     ...writes.map(({ transaction }) => transaction?.span),
   ]);
   return spans.filter(isInBody).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
+}
+
+/** For an anchor in a named closure, `const announce = () => …`, returns the one place that is passed it: `.tap(announce)`. Otherwise the anchor. */
+export function findPassingOf(handler: FunctionNode, anchor: ts.Node, others: readonly ts.Node[]): ts.Node {
+  const closure = ts.findAncestor(anchor, (node) => isFunctionNode(node) && enclosingFunction(node) === handler);
+  if (closure === undefined || others.every((each) => isInside(each, closure))) return anchor;
+  const declaration = ts.isFunctionDeclaration(closure) ? closure : closure.parent;
+  if (!ts.isFunctionDeclaration(declaration) && !ts.isVariableDeclaration(declaration)) return anchor;
+  const [only, other] = identifiersIn(handler).filter(
+    (node) => node.text === declaration.name?.getText() && node !== declaration.name && isReference(node),
+  );
+  if (only === undefined || other !== undefined || !ts.isCallExpression(only.parent)) return anchor;
+  return only.parent.expression === only ? anchor : only;
 }
 
 /** The calls in the handler by which a unit of work begins the writes' transactions, as in `await work.begin()`. */

@@ -6,6 +6,7 @@ import { CALLBACK_PARAMETER } from '../../../analysis/heuristics/control-flow.js
 import { ts } from '../../../core/typescript.js';
 import { hasEffect, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable, referencedNames } from '../../../editing/scope.js';
+import { isBluebirdLink, isPromise } from './bluebird.js';
 import type { Code } from './code.js';
 import { findExits } from './exits.js';
 import { methodOf } from './external-calls.js';
@@ -49,7 +50,7 @@ export interface ExpressionSpan extends Region {
 /** In `(order) => save(order).then(publish).catch(report)`, returns the calls up to the last write or publish. */
 export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionSpan | null {
   if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
-  const chain = linksAround(fn.body, anchors).at(-1) ?? (isAsync(fn) ? fn.body : null);
+  const chain = linksAround(fn.body, anchors).at(-1) ?? (isAsync(fn) || isPromise(fn.body) ? fn.body : null);
   return chain === null ? null : { fn, statements: [chain], isReturned: true, chain };
 }
 
@@ -77,10 +78,10 @@ function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.
   const found = links.pop();
   // A failed commit must not become an unhandled rejection.
   const isHandled = links.some((link) => methodOf(link) === 'catch' || link.arguments.length === 2);
-  return found !== undefined && methodOf(found) === 'then' && isHandled ? found : null;
+  return found !== undefined && (methodOf(found) === 'then' || isBluebirdLink(found)) && isHandled ? found : null;
 }
 
-/** Returns the `.then`, `.catch` and `.finally` calls of a chain that contain all anchors, outermost first. */
+/** Returns the links of a chain that contain all anchors, outermost first. Only native ones may follow the last. */
 function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.CallExpression[] {
   const links: ts.CallExpression[] = [];
   let node = chain;
@@ -89,8 +90,9 @@ function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.Call
     const method = methodOf(link);
     // The scope's promise has none of the additions of Bluebird, such as a `catch` for one type of error.
     const isNative = /^(?:then|catch|finally)$/.test(method) && (method === 'then' || link.arguments.length === 1);
-    if (!isNative || !anchors.every((anchor) => isInside(anchor, link))) break;
+    if (!isPromise(link) || !anchors.every((anchor) => isInside(anchor, link))) break;
     links.push(link);
+    if (!isNative) break;
     node = node.expression.expression;
   }
   return links;

@@ -4,8 +4,9 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
+import { isNewPromise } from './bluebird.js';
 import { findBridgeListeners } from './bridges.js';
-import { awaitedCallback, callbackKind, fillsLocalList } from './callbacks.js';
+import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
 import { findClientPublish } from './client-publish.js';
 import { Code } from './code.js';
 import { collapseSteps } from './collapse.js';
@@ -31,13 +32,13 @@ import {
   type FrameKind,
   type Step,
 } from './trace.js';
-import { useOf } from './uses.js';
+import { isRejection, useOf } from './uses.js';
 import { questionId, Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { asyncOptionOf, listenerKind } from './listeners.js';
 import { resolveSubscriberRole } from './subscriber-answers.js';
 import { isLoaderCall } from './loaders.js';
-import { actionsBelow, actionsIn, isNewPromise, readCall, readDecorators, readForeignCall } from './actions.js';
+import { actionsBelow, actionsIn, readCall, readDecorators, readForeignCall } from './actions.js';
 import { checkActionCount } from './limits.js';
 import { isRuledOut } from './dead-branches.js';
 import { callbackQuestion } from '../../engine/questions/calls.js';
@@ -281,8 +282,9 @@ export class Tracer {
   private visitSettling(callback: FunctionNode, query: ts.Expression, frame: Frame): void {
     const before = this.steps.length;
     this.enter(callback, query, frame, 'then');
-    const passed = `reject(${callback.parameters[0]?.name.getText() ?? ''})`;
-    this.steps.push(...this.steps.splice(before).filter(({ node }) => node.getText() !== passed));
+    const passed = `(${callback.parameters[0]?.name.getText() ?? ''})`;
+    const isPassedOn = ({ node }: Step): boolean => isRejection(node) && node.getText().endsWith(passed);
+    this.steps.push(...this.steps.splice(before).filter((step) => !isPassedOn(step)));
   }
 
   /** Returns the functions that an argument refers to. Without a joined pool, only inline ones: a named function's queries could be outside the transaction. */
@@ -428,12 +430,17 @@ export class Tracer {
     );
     if (call !== undefined && hasEffects && callbacks.length === 0 && this.visitWrapped(node, call, frame)) return;
     for (const { index, written, argument } of callbacks) {
+      const known = callbackKind(this.code, node, index);
+      // The effects of `db.transaction(work).then(callback)` include those of its receiver.
       const isAmbient =
         this.code.isJoined &&
+        known !== 'then' &&
+        known !== 'catch' &&
+        !continuesPromise(this.code, node) &&
         call?.effects.transaction === true &&
         node.arguments.length === 1 &&
         !this.opensTransaction(argument);
-      const kind = isAmbient ? 'transaction' : callbackKind(node, call, index);
+      const kind = isAmbient ? 'transaction' : known;
       const awaited = kind === null && this.code.isJoined ? awaitedCallback(node, call) : null;
       this.enter(argument, node, frame, kind ?? (awaited === null ? 'for-each' : 'map'), written);
       const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
@@ -459,7 +466,7 @@ export class Tracer {
     }
     // A client's listeners run later, and not as a part of this work.
     if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter((step) => isQuery(step) || isPublish(step)));
-    if (role === null || (callbacks.length > 0 && callbackKind(node, call, 0) !== null)) return;
+    if (role === null || (callbacks.length > 0 && callbackKind(this.code, node, 0) !== null)) return;
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);

@@ -3,6 +3,7 @@ import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { findStaticName, isBluebirdLink, isIterationName, isNewPromise, isStaticIteration } from './bluebird.js';
 
 /** What the code does with the value of an expression. */
 export interface Use {
@@ -21,6 +22,8 @@ export interface Use {
 const COMBINATORS = /^(?:(?:this\.)?Promise|Bluebird)\.(?:all|allSettled|resolve)$|\.\$transaction$/;
 /** Functions that wait for a promise and resolve to its value or its error. */
 const CATCHERS = /^(?:(?:ResultAsync\.)?fromPromise|to|tryCatch|safeAwait|catchError)$/;
+/** Links whose callback gets the promise's value. */
+const READERS = /^(?:then|subscribe|tap|spread)$/;
 const OBSERVABLE_TO_PROMISE = /^(?:lastValueFrom|firstValueFrom)$/;
 
 /** Follows a promise outwards, through casts, continuations, `Promise.all` and one variable. */
@@ -34,13 +37,18 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
     const continued = continuationOf(node);
     if (continued !== null) {
       const { call, name } = continued;
-      const onError = name === 'catch' ? call.arguments[0] : name === 'then' ? call.arguments[1] : undefined;
+      const onError = name === 'catch' ? call.arguments.at(-1) : name === 'then' ? call.arguments[1] : undefined;
       if (onError !== undefined && !passesErrorOn(onError)) swallowers.push(call);
-      isRead ||= (name === 'then' || name === 'subscribe') && takesValue(call.arguments[0]);
+      isRead ||= (READERS.test(name) || isIterationName(name)) && takesValue(call.arguments[0]);
       isStarted = true;
       node = call;
     } else if (isTransparent(parent, node)) node = parent;
-    else if (ts.isCallExpression(parent) && parent.expression !== node) {
+    else if (isBluebirdOperand(node)) {
+      // In `Promise.props({ order: save() })`, the call is around the object.
+      node = ts.findAncestor(parent, ts.isCallExpression) ?? parent;
+      isRead ||= findStaticName(node) !== 'props';
+      isStarted = true;
+    } else if (ts.isCallExpression(parent) && parent.expression !== node) {
       const callee = parent.expression.getText();
       if (callee === 'waitFor') return use('tracked', parent);
       if (callee === 'resolve') return use('returned', parent);
@@ -95,7 +103,16 @@ function continuationOf(node: ts.Node): { readonly call: ts.CallExpression; read
   if (!ts.isPropertyAccessExpression(parent) || parent.expression !== node) return null;
   const call = parent.parent;
   const name = parent.name.text;
-  return ts.isCallExpression(call) && call.expression === parent && isContinuation(name) ? { call, name } : null;
+  if (!ts.isCallExpression(call) || call.expression !== parent) return null;
+  return isContinuation(name) || isBluebirdLink(call) ? { call, name } : null;
+}
+
+/** True for a promise that Bluebird's `join`, `props`, `map` or the like waits for. */
+function isBluebirdOperand(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isPropertyAssignment(parent)) return findStaticName(parent.parent.parent) === 'props';
+  if (!ts.isCallExpression(parent) || parent.expression === node || isFunctionNode(node)) return false;
+  return findStaticName(parent) === 'join' || (isStaticIteration(parent) && parent.arguments[0] === node);
 }
 
 export function isContinuation(method: string): boolean {
@@ -153,7 +170,7 @@ function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
 /** True if a rejection handler always rethrows or rejects. */
 function passesErrorOn(handler: ts.Expression): boolean {
   const fn = unwrap(handler);
-  if (ts.isIdentifier(fn)) return fn.text === 'reject';
+  if (ts.isIdentifier(fn)) return isReject(fn);
   if (!isFunctionNode(fn) || fn.body === undefined) return false;
   return ts.isBlock(fn.body) ? alwaysFails(fn.body) : isRejection(fn.body);
 }
@@ -173,7 +190,15 @@ export function alwaysFails(statement: ts.Statement): boolean {
 }
 
 export function isRejection(node: ts.Node): boolean {
-  return ts.isCallExpression(node) && /^(?:Promise\.)?reject$/.test(node.expression.getText());
+  return ts.isCallExpression(node) && isReject(node.expression);
+}
+
+/** True for `Promise.reject`, and for the second parameter of a promise's executor, whatever its name. */
+function isReject(node: ts.Expression): boolean {
+  if (/^(?:Promise\.)?reject$/.test(node.getText())) return true;
+  const parameter = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (parameter === null || !ts.isParameter(parameter)) return false;
+  return parameter.parent.parameters[1] === parameter && isNewPromise(parameter.parent.parent);
 }
 
 /** Whether a node has a `return`, `break` or `continue` of its own function that is not a rejection. */
