@@ -21,7 +21,7 @@ export async function startMysql57(directory) {
   if (given) return { url: given, stop: async () => {} };
   const folder = await fromCondaForge('mysql-5.7', 'mysql=5.7');
   if (folder === null) throw new Error('MySQL 5.7 is not here: install micromamba, or set OUTBOXIFY_TEST_MYSQL_57_URL');
-  return startServer(path.join(folder, 'bin/mysqld'), path.join(directory, '5.7'));
+  return startServer(path.join(folder, 'bin/mysqld'), path.join(directory, '5.7'), ['--skip-name-resolve', `--lc-messages-dir=${path.join(folder, 'share/mysql')}`]);
 }
 
 async function find() {
@@ -32,7 +32,7 @@ async function find() {
 }
 
 /** It refuses root unless that is said, and its program may lie where no other user can read. */
-function startServer(server, directory) {
+function startServer(server, directory, flags = []) {
   const asRoot = process.getuid?.() === 0 ? ['--user=root'] : [];
-  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--loose-mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...asRoot] });
+  return startMysqlServer({ name: 'MySQL', server, prepare: [server, '--no-defaults', '--initialize-insecure', ...asRoot], user: {}, directory, flags: ['--loose-mysqlx=OFF', '--server-id=1', '--sync-binlog=0', '--innodb-doublewrite=OFF', ...flags, ...asRoot] });
 }

@@ -35,16 +35,25 @@ export async function changeRows(
 ): Promise<number> {
   const { connection, name, words, live } = table;
   const [value, bound] = along === 'id' ? ['id', '?'] : [words.milliseconds(along), words.moment];
+  // Without SKIP LOCKED, a locking scan would wait for each row that a producer has not committed.
+  const locksLater = connection.isOldMysql === true;
   let from: Binding = null;
   return inBatches(table, options, async () => {
     // From where the last batch ended: what was deleted stays in the index for a while, and would be passed again by each one.
-    const rows: readonly { readonly id: Binding; readonly place: Binding }[] = await connection.query(
-      `SELECT id, ${value} AS place FROM ${name} WHERE ${where}${from === null ? '' : ` AND ${along} >= ${bound}`} ORDER BY ${along} LIMIT ? ${words.lock}`,
+    const found: readonly { readonly id: Binding; readonly place: Binding }[] = await connection.query(
+      `SELECT id, ${value} AS place FROM ${name} WHERE ${where}${from === null ? '' : ` AND ${along} >= ${bound}`} ORDER BY ${along} LIMIT ? ${locksLater ? '' : words.lock}`,
       [...bindings, ...(from === null ? [] : [from]), options.batch],
     );
-    const last = rows.at(-1);
+    const last = found.at(-1);
     if (last === undefined) return null;
     from = along === 'id' ? last.place : Number(last.place);
+    const rows = locksLater
+      ? await connection.query<{ readonly id: Binding }>(
+          `SELECT id FROM ${name} FORCE INDEX (PRIMARY) WHERE id IN (${placeholders(found)}) AND ${where} ${words.lock}`,
+          [...found.map(({ id }) => id), ...bindings],
+        )
+      : found;
+    if (rows.length === 0) return 0;
     // The condition again on a partitioned table alone, where an id is not unique: MySQL may look by it instead of the id, and then waits for rows of others.
     const [again, more] = live.partitionKey.length === 0 ? ['', []] : [` AND ${where}`, bindings];
     return connection.execute(`${statement} WHERE id IN (${placeholders(rows)})${again}`, [

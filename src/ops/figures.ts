@@ -172,12 +172,12 @@ async function countMissed(table: OperatedTable): Promise<CappedCount> {
 
 async function readInbox({ connection, name, words }: OperatedTable): Promise<InboxFigures> {
   const rows = await connection.query<
-    Numbers<'messages' | 'duplicates'> & { readonly consumer: string; readonly since: number | string }
+    Numbers<'messages' | 'duplicates'> & { readonly consumer: string | Buffer; readonly since: number | string }
   >(`SELECT consumer, COUNT(*) AS messages,
       SUM(duplicates) AS duplicates, ${words.milliseconds('MIN(processed_at)')} AS since
     FROM (SELECT consumer, duplicates, processed_at FROM ${name} LIMIT ${inboxLimit}) AS part GROUP BY consumer ORDER BY consumer`);
   const consumers = rows.map(({ consumer, messages, duplicates, since }) => ({
-    consumer,
+    consumer: String(consumer),
     messages: Number(messages),
     duplicates: Number(duplicates),
     since: toIso(since),

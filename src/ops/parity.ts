@@ -101,7 +101,7 @@ export async function readSightings(
     const ids: readonly Binding[] = events.slice(start, start + idsAtOnce).map(({ id }) => fromUuid(table, id));
     const rows = await connection.query<{
       readonly id: unknown;
-      readonly consumer: string;
+      readonly consumer: string | Buffer;
       readonly duplicates: number;
       readonly at: number;
     }>(
@@ -111,7 +111,7 @@ export async function readSightings(
     sightings.push(
       ...rows.map((row) => ({
         id: toUuid(row.id),
-        consumer: row.consumer,
+        consumer: String(row.consumer),
         duplicates: row.duplicates,
         seenAt: Number(row.at),
       })),

@@ -91,7 +91,7 @@ export async function countOldInbox(table: OperatedTable, days: number): Promise
 
 interface InboxKey {
   readonly id: Binding;
-  readonly consumer: string;
+  readonly consumer: string | Buffer;
 }
 
 /** Deletes old inbox rows, walking once along the key: no index has their age. */
@@ -123,8 +123,8 @@ async function deleteOld(
   { where, bindings }: Condition,
 ): Promise<number> {
   let deleted = 0;
-  for (const consumer of new Set(keys.map((key) => key.consumer))) {
-    const ids = keys.filter((key) => key.consumer === consumer).map(({ id }) => id);
+  for (const consumer of new Set(keys.map((key) => String(key.consumer)))) {
+    const ids = keys.filter((key) => String(key.consumer) === consumer).map(({ id }) => id);
     const free = await connection.query<{ readonly id: Binding }>(
       `SELECT event_id AS id FROM ${name} WHERE consumer = ? AND event_id IN (${placeholders(ids)}) AND ${where} ${words.lock}`,
       [consumer, ...ids, ...bindings],

@@ -47,12 +47,12 @@ export async function readMessage(table: OperatedTable, id: string): Promise<Sto
 /** What the inbox knows of the message of this id, by consumer. */
 export async function readReceipts(table: OperatedTable, id: string): Promise<readonly Receipt[]> {
   const { connection, name } = table;
-  const rows = await connection.query<Receipt>(
+  const rows = await connection.query<Omit<Receipt, 'consumer'> & { readonly consumer: string | Buffer }>(
     `SELECT consumer, duplicates, ${times(table, { processed_at: 'processedAt', last_duplicate_at: 'lastDuplicateAt' })} FROM ${name} WHERE event_id = ? ORDER BY consumer`,
     [fromUuid(table, id)],
   );
   return rows.map(({ consumer, processedAt, duplicates, lastDuplicateAt }) => ({
-    consumer,
+    consumer: String(consumer),
     processedAt: toIso(processedAt),
     duplicates,
     lastDuplicateAt: lastDuplicateAt === null ? null : toIso(lastDuplicateAt),

@@ -26,9 +26,7 @@ export async function findTable(
   role: TableRole,
 ): Promise<OperatedTable | null> {
   const live = await introspect(connection, tables, role);
-  return isLive(live)
-    ? { connection, name: sqlName(live), words: wordsFor(connection.dialect, live.columns), live }
-    : null;
+  return isLive(live) ? { connection, name: sqlName(live), words: wordsFor(connection, live.columns), live } : null;
 }
 
 /** The same; a clear error when it is not there. */

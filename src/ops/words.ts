@@ -1,3 +1,4 @@
+import type { DatabaseConnection } from '../check/schema/connection.js';
 import { databaseTime, type Dialect } from '../sql/tables.js';
 
 /** What the databases say differently. All other SQL of the operations is the same on each. */
@@ -11,7 +12,7 @@ export interface Words {
   readonly text: (column: string) => string;
   /** Opens a transaction. */
   readonly begin: readonly string[];
-  /** Behind SELECT: locks the rows, past those that another session holds. */
+  /** Behind SELECT: locks the rows, past those that another session holds. MySQL 5.7 waits for them. */
   readonly lock: string;
 }
 
@@ -57,9 +58,10 @@ const doctrinePostgresql: Words = {
 
 /** Returns the words for a table with these columns. */
 export function wordsFor(
-  dialect: Dialect,
+  { dialect, isOldMysql }: Pick<DatabaseConnection, 'dialect' | 'isOldMysql'>,
   columns: readonly { readonly name: string; readonly type: string }[],
 ): Words {
+  if (isOldMysql === true) return { ...mysql, lock: 'FOR UPDATE' };
   const time = columns.find(({ name }) => name === 'occurred_at' || name === 'processed_at');
   return dialect === 'postgresql' && time?.type === 'timestamp(0) without time zone'
     ? doctrinePostgresql

@@ -36,7 +36,7 @@ export interface TableSpec {
 }
 
 const everywhere = (text: string): PerDatabase => ({ postgresql: text, mysql: text, mariadb: text, sqlite: text });
-/** MySQL's and MariaDB's texts are alike, but for the collation of the consumer. */
+/** MySQL's and MariaDB's texts are alike, but for the type of the consumer. */
 const perFamily = (postgresql: string, mysql: string, sqlite: string): PerDatabase => ({
   postgresql,
   mysql,
@@ -55,10 +55,10 @@ const uuid = perFamily('uuid', 'binary(16)', 'blob');
 const integer = perFamily('integer', 'int', 'integer');
 /** Compared byte by byte: the server's default takes `Order` and `order` for one name. */
 const name255 = perFamily('character varying(255)', 'varchar(255) CHARACTER SET utf8mb4 COLLATE utf8mb4_bin', 'text');
-/** Without padding as well: to the others `billing` and `billing ` are one consumer, and the second is taken for a duplicate. */
+/** Without padding as well: to the others `billing` and `billing ` are one consumer, and the second is taken for a duplicate. MySQL 5.7 has no such collation. */
 const consumer: PerDatabase = {
   postgresql: 'character varying(190)',
-  mysql: 'varchar(190) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin',
+  mysql: 'varbinary(190)',
   mariadb: 'varchar(190) CHARACTER SET utf8mb4 COLLATE utf8mb4_nopad_bin',
   sqlite: 'text',
 };

@@ -101,7 +101,8 @@ describe('an old Mongoose', () => {
 
   test.each([
     ['global.Promise', false],
-    ["require('bluebird')", true],
+    ["require('bluebird')", false],
+    ["require('q').Promise", true],
   ])('in version 5 with %s is refused: %s', async (library, isRefused) => {
     const setUp = `import mongoose from 'mongoose';\nmongoose.Promise = ${library};\n`;
     const { run } = open({ ...project('^5.13.0'), 'src/promises.ts': setUp });

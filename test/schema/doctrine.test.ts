@@ -245,9 +245,7 @@ it('keeps ids as bytes on MySQL, with a type that the project has', async () => 
   expect(ramsey.written['migrations/Version20250615150640.php']).toContain(
     "event_id BINARY(16) NOT NULL COMMENT '(DC2Type:uuid_binary)',",
   );
-  expect(ramsey.written['migrations/Version20250615150640.php']).toContain(
-    'consumer VARCHAR(190) CHARACTER SET utf8mb4 NOT NULL COLLATE utf8mb4_0900_bin,',
-  );
+  expect(ramsey.written['migrations/Version20250615150640.php']).toContain('consumer VARBINARY(190) NOT NULL,');
   expect(ramsey.written['src/Entity/InboxMessage.php']).toContain(
     "    #[ORM\\Column(name: 'event_id', type: 'uuid_binary')]\n    public UuidInterface $eventId;\n",
   );

@@ -329,9 +329,7 @@ describe('the database', () => {
     expect(Object.values(written(plan(compose('mariadb:11'), { role: 'inbox' })))[0]).toContain(
       'COLLATE utf8mb4_nopad_bin',
     );
-    expect(Object.values(written(plan(compose('mysql:8.4'), { role: 'inbox' })))[0]).toContain(
-      'COLLATE utf8mb4_0900_bin',
-    );
+    expect(Object.values(written(plan(compose('mysql:8.4'), { role: 'inbox' })))[0]).toContain('varbinary(190)');
     expect(Object.values(written(plan(knexOn('mysql2'), { role: 'inbox', database: 'mariadb' })))[0]).toContain(
       'COLLATE utf8mb4_nopad_bin',
     );

@@ -7,10 +7,10 @@ import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
-import { mariadb, postgres, target, type Target } from './target.js';
+import { isHere, mariadb, postgres, target, type Target } from './target.js';
 import { outboxify } from '../cli/in-process.js';
 
-const databases = { postgresql: postgres.available, mariadb: mariadb.available, sqlite: true };
+const databases = { postgresql: postgres.available, mysql: isHere.mysql, mariadb: mariadb.available, sqlite: true };
 const php = await service('php');
 vi.spyOn(process.stdout, 'write').mockReturnValue(true);
 const run = promisify(execFile);
@@ -83,6 +83,7 @@ describe.skipIf(!php.available)('Doctrine', () => {
     ['postgresql', 'symfony/uid', ['attribute']],
     ['mariadb', 'symfony/uid', ['attribute', 'annotation', ...repetitions('xml')]],
     ['mariadb', 'ramsey/uuid', [...repetitions('attribute'), 'xml']],
+    ...repetitions(['mysql', 'symfony/uid', ['attribute', 'xml']]),
     ...repetitions(['sqlite', 'symfony/uid', ['attribute']]),
   ] as const)('on %s with %s', (dialect, uuids, mappings) => {
     it

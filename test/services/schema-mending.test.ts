@@ -31,7 +31,7 @@ describe.each(['postgresql', 'mysql', 'mariadb', 'sqlite'] as const)(
       const rows = await withConnection(dialect === 'sqlite' ? `sqlite:${at.url}` : at.url, (connection) =>
         connection.query<{ readonly consumer: string }>('SELECT consumer FROM inbox ORDER BY event_id, consumer'),
       );
-      expect(rows.map(({ consumer }) => consumer)).toEqual(['billing', 'unknown', 'unknown']);
+      expect(rows.map(({ consumer }) => String(consumer))).toEqual(['billing', 'unknown', 'unknown']);
     });
   },
 );

@@ -206,10 +206,10 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     const window = { table: 'inbox', messageDays: 7, retryDays: 3 } as const;
     expect(await ops({ action: 'purge', ...window })).toMatchObject({ days: 10, rows: 7 });
     expect(await ops({ action: 'purge', ...window, write: true, batch: 2 })).toMatchObject({ rows: 7 });
-    const left = await database.rows<{ consumer: string; count: number | string }>(
+    const left = await database.rows<{ consumer: string | Buffer; count: number | string }>(
       'SELECT consumer, COUNT(*) AS count FROM inbox GROUP BY consumer ORDER BY consumer',
     );
-    expect(left.map(({ consumer, count }) => [consumer, Number(count)])).toEqual([
+    expect(left.map(({ consumer, count }) => [String(consumer), Number(count)])).toEqual([
       ['archive', 1],
       ['billing', 4],
     ]);

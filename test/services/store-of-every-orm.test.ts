@@ -453,6 +453,7 @@ describe.each(orms.flatMap(({ name, dialects, connect }) => dialects.map((dialec
         expect(
           (await query('SELECT consumer, duplicates, message_type FROM inbox ORDER BY consumer')).map((each) => ({
             ...each,
+            consumer: String((each as { readonly consumer: unknown }).consumer),
           })),
         ).toEqual([
           { consumer: 'billing', duplicates: 1, message_type: null },

@@ -42,7 +42,7 @@ afterAll(async () => {
 });
 
 /** A new, empty database; dropped when the file's tests are done. */
-export async function target(dialect: Dialect): Promise<Target> {
+export async function target(dialect: Dialect, serverUrl?: string): Promise<Target> {
   const name = `tool_${randomBytes(5).toString('hex')}`;
   if (dialect === 'sqlite') {
     const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-sqlite-'));
@@ -73,7 +73,7 @@ export async function target(dialect: Dialect): Promise<Target> {
       },
     };
   }
-  const server = servers[dialect].url;
+  const server = serverUrl ?? servers[dialect].url;
   const url = new URL(server);
   url.pathname = `/${name}`;
   const query = async (at: string, sql: string): Promise<readonly Record<string, unknown>[]> => {

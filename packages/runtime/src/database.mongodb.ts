@@ -1,11 +1,14 @@
 import type { ClientSession, Collection, Document, MongoClient } from 'mongodb';
 import { settings } from './current-settings.js';
+import { findOlderClient } from './mongodb-versions.js';
 
 /** What the service reaches its database by. */
 export type Database = MongoClient;
 
 /** The session in whose transaction the code saves the state. */
 export type Transaction = ClientSession;
+
+const clients = new WeakMap<Transaction, Database>();
 
 /** Whether what is done with this session can still be rolled back: one without a transaction commits each statement. */
 export function isActive(transaction: Transaction): Promise<boolean> {
@@ -14,9 +17,10 @@ export function isActive(transaction: Transaction): Promise<boolean> {
 
 /** A collection beside those of the service: in the database that its connection string names. */
 export function collectionOf<Fields extends Document>(transaction: Transaction, name: string): Collection<Fields> {
-  // Every session has its client; the types of the driver do not tell.
-  const { client } = transaction as unknown as { readonly client?: MongoClient };
-  if (client === undefined) throw new Error('this session has no client');
+  // From version 4 on, every session has its client; the types of the driver do not tell.
+  const own = (transaction as unknown as { readonly client?: MongoClient }).client ?? clients.get(transaction);
+  const client = own ?? (findOlderClient(transaction) as MongoClient | undefined);
+  if (client === undefined) throw new Error('this session has no client: pass that to joinPool');
   return client.db(settings.database || undefined).collection<Fields>(name);
 }
 
@@ -24,6 +28,7 @@ export function collectionOf<Fields extends Document>(transaction: Transaction, 
 export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   // Before version 6, the driver's `withSession` drops the result.
   const session = database.startSession();
+  clients.set(session, database);
   try {
     return await work(session);
   } finally {

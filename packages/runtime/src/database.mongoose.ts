@@ -1,5 +1,6 @@
 import mongoose from 'mongoose';
 import type { ClientSession, Connection, mongo } from 'mongoose';
+import { topologyOf } from './mongodb-versions.js';
 
 /** What the service reaches its database by. */
 export type Database = Connection;
@@ -17,9 +18,11 @@ export function collectionOf<Fields extends mongo.Document>(
   transaction: Transaction,
   name: string,
 ): mongo.Collection<Fields> {
-  // Every session has its client; the types of the driver do not tell.
-  const { client } = transaction as unknown as { readonly client?: mongo.MongoClient };
-  const connection = mongoose.connections.find((one) => one.getClient() === client);
+  // From Mongoose 6 on, every session has its client; the types of the driver do not tell.
+  const { client } = transaction as unknown as { readonly client?: unknown };
+  const isOfSession = (own: unknown): boolean =>
+    client === undefined ? topologyOf(own) === topologyOf(transaction) : own === client;
+  const connection = mongoose.connections.find((one) => isOfSession(one.getClient()));
   if (connection?.db === undefined) throw new Error('this session is of no connection of Mongoose');
   return connection.db.collection<Fields>(name);
 }

@@ -1,6 +1,7 @@
 import type { ClientSession, MongoClient } from 'mongodb';
 import { allArguments, hasMethod, lastStep, propertyOf, replay, unsupported, withOptions } from './driver-types.js';
 import type { Driver } from './driver-types.js';
+import { findOlderClient } from './mongodb-versions.js';
 
 /** The position of the options argument of each method of a collection. */
 const optionsIndexes: Readonly<Record<string, number>> = {
@@ -62,13 +63,18 @@ export const driver: Driver<ClientSession> = {
       }),
     );
   },
-  survives: (error) => !/^Mongo(?:Server|BulkWrite|Network)/.test(String(propertyOf(error, 'name'))),
+  survives: (error) =>
+    !/^(?:Mongo(?:Server|BulkWrite|Network|Error$)|BulkWriteError$)/.test(String(propertyOf(error, 'name'))),
 };
 
 function clientOf(target: object): MongoClient | null {
   if (!hasMethod(target, 'db') && !hasMethod(target, 'collection') && !hasMethod(target, 'insertOne')) return null;
   const database = propertyOf(propertyOf(target, 's'), 'db') ?? target;
-  const client = propertyOf(database, 'client') ?? propertyOf(propertyOf(database, 's'), 'client') ?? target;
+  const client =
+    propertyOf(database, 'client') ??
+    propertyOf(propertyOf(database, 's'), 'client') ??
+    findOlderClient(target) ??
+    target;
   return hasMethod(client, 'startSession') ? (client as MongoClient) : null;
 }
 

@@ -48,7 +48,8 @@ export const driver: Driver<ClientSession> = {
   },
   transaction: (owner, work) => inTransaction(owner as Connection, work),
   execute,
-  survives: (error) => !/^Mongo(?:Server|BulkWrite|Network)/.test(String(propertyOf(error, 'name'))),
+  survives: (error) =>
+    !/^(?:Mongo(?:Server|BulkWrite|Network|Error$)|BulkWriteError$)/.test(String(propertyOf(error, 'name'))),
 };
 
 function isBuilder(value: unknown): value is { session(session: ClientSession | null): unknown } {

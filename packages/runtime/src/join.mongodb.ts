@@ -1,4 +1,5 @@
 import { hasMethod, propertyOf } from './driver-types.js';
+import { isVersion3 } from './mongodb-versions.js';
 import { clientOf, joinClients } from './pool/mongodb-client.js';
 import { isJoinable, requireMember } from './pool/pool.js';
 
@@ -8,6 +9,7 @@ import { isJoinable, requireMember } from './pool/pool.js';
  */
 export function joinPool<Client>(client: Client): Client {
   if (propertyOf(propertyOf(client, 'options'), 'type') === 'mongodb') return joinDataSource(client);
+  if (isVersion3(propertyOf(client, 'constructor'))) return joinOlderClient(client);
   const { db } = Object(client) as { db?(name: string): { collection?(name: string): object | undefined } | undefined };
   const collection = hasMethod(client, 'startSession') ? db?.call(client, 'outbox')?.collection?.('outbox') : undefined;
   if (!isJoinable(collection?.constructor.name === 'Collection', 'a MongoClient') || collection === undefined)
@@ -15,6 +17,15 @@ export function joinPool<Client>(client: Client): Client {
   requireMember(clientOf(collection) === client, 'the client of a collection');
   const prototypeOf = (each: unknown): object => Object.getPrototypeOf(each) as object;
   joinClients({ collection: prototypeOf(collection), client: prototypeOf(client) }, () => client);
+  return client;
+}
+
+/** Version 3 hands out no collection before it has connected, but its `connect` is the package's exports. */
+function joinOlderClient<Client>(client: Client): Client {
+  const exported = propertyOf(propertyOf(client, 'constructor'), 'connect');
+  const collection = propertyOf(propertyOf(exported, 'Collection'), 'prototype');
+  requireMember(collection !== undefined, 'Collection');
+  joinClients({ collection: collection as object, client: Object.getPrototypeOf(client) as object }, () => client);
   return client;
 }
 

@@ -1,5 +1,5 @@
 import { hasMethod, propertyOf } from './driver-types.js';
-import { joinClients, joinTopology } from './pool/mongodb-client.js';
+import { joinClients } from './pool/mongodb-client.js';
 import { isJoinable, requireMember } from './pool/pool.js';
 
 /**
@@ -19,6 +19,5 @@ export function joinPool<Connection>(given: Connection): Connection {
   requireMember(prototypes.collection !== undefined && hasMethod(connection, 'getClient'), 'mongo.Collection');
   // The connection makes its client when it connects.
   joinClients(prototypes, () => connection.getClient());
-  if (String(propertyOf(mongoose, 'version')).startsWith('5.')) joinTopology(() => connection.getClient());
   return given;
 }

@@ -1,3 +1,4 @@
+import { lockRows } from './mysql-locks.js';
 import { run } from './run.js';
 import type { Handle } from './run.js';
 import { SqlNames } from './sql-names.js';
@@ -17,7 +18,8 @@ export async function replaceNote(
   to: string,
 ): Promise<void> {
   const select = `SELECT CONVERT(HEX(id) USING utf8mb4) AS id FROM ${names.outbox} FORCE INDEX (PRIMARY) WHERE id IN (${listOf(ids)}) AND last_error = ? FOR UPDATE SKIP LOCKED`;
-  const free = (await run<{ readonly id: string }>(transaction, select, [...ids, from])).rows.map(({ id }) => id);
+  const locked = await lockRows(select, (text) => run<{ readonly id: string }>(transaction, text, [...ids, from]));
+  const free = locked.map(({ id }) => id);
   if (free.length > 0)
     await run(
       transaction,

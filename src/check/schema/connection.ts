@@ -11,6 +11,8 @@ export interface DatabaseConnection {
   /** Address without the password, for messages. */
   readonly address: string;
   readonly dialect: Dialect;
+  /** True for MySQL 5.7, which has no SKIP LOCKED, CHECK constraints, or hidden and functional indexes. */
+  readonly isOldMysql?: boolean;
   /** Runs one statement; `?` stands for a binding. */
   query<Row>(sql: string, bindings?: readonly Binding[]): Promise<readonly Row[]>;
   /** Runs one statement and answers how many rows it touched. */
@@ -75,10 +77,10 @@ export async function withConnection<T>(
   const query = async <Row>(sql: string, bindings: readonly Binding[] = []): Promise<readonly Row[]> =>
     (await raw(sql, bindings, questionTimeout)).rows as readonly Row[];
   try {
-    const dialect = family === 'mysql' ? await mysqlOrMariadb(query) : family;
+    const server = family === 'mysql' ? await readMysqlVersion(query) : { dialect: family };
     return await use({
       address,
-      dialect,
+      ...server,
       query,
       execute: async (sql, bindings = []) => (await raw(sql, bindings, null)).rowCount ?? 0,
     });
@@ -141,9 +143,12 @@ function toResult(answer: unknown, family: 'postgresql' | 'mysql'): QueryResult 
     : { rows: [], rowCount: (result as { readonly affectedRows: number }).affectedRows };
 }
 
-async function mysqlOrMariadb(query: DatabaseConnection['query']): Promise<'mysql' | 'mariadb'> {
+async function readMysqlVersion(
+  query: DatabaseConnection['query'],
+): Promise<Pick<DatabaseConnection, 'dialect' | 'isOldMysql'>> {
   const [row] = await query<{ readonly version: string }>('SELECT VERSION() AS version');
-  return /mariadb/i.test(row?.version ?? '') ? 'mariadb' : 'mysql';
+  const version = row?.version ?? '';
+  return /mariadb/i.test(version) ? { dialect: 'mariadb' } : { dialect: 'mysql', isOldMysql: version.startsWith('5.') };
 }
 
 type Target =

@@ -6,6 +6,7 @@ import { refused, type ChangeOutcome, type Reason } from '../../core/outcome.js'
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { printable } from '../../report/text.js';
+import { findOldMysql } from '../../workspace/mysql-version.js';
 import { connectorNames, renderConnectorFiles } from '../../scaffold/node/connector.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
 import type { Change } from '../../workspace/sink.js';
@@ -48,7 +49,7 @@ export async function runConnector(
 ): Promise<ExitCode> {
   const { service, open, obstacles, headers } = delivery;
   const warnings = [...(delivery.warnings ?? []), ...(options.rows === 'delete' ? [deletedRowsWarning] : [])];
-  const reasons = [...open, ...obstacles];
+  const reasons = [...open, ...obstacles, ...findMysqlObstacles(context, service)];
   if (options.switch !== undefined)
     return runSwitch(
       context,
@@ -58,6 +59,14 @@ export async function runConnector(
   const outcome = reasons.length > 0 && !options.force ? refused(reasons) : await write(context, options, delivery);
   print(context, options, { outcome, service, warnings, passed: options.force ? reasons : [], headers });
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
+}
+
+/** The connector's SQL adds invisible columns. */
+function findMysqlObstacles({ workspace }: CommandContext, { root, database }: ServiceConfig): readonly Reason[] {
+  const found = database === 'mysql' ? findOldMysql(workspace, root) : null;
+  if (found === null) return [];
+  const message = `The connector needs MySQL 8, and '${found.file}' names MySQL ${found.version}. Use 'outboxify relay' without '--cdc'.`;
+  return [{ code: 'old-mysql', message }];
 }
 
 async function write(

@@ -137,7 +137,7 @@ export function chooseDatabase(
     if (composed !== null) return composed;
     return {
       code: 'unknown-database',
-      message: `The driver serves MySQL and MariaDB, and the two name the collation that the inbox needs differently. ${hint}`,
+      message: `The driver serves MySQL and MariaDB, and the inbox has another column type on each. ${hint}`,
     };
   }
   return (

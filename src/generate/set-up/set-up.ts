@@ -26,6 +26,7 @@ import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withSlots } from './route-slots.js';
 import { findUntriedVersions } from './untried-versions.js';
+import { checkMysqlVersion } from './old-mysql.js';
 import { withOrmDependency } from './orm-dependency.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 import { findOtherKind } from '../../scaffold/node/runtime-kind.js';
@@ -111,7 +112,9 @@ export async function planSetUp(
       ? planCompiler(workspace, service)
       : { changes: [], followUps: [], refusals: [] };
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, config.tables);
+  const mysql = checkMysqlVersion(workspace, { ...service, database: plan.database ?? service.database });
   const refusals = [
+    ...mysql.refusals,
     ...plan.refusals,
     ...tenants.refusals,
     ...compiler.refusals,
@@ -153,7 +156,7 @@ export async function planSetUp(
       ...(await formatNewChanges(workspace, [...kept.changes, ...records])),
     ],
     compilerNotes: [...typeErrors, ...compiler.followUps],
-    followUps: [...plan.followUps, ...tenants.followUps, ...symfony.followUps],
+    followUps: [...plan.followUps, ...tenants.followUps, ...symfony.followUps, ...mysql.followUps],
     otherNotes: [
       ...code.reasons,
       ...ownSchema(asked),

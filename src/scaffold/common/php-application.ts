@@ -41,13 +41,14 @@ export function findSymfonyObstacle(workspace: Workspace, service: Placed): stri
   const hasMessenger =
     ['symfony/messenger', 'symfony/symfony'].some(has) ||
     [...composerPackages(workspace, root, ['require'])].some((name) => /^symfony\/[\w-]+-messenger$/.test(name));
-  if (!hasMessenger) return "it needs Symfony Messenger. Run 'composer require symfony/messenger', then this again";
-  const old = oldest.find(([name, major, minor]) => {
+  const old = oldest.filter(([name, major, minor]) => {
     const [found = Infinity, foundMinor = Infinity] = composerVersion(workspace, root, name) ?? [];
     return found < major || (found === major && foundMinor < minor);
   });
-  if (old !== undefined) return `it needs ${old[0]} ${old[1]}.${old[2]} or later`;
-  if (isBeforePhp8(workspace, root)) return 'it needs PHP 8.0 or later, which composer.json does not allow';
+  const needed = old.map(([name, major, minor]) => `${name} ${major}.${minor} or later`);
+  if (isBeforePhp8(workspace, root)) needed.unshift('PHP 8.0 or later, which composer.json does not allow');
+  if (needed.length > 0) return `it needs ${needed.join(', and ')}`;
+  if (!hasMessenger) return "it needs Symfony Messenger. Run 'composer require symfony/messenger', then this again";
   if (outboxNamespace(workspace, service) === null)
     return `no 'autoload.psr-4' entry of composer.json covers '${outbox}'. Name a folder that one covers as 'outbox' of the service in outboxify.json`;
   return null;

@@ -5,16 +5,8 @@ export function hasMongoose5(workspace: Workspace, root: string): boolean {
   return (inheritedVersion(workspace, root, 'mongoose') ?? installedVersion(workspace, root, 'mongoose'))?.[0] === 5;
 }
 
-/** Mongoose 5 has version 3 of MongoDB's driver, whose sessions know their topology and not their client. */
+/** Mongoose 5 has the typings of version 3 of MongoDB's driver. */
 const replacements: readonly (readonly [string | RegExp, string])[] = [
-  ['createConnection(url).asPromise()', 'createConnection(url, { useNewUrlParser: true, useUnifiedTopology: true })'],
-  [
-    /\/\/ Every session has its client;.*\n.*mongo\.MongoClient.*\n.*\n/,
-    `// Sessions and clients have a topology; the types of the driver do not tell.
-  const topologyOf = (holder: unknown): unknown => (holder as { readonly topology?: unknown } | undefined)?.topology;
-  const connection = mongoose.connections.find((one) => topologyOf(one.getClient()) === topologyOf(transaction));
-`,
-  ],
   // Its typings know no update by a pipeline, so the fields of a document go unchecked.
   ['mongo.Document', 'object'],
   ['mongo.Collection<Fields>', 'mongo.Collection'],

@@ -39,6 +39,8 @@ export interface Process {
 }
 
 export interface ShopOptions {
+  /** The address of another server than the dialect's usual one. */
+  readonly server?: string;
   /** Flags of `migration outbox`, `migration inbox` and `relay`. */
   readonly flags?: Readonly<Partial<Record<'outbox' | 'inbox' | 'relay', readonly string[]>>>;
   /** Creates the outbox and inbox with their migrations, not from the entities. */
@@ -73,7 +75,7 @@ export class Shop {
 
   static async create(dialect: Dialect, options: ShopOptions = {}): Promise<Shop> {
     const { flags, prepare, finish, migrates, recovers } = options;
-    const shop = new Shop(await target(dialect));
+    const shop = new Shop(await target(dialect, options.server));
     cpSync(path.resolve('test/services/symfony-runtime/app'), shop.root, { recursive: true });
     installVendor(shop.root);
     await prepare?.(shop.root, shop.database);

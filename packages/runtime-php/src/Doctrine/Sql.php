@@ -14,6 +14,8 @@ final class Sql
 {
     private ?string $dialect = null;
 
+    private ?bool $isOldMysql = null;
+
     /** @var array<string, string> by table */
     private array $statusHints = [];
 
@@ -127,9 +129,22 @@ final class Sql
         };
     }
 
+    /** MySQL and MariaDB each run only their own comment, and only from that version on. MySQL 5.7 waits instead. */
     public function skipLocked(): string
     {
-        return 'sqlite' === $this->dialect() ? '' : 'FOR UPDATE SKIP LOCKED';
+        return match ($this->dialect()) {
+            'postgresql' => 'FOR UPDATE SKIP LOCKED',
+            'mysql' => 'FOR UPDATE /*!80001 SKIP LOCKED */ /*M!100600 SKIP LOCKED */',
+            'sqlite' => '',
+        };
+    }
+
+    /** Whether the server is MySQL 5.7, which has neither SKIP LOCKED nor window functions. */
+    public function isOldMysql(): bool
+    {
+        return $this->isOldMysql ??=
+            $this->isMysql() &&
+            str_starts_with((string) $this->entityManager->getConnection()->fetchOne('SELECT VERSION()'), '5.7.');
     }
 
     /** Escapes what is not ASCII for MySQL, where the character set of a table or a connection may lack it. */

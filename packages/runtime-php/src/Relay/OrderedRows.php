@@ -104,19 +104,12 @@ final class OrderedRows implements RowOrder
                 return [];
             }
             // One statement without locks sees each row in one state, including those that other relays hold.
-            $rows = $connection->fetchAllNumeric(
-                "SELECT hex_id, aggregate_key FROM (
-                    SELECT hex_id, aggregate_key, occurred_at, stored_at,
-                        SUM(waits) OVER (
-                            PARTITION BY aggregate_key ORDER BY occurred_at, stored_at, hex_id ROWS UNBOUNDED PRECEDING
-                        ) AS waiting
-                    FROM (
-                        SELECT {$this->sql->hex('id')} AS hex_id, $key AS aggregate_key, occurred_at,
-                            COALESCE($storedAt, '') AS stored_at, CASE WHEN $isDue THEN 0 ELSE 1 END AS waits
-                        FROM $table WHERE status IN ($states) AND $isWanted AND occurred_at <= ?
-                    ) unsent
-                ) counted WHERE waiting = 0 ORDER BY occurred_at, stored_at, hex_id LIMIT $limit",
+            $rows = $this->findUnblocked(
+                "SELECT {$this->sql->hex('id')} AS hex_id, $key AS aggregate_key,
+                    CASE WHEN $isDue THEN 0 ELSE 1 END AS waits, occurred_at, COALESCE($storedAt, '') AS stored_at
+                FROM $table WHERE status IN ($states) AND $isWanted AND occurred_at <= ?",
                 [...$values, $end],
+                $limit,
             );
             if (\count($rows) === $limit || $count < $reach) {
                 return array_combine(
@@ -125,6 +118,34 @@ final class OrderedRows implements RowOrder
                 );
             }
         }
+    }
+
+    /** Returns the id and the aggregate of the first rows that neither wait nor follow a waiting row of their aggregate. */
+    private function findUnblocked(string $unsent, array $values, int $limit): array
+    {
+        $connection = $this->entityManager->getConnection();
+        $order = 'ORDER BY occurred_at, stored_at, hex_id';
+        if (!$this->sql->isOldMysql()) {
+            return $connection->fetchAllNumeric(
+                "SELECT hex_id, aggregate_key FROM (
+                    SELECT hex_id, aggregate_key, occurred_at, stored_at,
+                        SUM(waits) OVER (PARTITION BY aggregate_key $order ROWS UNBOUNDED PRECEDING) AS waiting
+                    FROM ($unsent) unsent
+                ) counted WHERE waiting = 0 $order LIMIT $limit",
+                $values,
+            );
+        }
+        [$rows, $blocked] = [[], []];
+        foreach ($connection->iterateNumeric("$unsent $order", $values) as [$hex, $aggregate, $waits]) {
+            if (1 === (int) $waits) {
+                $blocked[$aggregate] = true;
+            }
+            if (!isset($blocked[$aggregate]) && \count($rows) < $limit) {
+                $rows[] = [$hex, $aggregate];
+            }
+        }
+
+        return $rows;
     }
 
     private static function except(string $expression, array $values): string

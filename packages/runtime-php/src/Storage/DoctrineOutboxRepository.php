@@ -359,13 +359,26 @@ final class DoctrineOutboxRepository implements OutboxRepository
     /** @return list<OutboxRow> */
     private function lock(string $table, string $condition, array $values = []): array
     {
+        $isDue = "status = 'pending' AND available_at <= {$this->now()}";
+        if ($this->sql->isOldMysql()) {
+            // A locking scan would wait for each row that a producer has not committed yet.
+            $found = $this->connection()->fetchFirstColumn(
+                "SELECT HEX(id) FROM $table WHERE $isDue AND $condition",
+                $values,
+            );
+            if ([] === $found) {
+                return [];
+            }
+            $table = $this->sql->tableById(self::TABLE);
+            $isDue .= " AND id IN ({$this->sql->ids(array_map([EventId::class, 'fromHex'], $found))})";
+        }
         $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
         $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn, $this->aggregateColumns,
             CASE WHEN $isSmall THEN $text END, attempts, {$this->sql->secondsSince('occurred_at')}
             FROM $table
-            WHERE status = 'pending' AND available_at <= {$this->now()} AND $condition {$this->sql->skipLocked()}",
+            WHERE $isDue AND $condition {$this->sql->skipLocked()}",
             $values,
         );
 

@@ -1,6 +1,7 @@
 import { AsyncResource } from 'async_hooks';
 import type { Transaction } from '../database.mongodb.js';
 import { hasMethod, propertyOf, withOptions } from '../driver-types.js';
+import { findOlderClient, olderClients } from '../mongodb-versions.js';
 import { processWide } from '../process-wide.js';
 import { currentTrace, inTrace, noteStatement } from '../scope-trace.js';
 import { maskIds } from '../scope-trace-text.js';
@@ -69,19 +70,14 @@ const { tests, pools, sessions, outers } = processWide('mongodb', {
   outers: new WeakMap<object, OuterTransaction>(),
 });
 
-const olderClients = processWide('mongodb-3', [] as (() => unknown)[]);
-
-/** In version 3, a collection has only its client's topology, by which the client is then found. */
-export function joinTopology(getClient: () => unknown): void {
-  olderClients.push(getClient);
-}
-
 /** Joins the client that `getClient` returns, which may change. The prototypes are those of its driver's classes. */
 export function joinClients(
   prototypes: Readonly<Record<'collection' | 'client', object>>,
   getClient: () => unknown,
 ): void {
   const { collection, client } = prototypes;
+  const isVersion3 = hasMethod(collection, 'findAndModify');
+  if (isVersion3) olderClients.push(getClient);
   tests.push((each) => each !== undefined && each === getClient());
   lateJoins.push(() => {
     const pool = propertyOf(getClient(), 'topology') === undefined ? null : poolOf(getClient());
@@ -92,7 +88,6 @@ export function joinClients(
   joined.add(collection);
   watchSessions(client);
   for (const name of Object.keys(optionsIndexes)) joinMethod(collection, name, clientOf);
-  const isVersion3 = hasMethod(collection, 'findAndModify');
   for (const name of Object.keys(olderIndexes)) if (hasMethod(collection, name)) joinMethod(collection, name, clientOf);
   if (hasMethod(client, 'bulkWrite')) joinMethod(client, 'bulkWrite', (each) => each);
   for (const name of ['initializeOrderedBulkOp', 'initializeUnorderedBulkOp']) {
@@ -190,12 +185,11 @@ function callBack(work: unknown, callback: Method): void {
 /** Before version 6, a collection has its client only in private members. */
 export function clientOf(collection: object): unknown {
   const database = propertyOf(propertyOf(collection, 's'), 'db');
-  const topology = propertyOf(propertyOf(collection, 's'), 'topology');
   return (
     propertyOf(collection, 'client') ??
     propertyOf(database, 'client') ??
     propertyOf(propertyOf(database, 's'), 'client') ??
-    olderClients.map((getClient) => getClient()).find((client) => propertyOf(client, 'topology') === topology)
+    findOlderClient(collection)
   );
 }
 

@@ -1,3 +1,4 @@
+import { lockRows } from '../mysql-locks.js';
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
@@ -33,15 +34,22 @@ async function lockOldest(
   values: readonly string[],
   limit: number,
 ): Promise<string[]> {
-  const select = async (rest: string, given: readonly string[]): Promise<string[]> => {
-    const statement = `SELECT ${bytesOf('HEX(id)')} AS hex FROM ${rest}`;
-    return (await run<{ readonly hex: Uint8Array }>(handle, statement, given)).rows.map(({ hex }) => toUuid(hex));
-  };
-  const ids = await select(`${names.outbox} WHERE ${condition} ORDER BY occurred_at LIMIT ${limit}`, values);
+  const select = `SELECT ${bytesOf('HEX(id)')} AS hex FROM ${names.outbox} WHERE ${condition} ORDER BY occurred_at LIMIT ${limit}`;
+  const ids = (await run<{ readonly hex: Uint8Array }>(handle, select, values)).rows.map(({ hex }) => toUuid(hex));
   if (ids.length === 0) return [];
-  const locking = `${byKey()} WHERE ${ofIds(ids)} AND ${condition} FOR UPDATE SKIP LOCKED`;
-  const free = new Set(await select(locking, [...ids, ...values]));
+  const free = new Set(await lockFree(handle, ids, condition, values));
   return ids.filter((id) => free.has(id));
+}
+
+async function lockFree(
+  handle: Handle,
+  ids: readonly string[],
+  condition: string,
+  values: readonly string[] = [],
+): Promise<string[]> {
+  const select = `SELECT ${bytesOf('HEX(id)')} AS hex FROM ${byKey()} WHERE ${ofIds(ids)} AND ${condition} FOR UPDATE SKIP LOCKED`;
+  const rows = await lockRows(select, (text) => run<{ readonly hex: Uint8Array }>(handle, text, [...ids, ...values]));
+  return rows.map(({ hex }) => toUuid(hex));
 }
 
 type StoredRow = Record<'hex' | 'type' | 'aggregateId' | 'payload', Uint8Array> &
@@ -102,10 +110,9 @@ export async function readBacklog(
   return rows.map(({ hex, type, due }) => ({ id: toUuid(hex), type: toText(type), isDue: Number(due) === 1 }));
 }
 
-/** Moves `available_at` forward. It waits for no lock. */
+/** Moves `available_at` forward. It skips the rows that are locked. */
 export async function extendRows(handle: Handle, ids: readonly string[], holdMs: number): Promise<void> {
-  const select = `SELECT ${bytesOf('HEX(id)')} AS hex FROM ${byKey()} WHERE ${ofIds(ids)} AND status = 'pending' FOR UPDATE SKIP LOCKED`;
-  const free = (await run<{ readonly hex: Uint8Array }>(handle, select, ids)).rows.map(({ hex }) => toUuid(hex));
+  const free = await lockFree(handle, ids, "status = 'pending'");
   if (free.length > 0)
     await run(handle, `UPDATE ${byKey()} SET available_at = ${inMs(holdMs)} WHERE ${ofIds(free)}`, free);
 }

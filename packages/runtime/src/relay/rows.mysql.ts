@@ -1,5 +1,6 @@
 import { run } from '../database.js';
 import type { Database, Transaction } from '../database.js';
+import { lockRows } from '../mysql-locks.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
 import { sampleLimit, usualLeadId } from './claimed-row.js';
 import type {
@@ -101,7 +102,7 @@ const markUnsent = (
   WHERE id = ${idBytes}${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
 
 /** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
-const leadership = (): string => `SELECT 1 FROM ${names.outbox} WHERE id = ${idBytes}`;
+const leadership = (): string => `SELECT HEX(id) AS hex FROM ${names.outbox} WHERE id = ${idBytes}`;
 const makeLeadership =
   (): string => `INSERT IGNORE INTO ${names.outbox} (id, ${names.aggregateType}, ${names.aggregateId}, ${names.messageType}, payload, occurred_at, available_at, status, last_error)
   VALUES (${idBytes}, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads')`;
@@ -151,10 +152,8 @@ export async function claimRows(
   transaction: Transaction,
   { from, batchSize, types = [], exceptTypes, isFirstTry }: ClaimLimits,
 ): Promise<readonly ClaimedRow[]> {
-  const { rows } = await run<WithBytes<ClaimedRow>>(
-    transaction,
-    claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types)),
-    [from.getTime(), ...exceptTypes, ...types],
+  const rows = await lockRows(claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types)), (text) =>
+    run<WithBytes<ClaimedRow>>(transaction, text, [from.getTime(), ...exceptTypes, ...types]),
   );
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString() }));
 }
@@ -165,10 +164,8 @@ export async function claimRowsInOrder(
   { from, batchSize, types = [] }: ClaimLimits,
   exceptAggregates: readonly string[],
 ): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<WithBytes<RowInOrder>>(
-    transaction,
-    claimInOrder(exceptAggregates.length, batchSize, ofTypes(types)),
-    [from.getTime(), ...exceptAggregates, ...types],
+  const rows = await lockRows(claimInOrder(exceptAggregates.length, batchSize, ofTypes(types)), (text) =>
+    run<WithBytes<RowInOrder>>(transaction, text, [from.getTime(), ...exceptAggregates, ...types]),
   );
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString(), waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
 }
@@ -261,7 +258,7 @@ export async function takeLead(
   milliseconds: number,
   leadId = usualLeadId,
 ): Promise<boolean> {
-  const { rows } = await run(transaction, mayLead(), [leadId, name]);
+  const rows = await lockRows(mayLead(), (text) => run<object>(transaction, text, [leadId, name]));
   if (rows.length > 0) await run(transaction, lead(), [name, milliseconds * 1_000, leadId]);
   return rows.length > 0;
 }

@@ -26,7 +26,10 @@ export async function readSurroundings(
     foreignKeys.length === 0
       ? []
       : await connection.query<{ readonly key: string; readonly name: string }>(keyedColumnSql, [schema, name]);
-  const checks = await connection.query<Surroundings['checks'][number]>(checkSql(connection.dialect), [schema, name]);
+  const checks =
+    connection.isOldMysql === true
+      ? []
+      : await connection.query<Surroundings['checks'][number]>(checkSql(connection.dialect), [schema, name]);
   const parts = await connection.query<{ readonly method: string; readonly description: string | null }>(partitionSql, [
     schema,
     name,

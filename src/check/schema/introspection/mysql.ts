@@ -28,7 +28,7 @@ export async function readMysql(
     table.schema,
     table.name,
   ]);
-  const keys = await connection.query<KeyRow>(indexSql(dialect), [table.schema, table.name]);
+  const keys = await connection.query<KeyRow>(indexSql(connection), [table.schema, table.name]);
   const names = await connection.query<{ readonly name: string }>(
     'SELECT table_name AS name FROM information_schema.tables WHERE table_schema = ?',
     [table.schema],
@@ -187,9 +187,10 @@ const columnSql = `
   FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`;
 
 /** MySQL since 8.0.13 has expressions; MariaDB since 10.6 says IGNORED. */
-export function indexSql(dialect: 'mysql' | 'mariadb'): string {
-  const [expression, hidden] =
-    dialect === 'mysql' ? ['expression', "CASE is_visible WHEN 'NO' THEN 'YES' ELSE 'NO' END"] : ['NULL', 'ignored'];
+function indexSql({ dialect, isOldMysql }: DatabaseConnection): string {
+  const ofMysql =
+    isOldMysql === true ? ['NULL', "'NO'"] : ['expression', "CASE is_visible WHEN 'NO' THEN 'YES' ELSE 'NO' END"];
+  const [expression, hidden] = dialect === 'mysql' ? ofMysql : ['NULL', 'ignored'];
   return `
   SELECT index_name AS \`index\`, non_unique AS nonUnique, column_name AS \`column\`, collation AS direction, sub_part AS prefix, index_type AS method, ${expression} AS expression, ${hidden} AS hidden
   FROM information_schema.statistics WHERE table_schema = ? AND table_name = ? ORDER BY index_name, seq_in_index`;

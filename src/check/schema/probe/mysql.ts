@@ -15,6 +15,11 @@ const always = '2000-01-01';
  */
 export const probeMysql: Probe = {
   async outbox(url, connection, { tables, statements }) {
+    if (connection.isOldMysql === true)
+      throw new ToolError(`'--probe' needs MySQL 8, and '${connection.address}' is older.`, {
+        code: 'unsupported-database',
+        hint: "Leave out '--probe': 'check --db' works there.",
+      });
     const copy = nameOf(connection, tables, 'outbox', 'outboxify_probe_');
     await connection.execute(`DROP TABLE IF EXISTS ${copy}`);
     await connection.execute(`CREATE TABLE ${copy} LIKE ${nameOf(connection, tables, 'outbox')}`);

@@ -55,6 +55,8 @@ export const notices: Readonly<Record<string, string>> = {
   'not-movable': 'The run time cannot be moved, because a file is in the way or other code depends on its place.',
   'not-pushed': 'The CI job fetches a commit of outboxify that is not on its remote. Push it, or check out a release.',
   'old-compiler': "The project's TypeScript version or settings are too old for the generated code.",
+  'old-mysql':
+    "MySQL 5.7 cannot skip locked rows, so several relays take turns. 'check --probe' and Debezium need MySQL 8.",
   'older-code':
     "The service's generated code is from an earlier version. Run the 'outboxify update' command that the message names.",
   'order-not-kept':

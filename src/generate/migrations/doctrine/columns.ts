@@ -54,7 +54,7 @@ export function optionsOf({
   collation,
 }: DoctrineColumn): Readonly<Record<string, string | number | boolean>> {
   return {
-    ...(type.name === 'binary' ? { fixed: true } : {}),
+    ...(type.name === 'binary' && type.sql.mysql.startsWith('BINARY') ? { fixed: true } : {}),
     ...(fallback === null ? {} : { default: fallback }),
     ...(collation === null ? {} : { charset: collation[0], collation: collation[1] }),
   };

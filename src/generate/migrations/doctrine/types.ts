@@ -61,9 +61,14 @@ export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineT
     hasComments:
       major < 4 &&
       toObject(toObject(bundleSettings(project, 'doctrine')?.content)['dbal'])['disable_type_comments'] !== true,
-    of({ type: { postgresql } }) {
+    of({ type: types }) {
+      const { postgresql } = types;
       if (postgresql === 'uuid') return uuid.type;
       const length = Number(/^character varying\((\d+)\)$/.exec(postgresql)?.[1] ?? 0);
+      if (types[dialect].startsWith('varbinary')) {
+        const varying = `VARBINARY(${length})`;
+        return { name: 'binary', length, php: 'string', sql: sql(varying, varying, varying), commented: [] };
+      }
       if (length > 0)
         return {
           name: 'string',

@@ -25,6 +25,8 @@ export function typeOf({ type }: ColumnSpec, dialect: Dialect): readonly [type: 
   switch (name) {
     case 'uuid':
       return ['String', '@db.Uuid'];
+    case 'varbinary':
+      return ['Bytes', `@db.VarBinary(${size})`];
     case 'binary':
       return ['Bytes', `@db.Binary(${size})`];
     case 'blob':

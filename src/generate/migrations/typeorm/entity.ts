@@ -143,7 +143,7 @@ function typeOptions({ type }: ColumnSpec, dialect: Dialect): string {
 
 function propertyType({ type }: ColumnSpec, dialect: Dialect): string {
   const { name } = parseType(type[dialect]);
-  if (/^(?:binary|blob)$/.test(name)) return 'Buffer';
+  if (/^(?:(?:var)?binary|blob)$/.test(name)) return 'Buffer';
   if (/^jsonb?$/.test(name)) return 'object';
   if (/^(?:timestamp|datetime)/.test(name)) return 'Date';
   return /^int/.test(name) ? 'number' : 'string';

@@ -123,12 +123,12 @@ function usesMongooseClient({ code, kind }: PlanState, { orm }: QueryStep): bool
 function checkMongoose5({ code, verdict }: PlanState): void {
   const [replaced] = sourcesWith(
     code,
-    /\bmongoose(?: as any)?['"]?\)?\.Promise\s*=(?!\s*(?:global(?:This)?\.)?Promise\b)/,
+    /\bmongoose(?: as any)?['"]?\)?\.Promise\s*=(?!\s*(?:global(?:This)?\.)?Promise\b|.*[bB]lue[bB]ird)/,
   );
   if (replaced !== undefined)
     verdict.refuse(
       'database-unsupported',
-      `'${replaced.file}' gives Mongoose 5 another promise library, whose callbacks can run in the transaction of another request. Remove the assignment to 'mongoose.Promise'.`,
+      `'${replaced.file}' gives Mongoose 5 a promise library other than Bluebird, whose callbacks can run in the transaction of another request. Remove the assignment to 'mongoose.Promise'.`,
     );
   if (!code.isJoined)
     verdict.refuse(
