@@ -43,10 +43,12 @@ function parseStages(text: string): Dockerfile['stages'] {
   return stages;
 }
 
-/** Returns what a `COPY` or `ADD` takes from the build context, and where it puts that. Null for any other instruction. */
-export function parseCopy({ keyword, rest }: Instruction): { sources: readonly string[]; target: string } | null {
-  if (!['COPY', 'ADD'].includes(keyword) || /--from\b/.test(rest)) return null;
-  const words = rest.match(/[^\s"[\],]+/g)?.filter((word) => !word.startsWith('--')) ?? [];
-  const target = words.pop();
-  return target === undefined ? null : { sources: words.map((word) => joinPath('.', word).replace(/\/$/, '')), target };
+/** Returns the files and folders that a service's own Dockerfile copies, taking its folder for the build context. */
+export function listCopiedPaths(workspace: Pick<Workspace, 'read'>, root: string): readonly string[] {
+  return parseStages(workspace.read(joinPath(root, 'Dockerfile')) ?? '')
+    .flat()
+    .filter(({ keyword, rest }) => ['COPY', 'ADD'].includes(keyword) && !rest.includes('--from='))
+    .flatMap(({ rest }) => rest.match(/[^\s"[\],]+/g)?.slice(0, -1) ?? [])
+    .filter((word) => !word.startsWith('--'))
+    .map((word) => joinPath(root, word.replace(/(?<=^|\/)\*$/, '')));
 }

@@ -5,7 +5,7 @@ import { findDatabaseVariable, variablesIn } from './database-variable.js';
 import { findManifests, findManifestsBeside, findNestProjects, type Manifest } from './manifests.js';
 import { manifestIn, readObject, toObject, toStrings } from './json.js';
 import { declaredOrms, detectOrm } from './orm.js';
-import { foldersUp, isInFolder, joinPath } from './paths.js';
+import { foldersUp, isInFolder, isOfTests, joinPath } from './paths.js';
 import { namedDatabase } from './compose.js';
 import { hasPrismaSchema, prismaDatabase } from './prisma.js';
 import { isStandalone } from './standalone.js';
@@ -20,6 +20,7 @@ import {
 } from './storage.js';
 import { filesIn, readingOnce, type Workspace } from './workspace.js';
 import { withoutRuntime, ownRuntime, withLayout } from './layout.js';
+import { listCopiedPaths } from './dockerfile.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { oncePerObject } from '../core/memo.js';
 import { outerFolders, phpOutboxFolder } from './php-sources.js';
@@ -121,8 +122,24 @@ function outboxOf(workspace: Workspace, root: string): string {
   const source = sourceFolder(workspace, root);
   if (isDoctrineProject(workspace, root)) return phpOutboxFolder(workspace, root);
   const isSettled = source !== root || filesIn(workspace, joinPath(root, 'outbox')).length > 0;
-  const usual = joinPath((isSettled ? null : entryFolder(workspace, root)) ?? source, 'outbox');
+  const usual = inImage(workspace, root, (isSettled ? null : entryFolder(workspace, root)) ?? source);
   return libraryOutboxes(workspace).includes(usual) ? joinPath(usual, '../own-outbox') : usual;
+}
+
+/** Returns the outbox folder in `parent`, or in the main folder of sources that the service's image has instead. */
+function inImage(workspace: Workspace, root: string, parent: string): string {
+  const usual = joinPath(parent, 'outbox');
+  if (filesIn(workspace, usual).length > 0) return usual;
+  const copied = listCopiedPaths(workspace, root);
+  if (copied.some((folder) => isInFolder(usual, folder))) return usual;
+  const countSources = (folder: string): number =>
+    filesIn(workspace, folder).filter((file) => /\.[cm]?[jt]s$/.test(file) && !isOfTests(file)).length;
+  const [main] = copied
+    .filter((folder) => !SIDE_FOLDERS.test(folder.split('/').at(-1) ?? '') && countSources(folder) > 0)
+    .sort((a, b) => countSources(b) - countSources(a));
+  // An image may also get only what was built from the sources.
+  const isBetter = main !== undefined && (parent === root || countSources(main) > countSources(parent));
+  return isBetter ? joinPath(main, 'outbox') : usual;
 }
 
 /** Doctrine is the service's ORM unless a package.json beside it has one. */

@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
 import { openContext } from '../../src/cli/context.js';
 import { withDatabases } from '../../src/cli/init/database.js';
@@ -51,38 +50,6 @@ const onPg = handler(
 );
 const migrate = 'migration outbox --tool sql --write';
 
-describe('an ES5 target', () => {
-  test('is raised by migration, which keeps the module format and says so', async () => {
-    const { run, read } = open({
-      'package.json': manifest('loans', 'pg kafkajs'),
-      'tsconfig.json': '{\n  "compilerOptions": {\n    "target": "es5" // from tsc --init\n  }\n}\n',
-      'src/lend.ts': onPg,
-    });
-    expect((await run('scan')).findings[0].rewrite.reasons[0].message).toContain('raises the target');
-    expect(codes(await run(migrate))).toContain('target-raised');
-    expect(read('tsconfig.json')).toContain('from tsc --init');
-    expect(ts.parseConfigFileTextToJson('', read('tsconfig.json')).config).toEqual({
-      compilerOptions: { target: 'ES2017', module: 'commonjs' },
-    });
-    expect((await run('rewrite lend --to dual-publish')).outcome).toBe('dry-run');
-  });
-
-  test('of other packages too is left alone, and scan promises nothing', async () => {
-    const { run } = open({
-      'package.json': { workspaces: ['loans'] },
-      'tsconfig.json': { compilerOptions: { target: 'es5' } },
-      'loans/package.json': manifest('loans', 'pg kafkajs'),
-      'loans/src/lend.ts': onPg,
-    });
-    const { rewrite } = (await run('scan')).findings[0];
-    expect([rewrite.possible, codes(rewrite), codes(await run(migrate))]).toEqual([
-      false,
-      ['old-compiler'],
-      ['old-compiler'],
-    ]);
-  });
-});
-
 describe('an old Mongoose', () => {
   const project = (mongoose: string): Files => ({
     'package.json': { dependencies: { mongoose, kafkajs: '*' } },
@@ -94,7 +61,7 @@ describe('an old Mongoose', () => {
   });
 
   test('is refused by scan and migration alike before version 5.10', async () => {
-    const { run } = open(project('^5.9.0'));
+    const { run } = open(project('~5.9.0'));
     expect(codes((await run('scan')).findings[0].rewrite)).toEqual(['database-unsupported']);
     expect(codes(await run('migration outbox --write'))).toEqual(['database-unsupported']);
   });

@@ -51,17 +51,6 @@ it('gives every service the tarball that one of them has', async () => {
   expect(readFileSync(path.join(root, 'apps/b/package.json'), 'utf8')).toContain('"file:../../vendor/runtime.tgz"');
 });
 
-it.each([
-  [{ mongoose: '^6.0.0', pg: undefined }, 'mongoose 7'],
-  [{ jest: '^27.0.0' }, 'jest 28'],
-])('refuses %o', async (dependencies, needed) => {
-  const { exitCode, stdout, stderr } = await run(
-    temporaryProject({ 'main.js': '', 'package.json': manifest('a', dependencies) }),
-    init,
-  );
-  expect([exitCode, stdout + stderr]).toEqual([2, expect.stringContaining(needed)]);
-});
-
 it('refuses a service that has a copy', async () => {
   const root = example('tickets');
   await runOk(root, ['migration', 'inbox', '--write']);

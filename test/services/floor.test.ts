@@ -1,5 +1,7 @@
-import { it } from 'vitest';
-import { buildOldService, expectProtection } from './floor-kit.js';
+import { appendFileSync } from 'node:fs';
+import path from 'node:path';
+import { expect, it } from 'vitest';
+import { buildOldService, expectProtection, waitForLines } from './floor-kit.js';
 import { hasServers, onPostgres, withBull } from './floor-postgres.js';
 import { service } from './service.js';
 
@@ -35,5 +37,15 @@ module.exports = { Hive };
       surroundings,
     );
     await expectProtection(built, surroundings);
+
+    // As a later version might, Knex takes its connections past the join.
+    const { database } = surroundings;
+    await database.run('TRUNCATE hives, outbox');
+    const bypass = 'delete knex.client.acquireConnection;\ndelete knex.client.releaseConnection;\n';
+    appendFileSync(path.join(built.root, 'src/db.js'), bypass);
+    const output = await waitForLines(built.start('together'), 'done');
+    expect(output).toContain('THE JOIN DOES NOT WORK');
+    expect(await database.column('hives', 'label')).toHaveLength(40);
+    await waitForLines(built.start('consume'), 'got ', 20);
   },
 );

@@ -1,4 +1,4 @@
-// Compiles src/ to CommonJS in dist/. A module with variants becomes one that forwards to the configured variant.
+// Compiles src/ to CommonJS for Node 12 in dist/. A module with variants becomes one that forwards to the configured variant.
 // It checks no types, so it needs none of the optional peers. `npm run typecheck:templates` in the repository does that.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
@@ -21,7 +21,7 @@ for (const [module, variant] of stems.map((stem) => stem.split('.')))
 const project = new Project({
   useInMemoryFileSystem: true,
   compilerOptions: {
-    target: ts.ScriptTarget.ES2020,
+    target: ts.ScriptTarget.ES2019,
     module: ts.ModuleKind.CommonJS,
     lib: ['lib.es2020.d.ts'],
     strict: true,
@@ -31,10 +31,14 @@ const project = new Project({
   },
 });
 
+/** A type that an old compiler, @types/node or peer does not have is then `any`, and no error. */
+const unchecked = '// @ts-nocheck\n';
+
 /** @type {(file: string, ...lines: string[]) => void} */
 function write(file, ...lines) {
   mkdirSync(path.join('dist', file, '..'), { recursive: true });
-  writeFileSync(path.join('dist', file), `${lines.join('\n').trimEnd()}\n`);
+  const text = `${lines.join('\n').trimEnd()}\n`;
+  writeFileSync(path.join('dist', file), file.endsWith('.d.ts') ? unchecked + text : text);
 }
 
 /** @type {(from: string, to: string) => string} */

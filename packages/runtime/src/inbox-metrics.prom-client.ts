@@ -6,5 +6,5 @@ export function countDelivery(consumer: string, isFirst: boolean): void {
   const counter =
     register.getSingleMetric(name) ??
     new Counter({ name, help: 'Copies of messages that the inbox turned away.', labelNames: ['consumer'] });
-  (counter as Counter).inc({ consumer }, isFirst ? 0 : 1);
+  (counter as InstanceType<typeof Counter>).inc({ consumer }, isFirst ? 0 : 1);
 }

@@ -2,6 +2,7 @@ import { joinDriverPool } from './pool/client.js';
 import { joinReplicas } from './pool/drizzle-replicas.js';
 import { poolBelow } from './pool/pool.js';
 import { isPostgresJs, joinPostgresJs } from './pool/postgres-js.js';
+import { tryBeforeFirstScope, tryDriverPool } from './pool/self-test.js';
 
 /**
  * Makes every query on the `sql` of Postgres.js, or on a Pool of pg, part of the `withOutbox` or `withInbox` that it runs in.
@@ -12,8 +13,10 @@ export function joinPool<Pool>(pool: Pool): Pool {
   const below = poolBelow(pool);
   if (!isPostgresJs(below)) {
     joinDriverPool(below);
+    tryDriverPool(below);
     return pool;
   }
   const joined: unknown = joinPostgresJs(below);
+  tryBeforeFirstScope(() => (joined as { unsafe(sql: string): PromiseLike<unknown> }).unsafe('SELECT 1'));
   return below === (pool as unknown) ? (joined as Pool) : pool;
 }

@@ -9,6 +9,7 @@ import type { Connection, Loan, Pool, PoolScope, Statement } from './pool/pool.j
 import { internalsOf, statementOf, throwForModel } from './pool/prisma-client.js';
 import type { Descriptor, Internals, Request, StartOptions } from './pool/prisma-client.js';
 import { joinReplicas } from './pool/prisma-replicas.js';
+import { tryBeforeFirstScope } from './pool/self-test.js';
 import { processWide } from './process-wide.js';
 import type { Runner } from './run.js';
 import { currentTrace, traceStatement } from './scope-trace.js';
@@ -34,6 +35,9 @@ export function joinPool<Client>(client: Client): Client {
   settleBefore(internals._engine, 'stop', pool);
   notePool(pool, 'joined');
   activate();
+  // An extension for replicas would take a read to a client that is not joined.
+  const raw = client as unknown as { $executeRawUnsafe(sql: string): PromiseLike<unknown> };
+  tryBeforeFirstScope(() => raw.$executeRawUnsafe('SELECT 1'));
   return client;
 }
 

@@ -1,4 +1,5 @@
 import { hasMethod, propertyOf } from './driver-types.js';
+import { enableAsyncHooks } from './pool/bluebird.js';
 import { checkEarlierWrapper } from './pool/checkout.js';
 import { client } from './pool/client.js';
 import type { Raw } from './pool/client.js';
@@ -6,6 +7,7 @@ import { settleBefore } from './pool/closing.js';
 import { fromFactory } from './pool/extra.js';
 import { isWriting } from './pool/joined-scope.js';
 import { ignore, isJoinable, joined, requireMember } from './pool/pool.js';
+import { tryBeforeFirstScope } from './pool/self-test.js';
 import { isStandIn, releaseStandIn, SqlPool } from './pool/sql-pool.js';
 import { currentTrace, inTrace } from './scope-trace.js';
 import type { Trace } from './scope-trace.js';
@@ -21,10 +23,18 @@ interface Hooks {
   runHooks(name: string, ...args: unknown[]): Promise<void>;
 }
 
+interface Queries {
+  query(sql: string, options: object): PromiseLike<unknown>;
+}
+
+/** Turns a native promise into the kind that Sequelize calls further methods on. */
+type Adopt = <T>(promise: Promise<T>) => Promise<T>;
+
 interface Transaction {
   afterCommit(hook: (transaction: unknown) => unknown): unknown;
 }
 
+const trialOptions = { transaction: null, logging: false, retry: { max: 1 } };
 const ownCheckout = { useMaster: true };
 /** By the options of a real checkout, which its hooks get. */
 const tracedCheckouts = new WeakMap<object, Trace>();
@@ -40,8 +50,13 @@ export function joinPool<Sequelize>(sequelize: Sequelize): Sequelize {
     hasMethod(manager, 'getConnection') && hasMethod(manager, 'releaseConnection'),
     'connectionManager.getConnection',
   );
+  // Before version 6, Sequelize has a copy of Bluebird, which keeps the async context only with `asyncHooks`.
+  const bluebird = propertyOf(propertyOf(sequelize, 'constructor'), 'Promise') as PromiseConstructor | undefined;
+  enableAsyncHooks(bluebird);
+  const adopt: Adopt = (promise) => bluebird?.resolve(promise) ?? promise;
   if (!joined.has(manager))
-    joinManager(manager, sequelize as unknown as Hooks, Boolean(propertyOf(options, 'replication')));
+    joinManager(manager, sequelize as unknown as Hooks, Boolean(propertyOf(options, 'replication')), adopt);
+  tryBeforeFirstScope(() => (sequelize as unknown as Queries).query('SELECT 1', trialOptions));
   const transaction = propertyOf(
     propertyOf(propertyOf(sequelize, 'constructor'), 'Transaction'),
     'prototype',
@@ -50,7 +65,7 @@ export function joinPool<Sequelize>(sequelize: Sequelize): Sequelize {
   return sequelize;
 }
 
-function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void {
+function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean, adopt: Adopt): void {
   joined.add(manager);
   const [get, release] = [manager.getConnection.bind(manager), manager.releaseConnection.bind(manager)];
   const destroy = manager.destroyConnection?.bind(manager) ?? release;
@@ -86,15 +101,15 @@ function joinManager(manager: Manager, hooks: Hooks, hasReplicas: boolean): void
   manager.getConnection = (options = {}) => {
     const isForReplica = hasReplicas && options?.type === 'SELECT' && options.useMaster !== true && !isWriting();
     const borrowed = isForReplica ? null : pool.borrow();
-    if (borrowed !== null) return borrowed.then((standIn) => withHooks(standIn, options));
+    if (borrowed !== null) return adopt(borrowed.then((standIn) => withHooks(standIn, options)));
     const trace = currentTrace();
     if (trace !== undefined) tracedCheckouts.set(options, trace);
     return outside(() => get(options)).then((raw: Raw) => pool.watch(raw));
   };
   manager.releaseConnection = (connection) =>
-    releaseStandIn(connection, false) ? Promise.resolve() : release(connection);
+    releaseStandIn(connection, false) ? adopt(Promise.resolve()) : release(connection);
   manager.destroyConnection = (connection) =>
-    releaseStandIn(connection, true) ? Promise.resolve() : destroy(connection);
+    releaseStandIn(connection, true) ? adopt(Promise.resolve()) : destroy(connection);
 }
 
 /** A transaction in a scope ends before the real commit, which its hooks have to wait for. */

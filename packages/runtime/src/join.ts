@@ -3,6 +3,7 @@ import { activate } from './pool/activate.js';
 import { client, joinDriverPool } from './pool/client.js';
 import { isWriting } from './pool/joined-scope.js';
 import { isJoinable, joined, requireMember } from './pool/pool.js';
+import { tryBeforeFirstScope } from './pool/self-test.js';
 import { joinSaves } from './pool/typeorm-saves.js';
 import { joins } from './scope.js';
 
@@ -35,6 +36,7 @@ export function joinPool<DataSource>(dataSource: DataSource): DataSource {
   joined.add(driver);
   if (client.dialect === 'mysql') joinSaves(dataSource);
   activate();
+  tryBeforeFirstScope(() => (dataSource as unknown as { query(sql: string): Promise<unknown> }).query('SELECT 1'));
   // The rows are stored below TypeORM, so a relay in this process hears of them from here.
   const wakeOthers = joins.afterStore?.bind(joins);
   joins.afterStore = () => {

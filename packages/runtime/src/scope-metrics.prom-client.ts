@@ -7,5 +7,5 @@ export function addToCounter(
   amount: number,
 ): void {
   const counter = register.getSingleMetric(name) ?? new Counter({ name, help, labelNames: Object.keys(labels) });
-  (counter as Counter).inc(labels, amount);
+  (counter as InstanceType<typeof Counter>).inc(labels, amount);
 }

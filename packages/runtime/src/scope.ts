@@ -181,6 +181,12 @@ export const joins: {
   createQuiet?(scope: Scope): Quiet;
   /** Returns the joined pools that are open. Their type is in `pool/`, which only `joinPool` loads. */
   findPools?(): readonly unknown[];
+  /** Missing once the self-test of the join has started. */
+  startSelfTest?(): void;
+  /** Null once it has ended. */
+  selfTest?: Promise<void> | null;
+  /** Whether it has failed. */
+  isBroken?: boolean;
 } = processWide('joins', { isActive: false });
 
 /** Returns the transaction of a quiet scope, or null if no pool is joined. */
@@ -264,8 +270,11 @@ export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>)
 }
 
 async function enter<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {
+  joins.startSelfTest?.();
   if (options.inbox !== undefined) return open(options, work);
-  const isOff = isSwitchedOff(options.events);
+  // The work of a quiet scope has to start at once, so its first statement waits instead.
+  if (options.quiet !== true && joins.selfTest) await joins.selfTest;
+  const isOff = isSwitchedOff(options.events) || (joins.isBroken === true && options.stage === 'dual-publish');
   const given = isOff ? { ...options, isOff } : options;
   if (!isTraceOn()) return open(given, work);
   const trace = new Trace(options.origin ?? findOrigin(withOutbox), options.events, isOff, joins);
@@ -307,7 +316,7 @@ function createEventIds(): EventIds {
   return { received: new Set(), made: new Set(), inHeaders: new Set(), inBodies: new Set() };
 }
 
-function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
+export function createScope(options: ScopeOptions, transaction: ScopeTransaction): Scope {
   const scope: Scope = {
     options,
     transaction,

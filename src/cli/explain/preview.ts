@@ -4,7 +4,6 @@ import { brokerFindingOf, type Finding, type Subscriber } from '../../core/findi
 import { shellWord } from '../../core/invocation.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
-import { planCompiler } from '../../scaffold/node/raise-target.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 import { classFile } from '../../scaffold/common/php-layout.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
@@ -86,7 +85,6 @@ export async function createPreview(
       (planned.possible ? failures.get(keyOf(finding)) : undefined);
     if (stops !== undefined) return { possible: false, reasons: stops, patch: '' };
     if (hasCode || needsNoOutbox) return planned;
-    const compiler = isOfPhp ? null : planCompiler(workspace, service);
     const refusals = isOfPhp ? [] : setUpRefusalsOf(service);
     if (refusals.length > 0) return withRefusals(planned, refusals);
     const onlyAsks = isOfPhp && planned.reasons.length === 0;
@@ -98,7 +96,7 @@ export async function createPreview(
     const missing = isOfPhp
       ? `'${classFile(service, 'Outbox.php')}' is missing`
       : missingTableCode(service, 'outbox', extensionOf(outboxLanguage(workspace, service)));
-    const message = `${missing}. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.${compiler?.changes[0] === undefined ? '' : ` That also raises the target in '${compiler.changes[0].file}' to ES2017.`}`;
+    const message = `${missing}. Run 'outboxify migration outbox --service ${shellWord(service.name)}${flagsOf(service)} --write' first.`;
     return {
       ...planned,
       reasons: [{ code: 'no-outbox', message: assumed.has(service) ? `${message} ${ASSUMED}` : message }],
@@ -201,6 +199,7 @@ async function expectSetUp(
   role: 'outbox' | 'inbox',
 ): Promise<(service: ServiceConfig) => readonly Reason[]> {
   const { completions } = await import('../../generate/set-up/command.js');
+  const { findPlatformRefusals } = await import('../../generate/set-up/runtime-form.js');
   const { planMigration } = await import('../../generate/set-up/plan.js');
   return oncePerObject((service: ServiceConfig) => {
     const hasSchema = WITH_SCHEMA.test(service.orm ?? '') && service.database !== 'mongodb';
@@ -208,7 +207,7 @@ async function expectSetUp(
     const plan = request && planMigration({ ...request, name: null, now: Date.now(), live: null, isConcurrent: false });
     // A file in the way only needs another 'outbox' folder, and says nothing about the handler.
     const ofSchema = plan?.refusals.filter(({ code }) => code !== 'file-exists') ?? [];
-    return [...planCompiler(workspace, service).refusals, ...ofSchema];
+    return [...findPlatformRefusals({ workspace, config }, service), ...ofSchema];
   });
 }
 

@@ -6,10 +6,13 @@ import { withConnection } from '../../check/schema/connection.js';
 import { introspect } from '../../check/schema/introspect.js';
 import { codeStyleOf } from '../../scaffold/node/code-style.js';
 import { withFileNames } from '../../scaffold/node/javascript/convert.js';
+import { packRuntime, removeTarball } from '../../workspace/pack-runtime.js';
 import { resolveServices } from '../../workspace/services.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
-import { saveChanges } from '../git/save.js';
+import type { Description } from '../git/description.js';
+import { assertCanSave, saveChanges } from '../git/save.js';
+import type { Change } from '../../workspace/sink.js';
 import { migrationSummary } from '../git/summaries.js';
 import type { MigrationOptions } from '../options.js';
 import { findOnlyService, nameOne, serviceNamed } from '../service.js';
@@ -75,13 +78,30 @@ async function save(context: CommandContext, options: MigrationOptions, setUp: S
     notes: compilerNotes.map(({ message }) => message),
     runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
   });
-  const saved = await saveChanges(
-    context,
-    options,
-    await withExemptions(context, changes),
-    withDeploySteps(summary, followUps),
-  );
+  const all = await withExemptions(context, changes);
+  const saved = await saveWithTarball(context, options, setUp.tarball, [all, withDeploySteps(summary, followUps)]);
   return { ...saved, reasons: [...compilerNotes, ...followUps, ...otherNotes] };
+}
+
+/** Packs the run time before the changes are saved, and takes that back if they are not. */
+async function saveWithTarball(
+  context: CommandContext,
+  options: MigrationOptions,
+  tarball: string | null,
+  [changes, description]: readonly [readonly Change[], Description],
+): Promise<ChangeOutcome> {
+  if (tarball === null || options.write !== true) return saveChanges(context, options, changes, description);
+  const { cwd, out } = context;
+  const files = changes.map(({ file }) => file);
+  await assertCanSave(cwd, options, files);
+  out.note(`Packing the run time as '${tarball}'.`);
+  const isNew = await packRuntime(cwd, tarball);
+  try {
+    return await saveChanges(context, { ...options, allowDirty: true, attached: [tarball] }, changes, description);
+  } catch (error) {
+    if (isNew) removeTarball(cwd, tarball);
+    throw error;
+  }
 }
 
 function checkedName(name: string | undefined): string | null {

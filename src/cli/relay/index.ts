@@ -13,7 +13,7 @@ import { findUnconfirmedRoutes } from '../../plan/unconfirmed-routes.js';
 import { formatNewChanges } from '../../editing/format.js';
 import { isAsRecorded } from '../../editing/same-code.js';
 import { readRouteFiles, toRouteEntry } from '../../scaffold/node/captured-routes.js';
-import { findOldSettings } from '../../scaffold/node/compiler-settings.js';
+import { refuseCopy } from '../../scaffold/node/copy-limits.js';
 import { codeFile, findCodeFile } from '../../scaffold/common/language.js';
 import { planRelaySetting } from '../../scaffold/node/recovery.js';
 import { readRoutes, type RouteEntry } from '../../scaffold/node/routes.js';
@@ -59,7 +59,7 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   const open = [
     ...(options.force === undefined ? reasons : []),
     ...(await olderCode(context, service)),
-    ...findOldSettings(context.workspace, service),
+    ...refuseCopy(context.workspace, service),
   ];
   const generated =
     open.length > 0

@@ -21,7 +21,7 @@ import { findMove, offerMove, planMove } from './move.js';
 import { planUpdate } from '../../generate/update/plan.js';
 import { followCreatedFiles } from '../../generate/update/undo-records.js';
 import { chain, withChanges } from '../../workspace/changes.js';
-import { findPackageUpgrade } from '../../scaffold/node/package-limits.js';
+import { findPackageUpgrade } from '../../scaffold/node/package-upgrade.js';
 import { sharesRuntime } from '../../workspace/layout.js';
 import { findOtherKind } from '../../scaffold/node/runtime-kind.js';
 

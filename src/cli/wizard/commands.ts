@@ -5,6 +5,7 @@ import type { SetUpRequest } from '../../wizard/session.js';
 import { branchPrefix } from '../../workspace/branches.js';
 import { currentBranch } from '../../workspace/git.js';
 import { resolveServices } from '../../workspace/services.js';
+import { listNewTarballs } from '../../generate/sharing/tarball.js';
 import { diskSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import { withEmbedding, type Embedding } from '../embedding.js';
@@ -115,7 +116,13 @@ async function commitSetUp(context: CommandContext, { saving, branch }: SetUpReq
   const base = saving !== 'commit' && start?.startsWith(branchPrefix) === true ? start : null;
   const flags = saving === 'commit' ? { commit: true } : { branch: true as const, pr: saving === 'pr' };
   try {
-    await saveChanges(context, { ...flags, allowDirty: true }, setUp.changes, describeSetUp(setUp, branch, base));
+    const attached = listNewTarballs(setUp.changes);
+    await saveChanges(
+      context,
+      { ...flags, allowDirty: true, attached },
+      setUp.changes,
+      describeSetUp(setUp, branch, base),
+    );
     return true;
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;

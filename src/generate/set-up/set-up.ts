@@ -1,4 +1,4 @@
-// Plans all that `migration` changes: the migration itself, the code, the join, the compiler's settings and the configuration.
+// Plans all that `migration` changes: the migration itself, the code, the join, the run time's package and the configuration.
 import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
@@ -7,13 +7,12 @@ import { isAsRecorded } from '../../editing/same-code.js';
 import { checkNewFiles } from '../../editing/types-check.js';
 import { renderCheck } from '../../scaffold/node/checks.js';
 import { codeStyleOf } from '../../scaffold/node/code-style.js';
-import { findOldDriver } from '../../scaffold/node/compiler-settings.js';
-import { planCompiler } from '../../scaffold/node/raise-target.js';
+import { findOldLibraries, findOpenNodeRange } from '../../scaffold/node/floor.js';
 import { readGenerated, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { serviceOf, resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
-import { withChanges } from '../../workspace/changes.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import { recordFiles } from '../update/record.js';
 import { withEntry } from './entry.js';
 import { withExistingCode } from './existing-code.js';
@@ -22,6 +21,9 @@ import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
 import { withJoin } from './join.js';
 import { withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
+import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
+import { planDependency, type Dependency } from '../sharing/runtime-dependency.js';
+import { packagePlace } from '../../workspace/runtime-package.js';
 import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withSlots } from './route-slots.js';
@@ -50,7 +52,7 @@ export interface SetUpWishes extends Pick<
   readonly form: ServiceConfig['form'];
   readonly database: Dialect | undefined;
   readonly hasTests: boolean;
-  /** True if the changes will be written. Only then is the code recorded and type-checked. */
+  /** True if the changes will be written. Only then is the code recorded. */
   readonly isWritten: boolean;
   /** Returns the settings of the service's tables that are to differ from the known ones. */
   changedTables(service: ServiceConfig, known: TablesConfig): Partial<TablesConfig>;
@@ -65,6 +67,8 @@ export interface SetUp {
   /** If there are any, there are no changes. */
   readonly refusals: readonly Reason[];
   readonly changes: readonly Change[];
+  /** The tarball of the run time's package, if the changes need a new one. */
+  readonly tarball: string | null;
   /** Problems with the project's compiler. */
   readonly compilerNotes: readonly Reason[];
   /** Notes that may bear on the deployment. */
@@ -78,10 +82,32 @@ export async function planSetUp(
   chosen: ServiceConfig,
   wishes: SetUpWishes,
 ): Promise<SetUp> {
+  const written = await withWrittenOrm(analyser, project, chosen);
+  const { form } = wishes;
+  const service = inImportedLayout(project.workspace, form === undefined ? written : { ...written, form });
+  const plan = (taken: TakenPackage | null): Promise<SetUp> =>
+    planFor(analyser, project, { chosen, service: taken?.service ?? service, taken }, wishes);
+  const first = await plan(takePackageIfNeeded(project, service));
+  const isRejected = first.compilerNotes.some(({ code }) => code === 'type-errors');
+  const instead = isRejected ? takePackage(project, first.service, 'its compiler rejects a copy') : null;
+  return instead === null ? first : plan(instead);
+}
+
+interface Subject {
+  /** As the configuration has it. */
+  readonly chosen: ServiceConfig;
+  readonly service: ServiceConfig;
+  readonly taken: TakenPackage | null;
+}
+
+async function planFor(
+  analyser: Analyser,
+  project: SetUpProject,
+  { chosen, service, taken }: Subject,
+  wishes: SetUpWishes,
+): Promise<SetUp> {
   const { workspace, config } = project;
   const { form, database, isWritten } = wishes;
-  const written = await withWrittenOrm(analyser, project, chosen);
-  const service = inImportedLayout(workspace, form === undefined ? written : { ...written, form });
   const known = tablesOf(config, readGenerated(workspace, service));
   const asked = wishes.changedTables(service, known);
   const tenants = planTenants(project, { ...service, database: database ?? service.database }, { ...known, ...asked });
@@ -107,18 +133,17 @@ export async function planSetUp(
     await recordCode({ ...request, workspace: withChanges(workspace, symfony.changes) }, plan),
   );
   const writesCode = plan.code.length > 0 && plan.changes.length > 0;
-  const compiler =
-    writesCode && service.orm !== 'doctrine'
-      ? planCompiler(workspace, service)
-      : { changes: [], followUps: [], refusals: [] };
+  const isForNode = writesCode && service.orm !== 'doctrine';
+  const dependency =
+    taken !== null && writesCode ? planDependency(withChanges(workspace, code.changes), service) : null;
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, config.tables);
   const mysql = checkMysqlVersion(workspace, { ...service, database: plan.database ?? service.database });
   const refusals = [
     ...mysql.refusals,
     ...plan.refusals,
     ...tenants.refusals,
-    ...compiler.refusals,
-    ...findOldDriver(workspace, service),
+    ...(isForNode ? findPlatformRefusals(project, service) : []),
+    ...(isForNode ? findOldLibraries(workspace, { ...service, database: plan.database }) : []),
     ...findOtherKind(withChanges(workspace, code.changes), config.services, {
       ...service,
       database: plan.database ?? service.database,
@@ -130,7 +155,8 @@ export async function planSetUp(
   ];
   // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
   const fields = {
-    ...(written.orm === chosen.orm ? {} : { orm: written.orm }),
+    ...(service.orm === chosen.orm ? {} : { orm: service.orm }),
+    ...(dependency === null ? {} : packagePlace),
     ...(database === undefined || database === service.database ? {} : { database }),
     ...(form === undefined || form === chosen.form ? {} : { form }),
   };
@@ -142,21 +168,26 @@ export async function planSetUp(
     tables: toKeep,
     service: isKnown && Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
   });
-  const result = { service, isOnlyService: among.length === 1, plan, refusals };
+  const result = { service, isOnlyService: among.length === 1, plan, refusals, tarball: dependency?.tarball ?? null };
   if (refusals.length > 0) return { ...result, changes: [], compilerNotes: [], followUps: [], otherNotes: [] };
   const records = isWritten && code.generated !== null ? [writeGenerated(workspace, service, code.generated)] : [];
-  // The compiler reads its options from the disk, where a change of them is not yet.
-  const typeErrors = isWritten && compiler.changes.length === 0 ? findTypeErrors(project, service, code.changes) : [];
+  const typeErrors = dependency === null ? findTypeErrors(project, service, code.changes) : [];
   return {
     ...result,
     changes: [
-      ...compiler.changes,
       ...symfony.changes,
-      ...(await withSlots(findings, request, code.changes)),
+      ...chain(await withSlots(findings, request, code.changes), dependency?.changes ?? []),
       ...(await formatNewChanges(workspace, [...kept.changes, ...records])),
     ],
-    compilerNotes: [...typeErrors, ...compiler.followUps],
-    followUps: [...plan.followUps, ...tenants.followUps, ...symfony.followUps, ...mysql.followUps],
+    compilerNotes: typeErrors,
+    followUps: [
+      ...(taken === null || dependency === null ? [] : [describePackage(taken, dependency)]),
+      ...plan.followUps,
+      ...tenants.followUps,
+      ...symfony.followUps,
+      ...mysql.followUps,
+      ...(isForNode ? findOpenNodeRange(workspace, service) : []),
+    ],
     otherNotes: [
       ...code.reasons,
       ...ownSchema(asked),
@@ -164,6 +195,12 @@ export async function planSetUp(
       ...(writesCode ? findUntriedVersions(workspace, service) : []),
     ],
   };
+}
+
+function describePackage({ service, cause }: TakenPackage, { tarball }: Dependency): Reason {
+  const source = tarball === null ? '' : `, packed as '${tarball}'`;
+  const message = `'${service.name}' gets the run time as a package${source}, because ${cause}. Install the dependencies, and commit the lock file.`;
+  return { code: 'dependency-added', message };
 }
 
 async function withWrittenOrm(analyser: Analyser, project: Project, service: ServiceConfig): Promise<ServiceConfig> {

@@ -1,7 +1,6 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
-import { findPackageObstacle } from '../../scaffold/node/package-limits.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
 import { editJson, parseLooseJson, toObject } from '../../workspace/json.js';
 import { version } from '../../workspace/package.js';
@@ -12,11 +11,14 @@ import { recordedRuntime } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isLoadedByOthers, withPlace, type Sharing } from './shared-runtime.js';
+import { admitTarball } from './tarball.js';
 import { hasGeneratedCode } from '../../workspace/generated.js';
 
 /** `init --runtime package`. The dependency is what a package.json of the project has for it, or else a tarball in the root. */
 export function dependOnRuntime(workspace: Workspace, given: readonly ServiceConfig[]): Sharing {
-  const obstacles = new Map(given.filter(hasCodeFor).map((each) => [each, findObstacle(workspace, each, given)]));
+  const obstacles = new Map(
+    given.filter(hasCodeFor).map((each) => [each, findPackageObstacle(workspace, each, given)]),
+  );
   const users = given.filter((each) => obstacles.get(each) === null);
   const reasons = [...obstacles.values()].filter((each) => each !== null);
   if (users.length === 0)
@@ -24,14 +26,9 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
       code: 'option-not-possible',
       hint: "Leave out '--runtime package' to have a copy of the run time.",
     });
-  const homeOf = (root: string): string =>
-    foldersUp(root).find((folder) => workspace.read(joinPath(folder, 'package.json')) !== null) ?? '.';
-  const homes = [...new Set(users.map(({ root }) => homeOf(root)))];
-  const [declared] = ['.', ...homes].flatMap((home) => {
-    const range = findRange(workspace, home, packageName)?.range;
-    return range === undefined ? [] : rebase(range, home, '.');
-  });
-  const range = declared ?? `file:outboxify-runtime-${version()}.tgz`;
+  const homes = [...new Set(users.map(({ root }) => findHome(workspace, root)))];
+  const declared = findDeclared(workspace, homes);
+  const range = declared ?? `file:${tarballName()}`;
   return {
     services: given.map((each) => (users.includes(each) ? withPlace(each, packagePlace) : each)),
     changes: homes.flatMap((home) => addDependency(workspace, home, rebase(range, '.', home))),
@@ -46,14 +43,52 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
   };
 }
 
-function findObstacle(workspace: Workspace, service: ServiceConfig, all: readonly ServiceConfig[]): string | null {
+/** What set-up changes for a service that it gives the package. */
+export interface Dependency {
+  readonly changes: readonly Change[];
+  /** The file that has to be packed. Null if the project has a source for the package. */
+  readonly tarball: string | null;
+}
+
+/** A new tarball lies beside the service's package.json, where its image can reach it. */
+export function planDependency(workspace: Workspace, { root }: ServiceConfig): Dependency {
+  const home = findHome(workspace, root);
+  const declared = findDeclared(workspace, [home]);
+  if (declared !== undefined)
+    return { changes: addDependency(workspace, home, rebase(declared, '.', home)), tarball: null };
+  const tarball = joinPath(home, tarballName());
+  const changes = [...addDependency(workspace, home, `file:${tarballName()}`), ...admitTarball(workspace, tarball)];
+  return { changes, tarball };
+}
+
+function tarballName(): string {
+  return `outboxify-runtime-${version()}.tgz`;
+}
+
+function findHome(workspace: Workspace, root: string): string {
+  return foldersUp(root).find((folder) => workspace.read(joinPath(folder, 'package.json')) !== null) ?? '.';
+}
+
+function findDeclared(workspace: Workspace, homes: readonly string[]): string | undefined {
+  return ['.', ...homes].flatMap((home) => {
+    const range = findRange(workspace, home, packageName)?.range;
+    return range === undefined ? [] : rebase(range, home, '.');
+  })[0];
+}
+
+/** Returns why a service cannot have the run time as a package, as a sentence. Returns null if it can. */
+export function findPackageObstacle(
+  workspace: Workspace,
+  service: ServiceConfig,
+  all: readonly ServiceConfig[],
+): string | null {
   const recorded = recordedRuntime(workspace, service.outbox);
   if (recorded !== null && usesPackage(recorded)) return null;
   if (hasGeneratedCode(workspace, service))
     return `'${service.name}' has generated code already, which cannot be moved to the package.`;
   if (all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
     return `Other code imports '${service.name}', and the package serves one service in a process.`;
-  return findPackageObstacle(workspace, service);
+  return null;
 }
 
 /** The path of a tarball is relative to the package.json that names it. */

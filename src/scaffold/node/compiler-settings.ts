@@ -1,14 +1,9 @@
 import path from 'node:path';
-import type { ServiceConfig } from '../../core/config.js';
-import type { Reason } from '../../core/outcome.js';
 import { isBefore, type Version } from '../../core/version-range.js';
 import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { outboxLanguage } from '../common/language.js';
 import { librariesOf } from '../../workspace/prisma.js';
-import { whileUnchanged } from '../../workspace/while-unchanged.js';
-import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 
 export { isBefore, type Version };
 
@@ -97,43 +92,6 @@ function readJson(workspace: Workspace, file: string): Readonly<Record<string, u
   return toObject(parseLooseJson(workspace.read(file) ?? ''));
 }
 
-const minimums = [
-  { name: 'typescript', version: [4, 1], text: '4.1' },
-  { name: '@types/node', version: [14, 14], text: '14.14' },
-] as const;
-
-/** Returns the settings that a service has to raise before its compiler accepts the generated code. */
-export function findOldSettings(workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'outbox'>): Reason[] {
-  if (outboxLanguage(workspace, service) !== 'ts') return [];
-  const packages = minimums.flatMap(({ name, version, text }) => {
-    const declared = declaredVersion(workspace, service.root, name);
-    // Before an install, only the major version is certain.
-    const found =
-      declared === null
-        ? null
-        : (installedVersion(workspace, service.root, name) ?? ([declared[0], Infinity] as const));
-    return found !== null && isBefore(found, version)
-      ? [`The generated code needs ${name} ${text} or later. Raise '${name}' in package.json and install it.`]
-      : [];
-  });
-  return [...oldTarget(workspace, service.root), ...packages].map((message) => ({ code: 'old-compiler', message }));
-}
-
-/** A connection of Mongoose hands out its client since 5.10. */
-const oldestDrivers = { mongoose: [5, 10], mongodb: [4, 0] } as const;
-
-/** In older versions neither a session nor a collection leads to its client, so no write would join a scope. */
-export const findOldDriver = whileUnchanged(
-  (workspace: Workspace, service: Pick<ServiceConfig, 'root' | 'orm' | 'database'>): Reason[] => {
-    const [root, orm] = [service.root, dataLayerOf(service)];
-    if (orm !== 'mongoose' && orm !== 'mongodb') return [];
-    const version = installedVersion(workspace, root, orm) ?? inheritedVersion(workspace, root, orm);
-    if (version === null || !isBefore(version, oldestDrivers[orm])) return [];
-    const message = `The generated code needs ${orm} ${oldestDrivers[orm].join('.')} or later, and '${root}' has version ${version.join('.')}. Raise '${orm}' in package.json and install it.`;
-    return [{ code: 'database-unsupported', message }];
-  },
-);
-
 /** Returns the tsconfig if it compiles to ES5, which cannot iterate over a Map or Set, and fails `instanceof` for subclasses of Error. */
 export function findOldTarget(workspace: Workspace, root: string): Tsconfig | null {
   const tsconfig = findTsconfig(workspace, root);
@@ -148,14 +106,4 @@ export function findOldTarget(workspace: Workspace, root: string): Tsconfig | nu
     !/^node/i.test(String(module)) &&
     readJson(workspace, tsconfig.file)['references'] === undefined;
   return isDefault ? tsconfig : null;
-}
-
-function oldTarget(workspace: Workspace, root: string): readonly string[] {
-  const tsconfig = findOldTarget(workspace, root);
-  if (tsconfig === null) return [];
-  const { target } = tsconfig.options;
-  const setting = typeof target === 'string' ? `the target ${target}` : 'no target, which means ES5';
-  return [
-    `'${tsconfig.file}' has ${setting}, and the generated code needs ES2015 or later. Set "target": "ES2017" there.`,
-  ];
 }

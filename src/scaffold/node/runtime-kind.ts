@@ -6,7 +6,6 @@ import { isNodeModule } from '../../workspace/module-kind.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasScope, upgradeCommand } from './delivery.js';
-import { findPackageObstacle } from './package-limits.js';
 import { hasTableCode } from './table-code.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
@@ -36,11 +35,6 @@ export function findOtherKind(workspace: Workspace, all: readonly ServiceConfig[
   // The relay's claim names the column, and is written once for all.
   if (sharesRuntime(service) && hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service)) {
     const message = `The outbox of '${service.name}' has no column 'delivery', which ${usesPackage(service) ? "the run time's package" : 'a shared run time'} needs. Run '${upgradeCommand(service)}'.`;
-    return [{ code: 'runtime-differs', message }];
-  }
-  const obstacle = usesPackage(service) ? findPackageObstacle(workspace, service) : null;
-  if (obstacle !== null) {
-    const message = `${obstacle} Upgrade it, or run 'outboxify init --force --runtime copy' before the set-up.`;
     return [{ code: 'runtime-differs', message }];
   }
   const other = sharersOf(workspace, all, service).find(

@@ -6,6 +6,7 @@ import type { Raw } from './client.js';
 import { settleBefore } from './closing.js';
 import { fromFactory } from './extra.js';
 import { ignore, isJoinable, joined, requireMember } from './pool.js';
+import { tryBeforeFirstScope } from './self-test.js';
 import { noteTimeout, releaseStandIn, SqlPool } from './sql-pool.js';
 
 interface KnexClient {
@@ -54,6 +55,7 @@ export function joinKnex(knex: unknown): void {
   methods.releaseConnection = (connection) =>
     releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);
   watchTimeouts(target);
+  tryBeforeFirstScope(() => (knex as { raw(sql: string): PromiseLike<unknown> }).raw('SELECT 1'));
 }
 
 /** Knex keeps the time of `.timeout()` itself, so the driver never sees that option. */

@@ -14,6 +14,7 @@ import type { SessionConnection, Twin } from './mongodb-twin.js';
 import { OuterTransaction } from './outer-transaction.js';
 import { ignore, joined, requireMember } from './pool.js';
 import type { Pool, PoolScope, Statement } from './pool.js';
+import { tryMongoClient } from './self-test.js';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -84,6 +85,7 @@ export function joinClients(
     if (pool !== null) notePool(pool, 'joined');
   });
   activate(transact);
+  tryMongoClient(getClient);
   if (joined.has(collection)) return;
   joined.add(collection);
   watchSessions(client);

@@ -1,5 +1,5 @@
 import type { EarlyReason } from '../scope-reports.js';
-import { outside } from '../scope.js';
+import { joins, outside } from '../scope.js';
 import { OwnTransaction } from './own-transaction.js';
 import { Answer, ignore } from './pool.js';
 import type { Connection, Loan, PoolScope, Send, Statement } from './pool.js';
@@ -114,6 +114,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     const { lender, shared } = this;
     const { kind, modes = '' } = statement;
     if (lender.own !== null) return leaves;
+    if (joins.selfTest) await joins.selfTest;
     if (kind === 'write' || kind === 'begin') lender.throwUnseenLoss();
     const isForeign = isGuest || !lender.isOpen || (await shared.connect()).resumeTransaction?.() === true;
     const reason = isForeign ? 'connection' : this.reasonToLeave(statement);
@@ -133,6 +134,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
   private reasonToLeave({ kind, reason = 'statement', modes = '' }: Statement): EarlyReason | null {
     if (kind === 'apart' || kind === 'savepoint' || kind === 'rollBackTo') return reason;
     if (this.isShutOut) return 'setting';
+    if (joins.isBroken === true) return 'connection';
     if (kind === 'begin')
       return modes !== '' && this.hasSession && this.shared.pool.dialect === 'mysql' ? 'isolation' : null;
     return this.held.length > 0 && kind !== 'level' ? 'isolation' : null;

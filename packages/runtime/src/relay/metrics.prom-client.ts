@@ -39,18 +39,18 @@ export class RelayMetrics {
 
   set(name: keyof typeof gauges, value: number): void {
     const gauge = register.getSingleMetric(name) ?? new Gauge({ name, help: gauges[name] });
-    (gauge as Gauge).set(value);
+    (gauge as InstanceType<typeof Gauge>).set(value);
   }
 
   add(name: keyof typeof counters, amount: number, labels: Readonly<Record<string, string>> = {}): void {
     const { help, labelNames } = counters[name];
     const counter = register.getSingleMetric(name) ?? new Counter({ name, help, labelNames: [...labelNames] });
-    (counter as Counter).inc(labels, amount);
+    (counter as InstanceType<typeof Counter>).inc(labels, amount);
   }
 
   observeLatency(seconds: number): void {
     const histogram = register.getSingleMetric(latency.name) ?? new Histogram(latency);
-    (histogram as Histogram).observe(seconds);
+    (histogram as InstanceType<typeof Histogram>).observe(seconds);
   }
 
   text(): Promise<string> {

@@ -54,7 +54,7 @@ export const notices: Readonly<Record<string, string>> = {
   'not-looked-at': 'This run did not check whether a rewrite is possible.',
   'not-movable': 'The run time cannot be moved, because a file is in the way or other code depends on its place.',
   'not-pushed': 'The CI job fetches a commit of outboxify that is not on its remote. Push it, or check out a release.',
-  'old-compiler': "The project's TypeScript version or settings are too old for the generated code.",
+  'old-compiler': "The project's Node, TypeScript or compiler settings are too old for the generated code.",
   'old-mysql':
     "MySQL 5.7 cannot skip locked rows, so several relays take turns. 'check --probe' and Debezium need MySQL 8.",
   'older-code':
@@ -135,9 +135,6 @@ export const notices: Readonly<Record<string, string>> = {
   'table-only': 'Only the table is generated for this stack, without the code that uses it.',
   'tables-of-others':
     "'tables' in outboxify.json applies to all services, and others already have code for it. Give this service a configuration of its own.",
-  'target-raised': "The compiler's target was raised to ES2017, which the generated code needs.",
-  tenants:
-    'The service switches its role or schema for each tenant. All tenants share one table, and each role needs rights on it.',
   'topic-name': "A route has no valid Kafka topic. A topic's name has only letters, digits, '.', '_' and '-'.",
   'traceparent-not-filled': "The PHP code leaves the column 'traceparent' empty. A trace context in a stamp is kept.",
   'transactions-hidden': 'The database user cannot see the transactions of others. Grant it pg_read_all_stats.',

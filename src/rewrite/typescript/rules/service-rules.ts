@@ -5,7 +5,7 @@
 import { isOnMongodb, PRISMA_ON_MONGODB } from '../../../workspace/prisma.js';
 import { transactionsOf } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { findOldDriver } from '../../../scaffold/node/compiler-settings.js';
+import { findOldLibraries } from '../../../scaffold/node/floor.js';
 import { hasScope, upgradeCommand } from '../../../scaffold/node/delivery.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { findIn } from '../../../editing/ast.js';
@@ -97,7 +97,7 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
       'database-unsupported',
       `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,
     );
-  for (const { message } of findOldDriver(code.context.workspace, service))
+  for (const { message } of findOldLibraries(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
   if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
   if (orm.id === 'typeorm' && service.database === 'mongodb') checkTypeormOnMongodb(state);

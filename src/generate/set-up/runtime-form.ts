@@ -1,0 +1,43 @@
+import type { ServiceConfig } from '../../core/config.js';
+import type { Reason } from '../../core/outcome.js';
+import { listCopyNeeds, refuseCopy } from '../../scaffold/node/copy-limits.js';
+import { findOldPlatform } from '../../scaffold/node/floor.js';
+import { hasCodeFor } from '../../scaffold/node/variants.js';
+import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
+import { resolveServices } from '../../workspace/services.js';
+import type { Project } from '../project.js';
+import { findPackageObstacle } from '../sharing/runtime-dependency.js';
+import { withPlace } from '../sharing/shared-runtime.js';
+
+export interface TakenPackage {
+  readonly service: ServiceConfig;
+  /** Why a copy would not do, as a clause. */
+  readonly cause: string;
+}
+
+type Context = Pick<Project, 'workspace' | 'config'>;
+
+/** Returns the service with the package in place of a copy, or null if it has the package or cannot have it. */
+export function takePackage(
+  { workspace, config }: Context,
+  service: ServiceConfig,
+  cause: string,
+): TakenPackage | null {
+  if (!hasCodeFor(service) || usesPackage(service)) return null;
+  if (findPackageObstacle(workspace, service, resolveServices(workspace, config)) !== null) return null;
+  return { service: withPlace(service, packagePlace), cause };
+}
+
+/** Like `takePackage`, where the service's versions or settings rule a copy out. */
+export function takePackageIfNeeded(project: Context, service: ServiceConfig): TakenPackage | null {
+  const needs = hasCodeFor(service) ? listCopyNeeds(project.workspace, service) : [];
+  return needs.length === 0 ? null : takePackage(project, service, `a copy would need ${needs.join(' and ')}`);
+}
+
+/** Returns why set-up refuses a service's Node or compiler. */
+export function findPlatformRefusals(project: Context, given: ServiceConfig): Reason[] {
+  if (!hasCodeFor(given)) return [];
+  const old = findOldPlatform(project.workspace, given);
+  if (old.length > 0) return old;
+  return refuseCopy(project.workspace, takePackageIfNeeded(project, given)?.service ?? given);
+}
