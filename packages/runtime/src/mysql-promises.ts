@@ -3,7 +3,7 @@ type Methods = Record<string, ((...args: unknown[]) => unknown) | undefined>;
 
 /** Whether this is a pool or a connection of the driver `mysql`, which has only callbacks. */
 export function isOfMysql(handle: object): boolean {
-  return '_acquiringConnections' in handle || '_protocol' in handle;
+  return ['_acquiringConnections', '_protocol'].some((name) => Reflect.get(handle, name) !== undefined);
 }
 
 /** Returns a pool or a connection of `mysql` with the methods of `mysql2/promise`. Returns any other as it is. */

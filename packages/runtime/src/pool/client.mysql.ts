@@ -199,7 +199,9 @@ function answer(events: EventEmitter, callback: Callback, results: Promise<unkno
 }
 
 function createCommand(like: Raw, [sql, values]: readonly unknown[]): Command {
-  const create = propertyOf(like.constructor, 'createQuery') as (...args: unknown[]) => Command;
+  // In mysql, the class of a pool's connection does not inherit static methods.
+  const owner = hasMethod(like.constructor, 'createQuery') ? like.constructor : propertyOf(like.constructor, 'super_');
+  const create = propertyOf(owner, 'createQuery') as (...args: unknown[]) => Command;
   return create(sql, values, undefined, propertyOf(like, 'config'));
 }
 

@@ -16,8 +16,9 @@ export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   pg: ['7', '8'],
   postgres: ['3', '4'],
   mysql2: ['3'],
+  mysql: ['2'],
   mongoose: ['5', '8', '9'],
-  mongodb: ['6', '7'],
+  mongodb: ['3', '6', '7'],
 
   amqplib: ['0', '2'],
   'amqp-connection-manager': ['5'],
