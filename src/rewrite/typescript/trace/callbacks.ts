@@ -26,8 +26,8 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
   if (method === 'catch' || method === 'finally') return 'catch';
   if (continuesPromise(code, node)) return method === 'tapCatch' ? 'catch' : isIterationName(method) ? 'map' : 'then';
   const staticName = module === 'bluebird' ? method : (findStaticName(node) ?? '');
-  if (isIterationName(staticName)) return 'map';
-  if (/^(?:try|attempt|join)$/.test(staticName)) return 'then';
+  if (code.isJoined && isIterationName(staticName)) return 'map';
+  if (code.isJoined && /^(?:try|attempt|join)$/.test(staticName)) return 'then';
   if (module !== null && RETRIES.test(module)) return 'retry';
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
   // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call back later.
@@ -39,6 +39,8 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
 
 /** True for a link of Bluebird. On a query that nothing has awaited, `map` and `each` are such links too. */
 export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
+  // Only a joined pool keeps the async context through Bluebird.
+  if (!code.isJoined) return false;
   if (isBluebirdLink(node)) return true;
   const method = readMethodCall(node);
   if (method === null || !isIterationName(method.name) || !ts.isCallExpression(method.receiver)) return false;
