@@ -1,5 +1,6 @@
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { outside } from '../scope.js';
+import { enableAsyncHooks } from './bluebird.js';
 import { belowOverrides, checkEarlierWrapper } from './checkout.js';
 import { client } from './client.js';
 import type { Raw } from './client.js';
@@ -51,11 +52,25 @@ export function joinKnex(knex: unknown): void {
     },
   });
   settleBefore(target, 'destroy', pool);
-  methods.acquireConnection = () => pool.borrow() ?? outside<Promise<Raw>>(acquire).then((raw) => pool.watch(raw));
+  const bluebird = findBluebird(knex, target);
+  enableAsyncHooks(bluebird);
+  methods.acquireConnection = () => {
+    const borrowed = pool.borrow();
+    if (borrowed === null) return outside<Promise<Raw>>(acquire).then((raw) => pool.watch(raw));
+    return bluebird?.resolve(borrowed) ?? borrowed;
+  };
   methods.releaseConnection = (connection) =>
     releaseStandIn(connection, Boolean(propertyOf(connection, disposed))) ? Promise.resolve() : release(connection);
   watchTimeouts(target);
   tryBeforeFirstScope(() => (knex as { raw(sql: string): PromiseLike<unknown> }).raw('SELECT 1'));
+}
+
+/** Early releases of 0.20 call Bluebird's methods on a checkout. Closing a client that has no pool shows their class. */
+function findBluebird(knex: unknown, target: KnexClient): PromiseConstructor | undefined {
+  const query = hasMethod(knex, 'raw') ? (knex as { raw(sql: string): unknown }).raw('') : null;
+  if (!hasMethod(query, 'reflect')) return undefined;
+  const destroy = propertyOf(Object.getPrototypeOf(target), 'destroy') as (this: object) => unknown;
+  return propertyOf(destroy.call({}), 'constructor') as PromiseConstructor;
 }
 
 /** Knex keeps the time of `.timeout()` itself, so the driver never sees that option. */

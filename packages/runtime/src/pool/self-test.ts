@@ -1,5 +1,6 @@
 // A join relies on private members of a library, which any version may change. So it is tried before the first scope writes.
 import { AsyncResource } from 'async_hooks';
+import { setTimeout } from 'timers';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { isTestRun } from '../mocks.js';
 import { ScopeTransaction } from '../scope-transaction.js';
@@ -13,6 +14,7 @@ import type { PoolScope } from './pool.js';
 /** Starts a read as the service would. Returns null if the client has not connected yet. */
 export type TrialQuery = () => PromiseLike<unknown> | null;
 
+const settleMs = 50;
 const stopMessage = 'This query only tries the join of the outbox, and is not sent.';
 const notInScope = 'a query has not reached the scope that it was made in';
 const contextLost = 'a promise has lost the async context, as those of Bluebird do before 3.7';
@@ -85,19 +87,30 @@ interface Trial {
 function startTrial(query: TrialQuery): Trial | null {
   let judge: (fault: string | null) => void = ignore;
   const fault = new Promise<string | null>((resolve) => (judge = resolve));
-  const frame = createFrame(() => judge(null));
+  let hasArrived = false;
+  const frame = createFrame(() => {
+    hasArrived = true;
+    // The library may try again for long.
+    setTimeout(judge, settleMs, null);
+  });
   // As in a handler, `await` is what starts a query builder.
   const wait = async (result: PromiseLike<unknown>): Promise<void> => void (await result);
   return runIn(frame, () => {
     const result = attempt(query);
     if (result === null) return null;
     wait(result).then(
-      () => judge(notInScope),
-      // It was stopped by the other trial's scope. Any other error says nothing about the join.
-      (error: unknown) => judge(propertyOf(error, 'message') === stopMessage ? notInScope : null),
+      () => judge(hasArrived ? null : notInScope),
+      (error: unknown) => judge(explainError(error, hasArrived)),
     );
     return { fault, promiseClass: propertyOf(result, 'constructor') };
   });
+}
+
+/** Most errors say nothing about the join, such as that of a client that is closed. */
+function explainError(error: unknown, hasArrived: boolean): string | null {
+  if (hasArrived)
+    return error instanceof TypeError ? `the library rejects a scope's connection (${error.message})` : null;
+  return propertyOf(error, 'message') === stopMessage ? notInScope : null;
 }
 
 function attempt(query: TrialQuery): PromiseLike<unknown> | null {
