@@ -12,7 +12,7 @@ export function withPackage(service: OldService): OldService {
 
 /** The relay is generated so that it is compiled and checked. No relay runs beside the service, so recovery closes the rows. */
 export async function buildWithRelay(service: OldService, surroundings: Surroundings): Promise<Built> {
-  const setUp = [...(service.setUp ?? []), 'relay --transport http --write'];
+  const setUp = [...(service.setUp ?? []), 'relay --transport bull --write'];
   const built = await buildOldService({ ...service, setUp }, surroundings);
   const file = path.join(built.root, findOutbox(built), 'recovery.js');
   writeFileSync(file, readFileSync(file, 'utf8').replace("relay: 'process'", "relay: 'none'"));
@@ -32,5 +32,5 @@ export async function expectOwnChecks(built: Built, { node, database }: Surround
   const env = { OUTBOX_TEST_DATABASE_URL: database.url };
   const { code, stdout, stderr } = await run(node, main, { cwd: built.root, env });
   expect(code, stdout + stderr).toBe(0);
-  for (const suite of ['outbox', 'inbox', 'relay']) expect(stdout).toMatch(new RegExp(`^ok +${suite}`, 'm'));
+  for (const suite of ['commit', 'duplicate', 'relay']) expect(stdout).toMatch(new RegExp(`^ok +${suite}`, 'm'));
 }

@@ -17,6 +17,8 @@ import type {
   UnsentRow,
 } from './claimed-row.js';
 
+const majority: object = { writeConcern: { w: 'majority' } }; // the typings of version 3 do not list this option
+
 /** What an address of the database looks like. */
 export const exampleUrl = 'mongodb://user:password@host:27017/database';
 
@@ -147,7 +149,7 @@ export async function leaseRows(
   const { matchedCount } = await documentsOf(transaction).updateMany(
     { _id: { $in: ids }, status: 'pending', ...isDue },
     taking,
-    { session: transaction, writeConcern: { w: 'majority' } },
+    { session: transaction, ...majority },
   );
   if (matchedCount === rows.length) return { rows, until };
   const taken = new Set(
@@ -271,7 +273,7 @@ export async function takeLead(
   const { matchedCount } = await documentsOf(transaction).updateOne(
     { _id: leadId, $or: [{ aggregate_id: name }, isDue] },
     taking,
-    { session: transaction, writeConcern: { w: 'majority' } },
+    { session: transaction, ...majority },
   );
   return matchedCount > 0;
 }
