@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { withLineEndsOf } from '../core/line-ends.js';
-import { declaredVersion, installedVersion } from '../scaffold/node/compiler-settings.js';
+import { findOldestVersion, findVersion } from '../workspace/versions.js';
 import { recordName } from '../workspace/generated.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../workspace/json.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
@@ -101,8 +101,7 @@ function biomeOverrides(
     const config = parseLooseJson(before);
     if (config === null) return [];
     const folder = path.posix.dirname(file);
-    const version =
-      installedVersion(workspace, folder, '@biomejs/biome') ?? declaredVersion(workspace, folder, '@biomejs/biome');
+    const version = findVersion(workspace, folder, '@biomejs/biome')?.lowest ?? null;
     const isFirstMajor = version === null ? before.includes('/schemas/1.') : version[0] < 2;
     const key = isFirstMajor ? 'include' : 'includes';
     const { overrides } = toObject(config);
@@ -126,7 +125,7 @@ function biomeOverrides(
 function eslintrcFor(workspace: Workspace, folder: string): readonly Change[] {
   const file = joinPath(folder, '.eslintrc.json');
   if (eslintSetup(workspace, file) !== 'eslintrc' || workspace.read(file) !== null) return [];
-  const isOld = (declaredVersion(workspace, folder, 'eslint')?.[0] ?? 8) < 8;
+  const isOld = (findOldestVersion(workspace, folder, 'eslint')?.[0] ?? 8) < 8;
   const config = isOld ? { ignorePatterns: ['*'] } : { parserOptions: { ecmaVersion: 2022 } };
   return [{ file, before: null, after: `${JSON.stringify(config, null, 2)}\n` }];
 }

@@ -1,4 +1,4 @@
-import { isBefore, parseRange, type VersionRange } from '../core/version-range.js';
+import { isBefore, parseRange, type Version, type VersionRange } from '../core/version-range.js';
 import { readObject } from './json.js';
 import { findLockedVersions } from './lock-files.js';
 import { foldersUp, joinPath } from './paths.js';
@@ -34,6 +34,16 @@ export function findVersion(workspace: Workspace, root: string, name: string): F
 /** Like `findVersion`, for a package that the service or one of its libraries declares. */
 export function findDependencyVersion(workspace: Workspace, root: string, name: string): FoundVersion | null {
   return findRange(workspace, root, name) === null ? null : findVersion(workspace, root, name);
+}
+
+/**
+ * Returns the version of a dependency that code has to be written for. A range with an upper bound comes first, so that
+ * the code is the same before and after an install.
+ */
+export function findOldestVersion(workspace: Workspace, root: string, name: string): Version | null {
+  const declared = parseRange(findRange(workspace, root, name)?.range ?? '');
+  if (declared !== null && declared.highest[0] !== Infinity) return declared.lowest;
+  return findDependencyVersion(workspace, root, name)?.lowest ?? null;
 }
 
 export function toFound(text: unknown, file: string): FoundVersion | null {

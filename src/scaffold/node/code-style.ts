@@ -1,7 +1,8 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
 import { type Workspace } from '../../workspace/workspace.js';
-import { declaredVersion, inheritedVersion, installedVersion, isBefore, type Version } from './compiler-settings.js';
+import { isBefore, type Version } from '../../core/version-range.js';
+import { findOldestVersion } from '../../workspace/versions.js';
 import { templateVersion } from './downlevel.js';
 import { outboxLanguage, type Language } from '../common/language.js';
 import { findNodeVersions } from '../../workspace/node-version.js';
@@ -63,15 +64,12 @@ function needsOldSyntax(workspace: Workspace, root: string): boolean {
   const nodes = findNodeVersions(workspace, root);
   if (nodes.length === 0 || nodes.some(({ lowest }) => isBefore(lowest, [15, 0]))) return true;
   return ['@babel/core', '@babel/preset-env'].some((name) =>
-    isBefore(declaredVersion(workspace, root, name) ?? [Infinity, 0], [7, 14]),
+    isBefore(findOldestVersion(workspace, root, name) ?? [Infinity, 0], [7, 14]),
   );
 }
 
-/** The manifest comes first, so that the code is the same before and after an install. */
 function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongoose6'> {
-  const versionOf = (name: string): Version | null =>
-    (name === 'mongoose' ? inheritedVersion : declaredVersion)(workspace, root, name) ??
-    installedVersion(workspace, root, name);
+  const versionOf = (name: string): Version | null => findOldestVersion(workspace, root, name);
   const typescript = versionOf('typescript');
   return {
     ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),

@@ -1,42 +1,9 @@
 import path from 'node:path';
-import { isBefore, type Version } from '../../core/version-range.js';
+import { isBefore } from '../../core/version-range.js';
 import { parseLooseJson, toObject, toStrings } from '../../workspace/json.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { librariesOf } from '../../workspace/prisma.js';
-
-export { isBefore, type Version };
-
-/** Returns the lowest version of a package that the nearest manifest allows; null if it names none. */
-export function declaredVersion(workspace: Workspace, root: string, name: string): Version | null {
-  for (const folder of foldersUp(root)) {
-    const { dependencies, devDependencies } = readJson(workspace, joinPath(folder, 'package.json'));
-    const range = toObject(devDependencies)[name] ?? toObject(dependencies)[name];
-    if (range !== undefined) return toVersion(range);
-  }
-  return null;
-}
-
-/** Like `declaredVersion`, but also looks in the workspace libraries that a package depends on. */
-export function inheritedVersion(workspace: Workspace, root: string, name: string): Version | null {
-  const declaring = [root, ...librariesOf(workspace, root)].find(
-    (each) => declaredVersion(workspace, each, name) !== null,
-  );
-  return declaring === undefined ? null : declaredVersion(workspace, declaring, name);
-}
-
-export function installedVersion(workspace: Workspace, root: string, name: string): Version | null {
-  for (const folder of foldersUp(root)) {
-    const version = toVersion(readJson(workspace, joinPath(folder, `node_modules/${name}/package.json`))['version']);
-    if (version !== null) return version;
-  }
-  return null;
-}
-
-function toVersion(range: unknown): Version | null {
-  const match = typeof range === 'string' ? /^[\^~>=v\s]*(\d+)(?:\.(\d+))?/.exec(range) : null;
-  return match === null ? null : [Number(match[1]), Number(match[2] ?? 0)];
-}
+import { findOldestVersion } from '../../workspace/versions.js';
 
 /** Compiler options, with those of the files that a tsconfig extends. */
 export interface Tsconfig {
@@ -98,7 +65,7 @@ export function findOldTarget(workspace: Workspace, root: string): Tsconfig | nu
   if (tsconfig === null) return null;
   const { target, module } = tsconfig.options;
   if (typeof target === 'string') return /^es[35]$/i.test(target) ? tsconfig : null;
-  const version = declaredVersion(workspace, root, 'typescript');
+  const version = findOldestVersion(workspace, root, 'typescript');
   const isDefault =
     tsconfig.isComplete &&
     version !== null &&

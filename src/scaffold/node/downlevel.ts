@@ -1,5 +1,5 @@
 import { ts } from '../../core/typescript.js';
-import { isBefore, type Version } from './compiler-settings.js';
+import { isBefore, type Version } from '../../core/version-range.js';
 import { applyTextEdits, type TextEdit } from './javascript/edits.js';
 
 /** A construct of the templates, the version of TypeScript that introduced it, and its older form. */

@@ -2,7 +2,7 @@ import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
-import { inheritedVersion } from './compiler-settings.js';
+import { findOldestVersion } from '../../workspace/versions.js';
 import type { Exported } from './entry.js';
 import { inLanguage } from './javascript/convert.js';
 import { placeWithImports } from './place.js';
@@ -18,7 +18,7 @@ export function canJoin(workspace: Workspace, service: ServiceConfig): boolean {
   const { orm, database, root } = service;
   if (!hasScopeFor(service) || database === null || database === 'sqlite') return false;
   if ((database === 'mongodb') !== (orm === 'mongoose' || dataLayerOf(service) === 'mongodb')) return false;
-  return orm !== 'mikro-orm' || (inheritedVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
+  return orm !== 'mikro-orm' || (findOldestVersion(workspace, root, '@mikro-orm/core')?.[0] ?? 7) < 7;
 }
 
 /** Returns `joinPool` and all that it imports. With it come the files that scopes load, so that they are of one version. */

@@ -1,8 +1,8 @@
 import type { Workspace } from '../../workspace/workspace.js';
-import { inheritedVersion, installedVersion } from './compiler-settings.js';
+import { findOldestVersion } from '../../workspace/versions.js';
 
 export function hasMongoose5(workspace: Workspace, root: string): boolean {
-  return (inheritedVersion(workspace, root, 'mongoose') ?? installedVersion(workspace, root, 'mongoose'))?.[0] === 5;
+  return findOldestVersion(workspace, root, 'mongoose')?.[0] === 5;
 }
 
 /** Mongoose 5 has the typings of version 3 of MongoDB's driver. */

@@ -1,11 +1,12 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { findRange } from '../../workspace/ranges.js';
+import { isBefore } from '../../core/version-range.js';
+import { findOldestVersion } from '../../workspace/versions.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { ClientSource } from './route-file.js';
 
 /** Before 0.3, TypeORM has `Connection` for `DataSource`, and no `withRepository`. */
 export function hasOldTypeorm(workspace: Workspace, { root }: Pick<ServiceConfig, 'root'>): boolean {
-  return /^\D*0\.[012]\b/.test(findRange(workspace, root, 'typeorm')?.range ?? '');
+  return isBefore(findOldestVersion(workspace, root, 'typeorm') ?? [1, 0], [0, 3]);
 }
 
 /** Returns one of the team's files, the types of the run time or a Nest token with the names of TypeORM 0.2. */

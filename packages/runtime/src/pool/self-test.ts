@@ -1,21 +1,19 @@
 // A join relies on private members of a library, which any version may change. So it is tried before the first scope writes.
-import { AsyncResource } from 'async_hooks';
-import { setTimeout } from 'timers';
+import { AsyncLocalStorage, AsyncResource } from 'async_hooks';
+import { setImmediate } from 'timers';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { isTestRun } from '../mocks.js';
 import { ScopeTransaction } from '../scope-transaction.js';
-import { createScope, frames, joins, runIn } from '../scope.js';
+import { createScope, joins, outside, runIn } from '../scope.js';
 import type { Frame, Joined } from '../scope.js';
 import { endsInTime } from './alone.js';
 import { enableAllAsyncHooks } from './bluebird.js';
 import { ignore, joined } from './pool.js';
-import type { PoolScope } from './pool.js';
+import type { Borrowed, Connection, Pool, PoolScope } from './pool.js';
 
 /** Starts a read as the service would. Returns null if the client has not connected yet. */
 export type TrialQuery = () => PromiseLike<unknown> | null;
 
-const settleMs = 50;
-const stopMessage = 'This query only tries the join of the outbox, and is not sent.';
 const notInScope = 'a query has not reached the scope that it was made in';
 const contextLost = 'a promise has lost the async context, as those of Bluebird do before 3.7';
 
@@ -67,50 +65,57 @@ function report(fault: string | null): void {
 
 /**
  * Resolves to what is wrong, or to null. Two queries run at once, since a shared queue gives both the context of the first.
- * They end at their scopes, so a join that works sends nothing to the database.
+ * They wait in their scopes for the verdict, so a join that works sends nothing to the database.
  */
 function findJoinFault(query: TrialQuery): Promise<string | null> | null {
-  const first = startTrial(query);
+  let conclude: (isSound: boolean) => void = ignore;
+  const verdict = new Promise<boolean>((resolve) => (conclude = resolve));
+  const first = startTrial(query, verdict);
   if (first === null) return null;
-  const second = startTrial(query) ?? first;
-  const classes = [Promise, first.promiseClass];
-  return Promise.all([first.fault, second.fault, ...classes.map(findContextFault)]).then(
-    (faults) => faults.reverse().find((fault) => fault !== null) ?? null,
-  );
+  const trials = [first, startTrial(query, verdict) ?? first];
+  const finding = (async (): Promise<string | null> => {
+    const ofPromises = (await findContextFault(Promise)) ?? (await findContextFault(first.promiseClass));
+    // If both queries have come to one scope, the other never hears of its own.
+    const firstFault = ofPromises ?? (await Promise.race(trials.map(({ fault }) => fault)));
+    return firstFault ?? (await Promise.all(trials.map(({ fault }) => fault))).find(Boolean) ?? null;
+  })();
+  void endsInTime(finding).then(async (isInTime) => {
+    for (const { frame } of trials) frame.scope.isOpen = false;
+    conclude(isInTime && (await finding) === null);
+  });
+  return finding;
 }
 
 interface Trial {
+  readonly frame: Frame;
   readonly fault: Promise<string | null>;
   readonly promiseClass: unknown;
 }
 
-function startTrial(query: TrialQuery): Trial | null {
+function startTrial(query: TrialQuery, verdict: Promise<boolean>): Trial | null {
   let judge: (fault: string | null) => void = ignore;
   const fault = new Promise<string | null>((resolve) => (judge = resolve));
-  let hasArrived = false;
-  const frame = createFrame(() => {
-    hasArrived = true;
-    // The library may try again for long.
-    setTimeout(judge, settleMs, null);
+  let arrivals = 0;
+  const frame = createFrame(async () => {
+    arrivals += 1;
+    // A library that cannot use what the scope returns has thrown by then.
+    setImmediate(() => judge(arrivals === 1 ? null : notInScope));
+    if (await verdict) throw new Error('This query only tries the join of the outbox, and is not sent.');
   });
+  // Most errors say nothing about the join, such as that of a client that is closed.
+  const onError = (error: unknown): void => {
+    const message = String(propertyOf(error, 'message'));
+    const isOfJoin = arrivals > 0 && message.endsWith('is not a function');
+    judge(isOfJoin ? `the library cannot use a scope's connection (${message})` : null);
+  };
   // As in a handler, `await` is what starts a query builder.
   const wait = async (result: PromiseLike<unknown>): Promise<void> => void (await result);
   return runIn(frame, () => {
     const result = attempt(query);
     if (result === null) return null;
-    wait(result).then(
-      () => judge(hasArrived ? null : notInScope),
-      (error: unknown) => judge(explainError(error, hasArrived)),
-    );
-    return { fault, promiseClass: propertyOf(result, 'constructor') };
+    wait(result).then(() => judge(arrivals > 0 ? null : notInScope), onError);
+    return { frame, fault, promiseClass: propertyOf(result, 'constructor') };
   });
-}
-
-/** Most errors say nothing about the join, such as that of a client that is closed. */
-function explainError(error: unknown, hasArrived: boolean): string | null {
-  if (hasArrived)
-    return error instanceof TypeError ? `the library rejects a scope's connection (${error.message})` : null;
-  return propertyOf(error, 'message') === stopMessage ? notInScope : null;
 }
 
 function attempt(query: TrialQuery): PromiseLike<unknown> | null {
@@ -121,30 +126,44 @@ function attempt(query: TrialQuery): PromiseLike<unknown> | null {
   }
 }
 
-/** Returns the frame of a scope that stops each query. */
-function createFrame(onArrival: () => void): Frame {
-  const stop = (): Promise<never> => {
-    onArrival();
-    return Promise.reject(new Error(stopMessage));
-  };
-  const stopping: PoolScope = {
+/**
+ * Returns the frame of a scope in which each query waits for `admit`. Where the context is lost, a request's query may come
+ * here too, so one that is admitted gets a connection of its own.
+ */
+function createFrame(admit: () => Promise<void>): Frame {
+  const waiting: PoolScope = {
     isQuiet: false,
     hasBegun: false,
     isBegunOn: () => false,
-    borrow: () => ({ lease: { isInTransaction: false, run: stop, release: ignore }, shared: { connect: stop } }),
-    meet: stop,
-    stepAside: stop,
+    borrow: (pool) => lendAfter(admit(), pool),
+    meet: admit,
+    stepAside: admit,
     markMessages: ignore,
   };
   const scope = createScope({ stage: 'dual-publish', events: [] }, new ScopeTransaction());
-  scope.joined = stopping as unknown as Joined;
+  scope.joined = waiting as unknown as Joined;
   return { scope, options: scope.options, parent: null, queue: { last: Promise.resolve() } };
+}
+
+function lendAfter<Real extends Connection>(admitted: Promise<void>, pool: Pool<Real>): Borrowed<Real> {
+  const real = admitted.then(() => outside(() => pool.acquire()));
+  let isReleased = false;
+  const release = (isBroken: boolean): void => {
+    if (!isReleased) real.then((connection) => connection.release(isBroken), ignore);
+    isReleased = true;
+  };
+  return {
+    lease: { isInTransaction: null, run: (_, send) => real.then(send), release },
+    shared: { connect: () => real },
+  };
 }
 
 async function findContextFault(promiseClass: unknown): Promise<string | null> {
   if (!hasMethod(promiseClass, 'resolve') || !hasMethod(promiseClass, 'all')) return null;
-  const keepsFrame = (frame: Frame): Promise<boolean> =>
-    runIn(frame, () => (promiseClass as PromiseConstructor).resolve().then(() => frames.getStore() === frame));
-  const kept = await Promise.all([createFrame(ignore), createFrame(ignore)].map(keepsFrame));
+  const values = new AsyncLocalStorage<number>();
+  const keepsValue = (value: number): Promise<boolean> =>
+    values.run(value, () => (promiseClass as PromiseConstructor).resolve().then(() => values.getStore() === value));
+  const kept = await Promise.all([1, 2].map(keepsValue));
+  values.disable();
   return kept.includes(false) ? contextLost : null;
 }
