@@ -1,6 +1,7 @@
 import { getOrMake } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
+import { isBuilt } from '../frontends/typescript/sources.js';
 import { type ModuleResolver } from '../ir/modules.js';
 import { filesIn, type Workspace } from '../workspace/workspace.js';
 import { parseOnce } from './edits.js';
@@ -19,6 +20,7 @@ export class Project {
   private readonly sources = new Map<string, ts.SourceFile | null>();
   private readonly texts = new Map<string, string | null>();
   private readonly mentions = new Map<string, readonly string[]>();
+  private listed: ReadonlySet<string> | undefined;
   /** The file behind a module specifier; null: external, or not there. */
   readonly resolve: ModuleResolver;
 
@@ -124,9 +126,11 @@ export class Project {
 
   /** Source files below a folder whose text contains a string. */
   filesMentioning(text: string, root = '.'): readonly string[] {
-    return getOrMake(this.mentions, `${root}\0${text}`, () =>
-      filesIn(this.workspace, root || '.').filter((file) => isSource(file) && this.text(file)?.includes(text)),
-    );
+    return getOrMake(this.mentions, `${root}\0${text}`, () => {
+      const listed = (this.listed ??= new Set(this.workspace.files()));
+      const isWritten = (file: string): boolean => isSource(file) && !isBuilt(file, listed);
+      return filesIn(this.workspace, root || '.').filter((file) => isWritten(file) && this.text(file)?.includes(text));
+    });
   }
 
   /** Version range of a dependency in the nearest manifest that has it; null when none has. */

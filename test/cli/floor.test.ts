@@ -208,6 +208,31 @@ describe('the package', () => {
   });
 });
 
+test("scan follows imports from the root of Babel's module-resolver", async () => {
+  const { run } = open(
+    {},
+    {
+      '.babelrc.js':
+        "module.exports = { plugins: [['module-resolver', { root: [path.resolve(__dirname, './src')] }]] };",
+      'src/store/index.js': "import { Pool } from 'pg';\nexport const pool = new Pool();\n",
+      'src/lend.js': handler
+        .replace("{ Pool } from 'pg'", "{ pool } from 'store'")
+        .replace('const pool = new Pool();', ''),
+    },
+  );
+  expect((await run('scan')).findings).toMatchObject([{ writes: [{ orm: 'pg' }] }]);
+});
+
+test('set-up takes no compiled file beside its source for a second pool', async () => {
+  const { run } = open(
+    {},
+    { 'tsconfig.json': { compilerOptions: { target: 'es2019' } }, 'src/lend.js': handler },
+    'ts',
+  );
+  const { files } = await run(migrate);
+  expect(files.filter(({ change }) => change === 'modified')).toMatchObject([{ path: 'src/lend.ts' }]);
+});
+
 describe('an image', () => {
   test.each([
     ['COPY package*.json ./\nRUN npm ci\nCOPY . .', ['COPY r.tgz ./']],

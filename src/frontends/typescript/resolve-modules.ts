@@ -54,7 +54,8 @@ export function moduleLinks(workspace: Workspace): ModuleLinks {
     const own =
       readPathConfig(workspace, posix.join(directory, 'tsconfig.json'), 0) ??
       readPathConfig(workspace, posix.join(directory, 'jsconfig.json'), 0) ??
-      nodePathOf(workspace, directory);
+      nodePathOf(workspace, directory) ??
+      findBabelRoot(workspace, directory);
     const result = own ?? (directory === top ? null : configOf(posix.join(directory, '..')));
     configs.set(directory, result);
     return result;
@@ -201,6 +202,16 @@ function nodePathOf(workspace: Workspace, directory: string): PathConfig | null 
   const folder = Object.values(toObject(scripts)).flatMap(
     (script) => /\bNODE_PATH=["']?([\w./-]+)/.exec(String(script))?.[1] ?? [],
   )[0];
+  return folder === undefined ? null : { base: posix.join(directory, folder), hasBaseUrl: true, paths: [] };
+}
+
+/** The same for the `root` of Babel's plugin `module-resolver`. Its configuration may be code, so this only looks at the text. */
+function findBabelRoot(workspace: Workspace, directory: string): PathConfig | null {
+  if (workspace.read(posix.join(directory, 'package.json')) === null) return null;
+  const root = /module-resolver['"],[^]*?\broot['"]?\s*:[^\]'"]*['"]([\w./-]+)['"]/;
+  const folder = ['.babelrc', '.babelrc.js', '.babelrc.json', 'babel.config.js', 'babel.config.json', 'package.json']
+    .map((name) => root.exec(workspace.read(posix.join(directory, name)) ?? '')?.[1])
+    .find((each) => each !== undefined);
   return folder === undefined ? null : { base: posix.join(directory, folder), hasBaseUrl: true, paths: [] };
 }
 

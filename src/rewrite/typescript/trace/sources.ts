@@ -5,6 +5,7 @@ import type { ts } from '../../../core/typescript.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { walk } from '../../../editing/ast.js';
 import { isSource, isTestFile, type Project } from '../../../editing/project.js';
+import { isBuilt } from '../../../frontends/typescript/sources.js';
 import type { Code } from './code.js';
 import { filesIn } from '../../../workspace/workspace.js';
 
@@ -19,9 +20,11 @@ export interface Source {
 const listedIn = oncePerObject(({ workspace }: Project) => new Set(workspace.files()));
 
 /** Returns a file's text. Null for a test, and for a file that is not a source file of the workspace. */
-const sourceAt = oncePerPair((project: Project, file: string): Source | null =>
-  isSource(file) && !isTestFile(file) && listedIn(project).has(file) ? { file, text: project.text(file) ?? '' } : null,
-);
+const sourceAt = oncePerPair((project: Project, file: string): Source | null => {
+  const listed = listedIn(project);
+  if (!isSource(file) || isTestFile(file) || !listed.has(file) || isBuilt(file, listed)) return null;
+  return { file, text: project.text(file) ?? '' };
+});
 
 const knownImports = oncePerObject((_: Project) => new Map<string, readonly string[]>());
 
