@@ -240,5 +240,5 @@ it('sets TypeORM 0.2 up in its own words', async () => {
   });
   const { patch } = await run('migration', 'outbox');
   expect(patch).toContain('inject: [getConnectionToken()]');
-  expect(patch).not.toMatch(/import .*DataSource/);
+  expect(patch).not.toMatch(/import .*\bDataSource\b/);
 });

@@ -182,7 +182,7 @@ test("'scan' and 'init' call Bull by its name, and the next step commits if 'ini
   expect(JSON.parse(readFileSync(path.join(cwd, 'outboxify.json'), 'utf8')).services[0].buses).toEqual(['bullmq']);
 });
 
-test("set-up warns if the project's compiler rejects the generated code", async () => {
+test("set-up warns if the project's compiler rejects more of a copy", async () => {
   // With these typings, a promise is no `PromiseLike`.
   const cwd = temporaryProject({
     ...withBull,
@@ -191,6 +191,8 @@ test("set-up warns if the project's compiler rejects the generated code", async 
     }),
     'node_modules/@types/odd/index.d.ts': 'interface PromiseLike<T> { odd: true }\n',
   });
+  // Before the install, so that the service has a copy and cannot take the package.
+  await outboxify(['migration', 'inbox', '--write'], { cwd });
   for (const name of ['typescript', 'knex', 'pg', '@types/node']) {
     mkdirSync(path.dirname(path.join(cwd, 'node_modules', name)), { recursive: true });
     symlinkSync(path.resolve('node_modules', name), path.join(cwd, 'node_modules', name));

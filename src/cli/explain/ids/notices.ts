@@ -135,6 +135,8 @@ export const notices: Readonly<Record<string, string>> = {
   'table-only': 'Only the table is generated for this stack, without the code that uses it.',
   'tables-of-others':
     "'tables' in outboxify.json applies to all services, and others already have code for it. Give this service a configuration of its own.",
+  tenants:
+    'The service switches its role or schema for each tenant. All tenants share one table, and each role needs rights on it.',
   'topic-name': "A route has no valid Kafka topic. A topic's name has only letters, digits, '.', '_' and '-'.",
   'traceparent-not-filled': "The PHP code leaves the column 'traceparent' empty. A trace context in a stamp is kept.",
   'transactions-hidden': 'The database user cannot see the transactions of others. Grant it pg_read_all_stats.',
