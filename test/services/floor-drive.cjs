@@ -44,6 +44,8 @@ const modes = {
   consume: ({ consume }) => consume((label) => console.log(`got ${label}`)),
 };
 
+// TypeORM would look for its settings beside the linked packages.
+process.env.APP_ROOT_PATH = process.cwd();
 setInterval(() => undefined, 1000);
 const service = require(path.resolve(entry));
 Promise.resolve(service.start())
