@@ -44,10 +44,6 @@ export async function lend(title: string) {
   await producer.send({ topic: 'lent', messages: [{ value: JSON.stringify({ title }) }] });
 }
 `;
-const onPg = handler(
-  "import { Pool } from 'pg';\nconst pool = new Pool();",
-  "pool.query('INSERT INTO loans VALUES ($1)', [title])",
-);
 const migrate = 'migration outbox --tool sql --write';
 
 describe('an old Mongoose', () => {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import mysql from 'mysql2/promise';
-import { describe, it, onTestFinished } from 'vitest';
-import { runOk } from '../release/command-line.js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { checkUrl } from '../../src/check/schema/check.js';
 import { expectProtection, type OldService, type Surroundings } from '../services/floor-kit.js';
 import { hasServers, onPostgres, withBull } from '../services/floor-postgres.js';
 import { service } from '../services/service.js';
@@ -159,7 +159,7 @@ describe.skipIf(!node.available || !server.available || !hasServers)('on Node 12
     const built = await buildWithRelay(old, surroundings);
     await expectProtection(built, surroundings);
     await expectOwnChecks(built, surroundings);
-    for (const command of ['check', 'status']) await runOk(built.root, [command, '--db', surroundings.database.url]);
+    expect((await checkUrl(surroundings.database.url)).problems).toEqual([]);
   });
 
   it.each([
