@@ -233,6 +233,14 @@ test('set-up takes no compiled file beside its source for a second pool', async 
   expect(files.filter(({ change }) => change === 'modified')).toMatchObject([{ path: 'src/lend.ts' }]);
 });
 
+test("set-up says where the outbox is if a variable names MongoDB's database", async () => {
+  const files = {
+    'package.json': { dependencies: { mongodb: '^3.6.0', bull: '*' } },
+    'src/lend.js': "exports.loans = new (require('mongodb').MongoClient)(process.env.URL).db(process.env.DB);\n",
+  };
+  expect(messages(await open({}, files).run('migration outbox'))).toContain("name another as 'database'");
+});
+
 describe('an image', () => {
   test.each([
     ['COPY package*.json ./\nRUN npm ci\nCOPY . .', ['COPY r.tgz ./']],

@@ -7,7 +7,9 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { expect, onTestFinished } from 'vitest';
 import { installKept } from '../../scripts/services/npm-packages.mjs';
-import { npm, run } from '../pack/install.js';
+import { packRuntime } from '../../src/workspace/pack-runtime.js';
+import { version } from '../../src/workspace/package.js';
+import { run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
 import { eventually } from './relay-kit.js';
@@ -102,7 +104,7 @@ export async function buildOldService(service: OldService, { node, database, env
 
 async function installRuntime(root: string): Promise<void> {
   if (!readFileSync(path.join(root, 'package.json'), 'utf8').includes('@outboxify/runtime')) return;
-  if (globSync('*.tgz', { cwd: root }).length === 0) await npm(['pack', path.resolve('packages/runtime')], root);
+  await packRuntime(root, `outboxify-runtime-${version()}.tgz`);
   const folder = 'node_modules/@outboxify/runtime';
   mkdirSync(path.join(root, folder), { recursive: true });
   const tarballs = globSync('*.tgz', { cwd: root });

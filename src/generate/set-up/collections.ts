@@ -41,7 +41,7 @@ const needsReplicaSet: Reason = {
 const severalDatabases: Reason = {
   code: 'several-databases',
   message:
-    "The code names several databases. Outbox and inbox are in the one of the connection string: where that is not meant, name another as 'database' in the file 'runtime-settings'.",
+    "The code names several databases, or one by a variable. Outbox and inbox are in the one of the connection string: where that is not meant, name another as 'database' in the file 'runtime-settings'.",
 };
 
 /** The collection with its indexes, by migrate-mongo where the project has it, else by a function beside the code; and the code of the step. */
@@ -80,7 +80,9 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
 
   const code = codeBeside(request, { dialect: 'mongodb', hasDelivery: isUpgrade || !hasOlderCode(request) });
   // Outbox and inbox have to be where the service's own collections are.
-  const [database, other] = databasesOf(request);
+  const { literals, hasVariable } = databasesOf(request);
+  const [database, other] = literals;
+  const isUnclear = other !== undefined || (database === undefined && hasVariable);
   const inDatabase = (text: string): string =>
     database === undefined || other !== undefined
       ? text
@@ -99,7 +101,7 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
     ],
     changes: changes.filter(isNew),
     followUps: [
-      ...(other === undefined || changes.length === 0 ? [] : [severalDatabases]),
+      ...(isUnclear && changes.length > 0 ? [severalDatabases] : []),
       ...(isThere || composesReplicaSet(workspace) ? [] : [needsReplicaSet]),
       ...('code' in code ? [code] : []),
     ],
@@ -115,8 +117,11 @@ export function planCollection(request: MigrationRequest): MigrationPlan {
 }
 
 /** How the code of the service names its databases: the literals of `client.db('shop')`. None: it uses the one of the address. */
-function databasesOf({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): readonly string[] {
-  if (service.orm !== 'mongodb') return [];
+function databasesOf({ workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>): {
+  readonly literals: readonly string[];
+  readonly hasVariable: boolean;
+} {
+  if (service.orm !== 'mongodb') return { literals: [], hasVariable: false };
   const own = workspace
     .files()
     .filter(
@@ -127,5 +132,8 @@ function databasesOf({ workspace, service }: Pick<MigrationRequest, 'workspace' 
         /\.[cm]?[jt]sx?$/.test(file),
     );
   const named = own.flatMap((file) => [...(workspace.read(file) ?? '').matchAll(/\.db\(\s*((['"])([\w-]+)\2)/g)]);
-  return [...new Map(named.map(([, literal = '', , name = '']) => [name, literal])).values()];
+  return {
+    literals: [...new Map(named.map(([, literal = '', , name = '']) => [name, literal])).values()],
+    hasVariable: own.some((file) => /\.db\(\s*[\w$`]/.test(workspace.read(file) ?? '')),
+  };
 }

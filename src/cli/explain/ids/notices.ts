@@ -119,7 +119,7 @@ export const notices: Readonly<Record<string, string>> = {
   'serializer-missing':
     'A Messenger transport cannot decode what the connector writes. Set its serializer, and deploy its workers before the connector starts.',
   'several-databases':
-    "The code names several MongoDB databases. The outbox and inbox are in that of the connection string, unless 'runtime-settings' names another.",
+    "The code names several MongoDB databases, or one by a variable. The outbox and inbox are in that of the connection string, unless 'runtime-settings' names another.",
   'several-migration-tools': "Several migration tools are in use. Name one with '--tool'.",
   'several-prisma-schemas':
     "Several Prisma schemas have a datasource. Name one in prisma.config.ts, or as 'prisma.schema' in package.json.",

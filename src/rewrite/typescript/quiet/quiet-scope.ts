@@ -60,7 +60,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 }
 
 function adviceFor({ isJoined }: Code): string {
-  return `This scope is one transaction, which an error rolls back. For one that changes nothing unless the process dies, run 'outboxify update ${isJoined ? '' : '--join '}--write' first.`;
+  return `This scope is one transaction, which an error rolls back${isJoined ? '' : ', and only a relay sends its event after a crash'}. For one that changes nothing unless the process dies, run 'outboxify update ${isJoined ? '' : '--join '}--write' first.`;
 }
 
 function withNote(result: CodemodResult, note: string): CodemodResult {
