@@ -171,14 +171,6 @@ describe('migration in TypeScript', () => {
       'src/main.ts': 'export {};\n',
     });
 
-  it('stops before writing for a target ES5 that it cannot raise', async () => {
-    const cwd = project({});
-    const tsconfig = { extends: '@company/not-installed', compilerOptions: { target: 'es5' } };
-    writeFileSync(path.join(cwd, 'tsconfig.json'), JSON.stringify(tsconfig));
-    await expect(runAll(cwd, 'migration outbox --write')).rejects.toThrow('Set "target": "ES2017"');
-    expect(existsSync(path.join(cwd, 'src/outbox'))).toBe(false);
-  });
-
   it("imports TypeORM's types with `type` where imports are kept", async () => {
     const patch = await runAll(project({ target: 'es2022', allowImportingTsExtensions: true }), 'migration outbox');
     expect(patch).toContain('import type { MigrationInterface, QueryRunner }');

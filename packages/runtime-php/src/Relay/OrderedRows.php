@@ -120,7 +120,7 @@ final class OrderedRows implements RowOrder
         }
     }
 
-    /** Returns the id and the aggregate of the first rows that neither wait nor follow a waiting row of their aggregate. */
+    /** Returns id and aggregate of the first rows that neither wait nor follow a waiting row of their aggregate. */
     private function findUnblocked(string $unsent, array $values, int $limit): array
     {
         $connection = $this->entityManager->getConnection();

@@ -3,8 +3,11 @@ import type { Database } from '../database.knex.js';
 import { find } from './kit.js';
 import type { Join, Opened } from './kit.js';
 
+/** Before 0.95, the module itself is the function. */
+const createKnex = 'default' in knexPackage ? knexPackage.default : knexPackage;
+
 export async function openDatabase(url: string, join: Join): Promise<Opened<Database>> {
   const client = url.startsWith('postgres') ? 'pg' : (await find('mysql2')) === null ? 'mysql' : 'mysql2';
-  const database = join(knexPackage.default({ client, connection: url }));
+  const database = join(createKnex({ client, connection: url }));
   return { database, close: () => database.destroy() };
 }

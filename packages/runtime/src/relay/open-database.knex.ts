@@ -2,6 +2,9 @@ import * as knexPackage from 'knex';
 import type { Database } from '../database.knex.js';
 import type { OpenDatabase } from './process.js';
 
+/** Before 0.95, the module itself is the function. */
+const createKnex = 'default' in knexPackage ? knexPackage.default : knexPackage;
+
 /** Knex prints what it also throws: the relay logs that. */
 const log = { warn: (): undefined => undefined, error: (): undefined => undefined };
 
@@ -15,12 +18,12 @@ export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
 function createForMysql(url: string): Database {
   try {
     return create('mysql2', url);
-  } catch {
+  } catch (error) {
+    if (!String(error).includes('mysql2')) throw error;
     return create('mysql', url);
   }
 }
 
 function create(client: string, url: string): Database {
-  // The default export is the one that Knex has in both module systems.
-  return knexPackage.default({ client, connection: url, pool: { min: 0, max: 2 }, log });
+  return createKnex({ client, connection: url, pool: { min: 0, max: 2 }, log });
 }
