@@ -119,12 +119,10 @@ test('the verdicts are cached until a file or an answer changes', async () => {
     writeFileSync(path.join(cwd, `.outboxify/answers/${at}.json`), JSON.stringify({ id, value: choices[0]?.value }));
   expect(await verdict()).toMatchObject({ possible: true, reasons: [{ code: 'no-outbox' }] });
 
-  // Only planning reads the compiler's target.
-  const setTarget = (target: string) =>
-    writeFileSync(path.join(cwd, 'tsconfig.json'), JSON.stringify({ compilerOptions: { target } }));
-  setTarget('ES2022');
+  // Only planning reads Node's version.
+  writeFileSync(path.join(cwd, '.nvmrc'), '22');
   const modern = await verdict();
-  setTarget('ES5');
+  writeFileSync(path.join(cwd, '.nvmrc'), '10');
   const old = await verdict();
   expect(old).not.toEqual(modern);
   expect(old).toEqual(await verdict('--no-cache'));

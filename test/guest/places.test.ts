@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
 import { findBrokerVariables } from '../../src/scaffold/node/broker-variables.js';
 import { defaultCodeStyle } from '../../src/scaffold/node/code-style.js';
-import { findOldSettings } from '../../src/scaffold/node/compiler-settings.js';
+import { listCompilerNeeds } from '../../src/scaffold/node/copy-limits.js';
 import { renderDeploymentFiles } from '../../src/scaffold/node/deployment.js';
 import { relayBuildStep, relayEntry } from '../../src/scaffold/node/relay-entry.js';
 import { renderTests } from '../../src/generate/update/legacy/flat-tests.js';
@@ -160,16 +160,16 @@ describe('settings that are too old', () => {
   it.each([
     [
       { 'tsconfig.json': { extends: './base.json' }, 'base.json': { compilerOptions: { target: 'ES5' } } },
-      ['target ES5'],
+      ['a target of ES2015'],
     ],
-    [{ ...typescript, 'tsconfig.json': {} }, ['no target']],
+    [{ ...typescript, 'tsconfig.json': {} }, ['a target of ES2015']],
     [{ ...typescript, 'tsconfig.json': { extends: '@tsconfig/node16/tsconfig.json' } }, []],
     [
       { 'package.json': { devDependencies: { typescript: '~3.9.0', '@types/node': '^12.0.0' } } },
       ['typescript 4.1', '@types/node 14.14'],
     ],
   ])('are named: %#', (files, expected) => {
-    const messages = findOldSettings(project({ 'src/main.ts': '', ...files }), single).map(({ message }) => message);
+    const messages = listCompilerNeeds(project({ 'src/main.ts': '', ...files }), single);
     expect(messages).toEqual(expected.map((text): unknown => expect.stringContaining(text)));
   });
 });

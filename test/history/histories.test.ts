@@ -84,8 +84,9 @@ describe('the migrations of several databases', () => {
   });
 
   it('are read as the SQL of each', () => {
+    const releasedInbox = sql('inbox', 'mysql').replace('varbinary(190)', 'varchar(190) COLLATE utf8mb4_0900_bin');
     const files = {
-      'db/mysql/1_a.sql': sql('outbox', 'mysql') + sql('inbox', 'mysql'),
+      'db/mysql/1_a.sql': sql('outbox', 'mysql') + releasedInbox,
       'db/sqlite/1_a.sql': sql('outbox', 'sqlite') + sql('inbox', 'sqlite'),
       'db/postgres/1_a.sql': sql('outbox') + sql('inbox'),
     };

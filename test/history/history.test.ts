@@ -47,7 +47,7 @@ describe('the migrations of a project, played as text', () => {
     const [problem] =
       historyProblems(
         memoryWorkspace({
-          'migrations/1_a.sql': made,
+          'migrations/1_a.sql': made.replace('varbinary(190)', 'varchar(190) COLLATE utf8mb4_0900_bin'),
           'migrations/2_b.sql': 'ALTER TABLE inbox CONVERT TO CHARACTER SET utf8mb4;',
         }),
         tables,

@@ -50,7 +50,10 @@ export function run(
 
 /** Runs npm, which has to succeed, and returns its standard output. */
 export async function npm(args: readonly string[], cwd: string): Promise<string> {
-  const { code, stdout, stderr } = await run('npm', args, { cwd });
+  const first = await run('npm', args, { cwd });
+  // npm's cache may know a package's latest version, and not yet that of its dependency.
+  const isStale = first.stderr.includes('ETARGET');
+  const { code, stdout, stderr } = isStale ? await run('npm', [...args, '--no-prefer-offline'], { cwd }) : first;
   expect(code, stderr).toBe(0);
   return stdout;
 }
