@@ -1,4 +1,4 @@
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,9 +18,12 @@ const [mongodb, prisma] = await Promise.all([service('mongodb'), service('prisma
 
 type Stack = readonly [OrmId, 'postgresql' | 'mariadb' | 'mongodb', 'cjs' | 'esm', InstalledTool?];
 
-function place([orm, database, language, tool]: Stack): string {
+function place([orm, database, language, tool]: Stack, hasPostgresJs = false): string {
   const style = { language, importExtension: language === 'esm' ? '.js' : '', quotes: 'single' } as const;
-  const files = renderApart({ orm, database }, { style, isJoined: tool !== 'mikro-orm-7' });
+  const files = renderApart(
+    { orm, database },
+    { style: { ...style, hasPostgresJs }, isJoined: tool !== 'mikro-orm-7' },
+  );
   const root = temporaryProject({
     'package.json': JSON.stringify({ type: language === 'esm' ? 'module' : 'commonjs' }),
     ...Object.fromEntries(files.map(({ file, content }) => [file, content])),
@@ -135,4 +138,18 @@ describe("the check on a team's database", () => {
     const result = await check(place(['pg', 'postgresql', 'cjs']), '', { DATABASE_URL: 'not an address' });
     expect(result).toEqual({ code: 2, text: expect.stringContaining('Set OUTBOX_TEST_DATABASE_URL') as string });
   });
+});
+
+// Its queries are promises of a class that nobody else can make.
+it.skipIf(!isHere.postgresql)('the join of Postgres.js passes its self-test, which sends no statement', async () => {
+  const script = `const { joinPool } = require('./source/outbox/runtime/join');
+    const { withOutbox } = require('./source/outbox/runtime/scope');
+    const sql = joinPool(require('postgres')(process.env.URL, { debug: (_, text) => console.log(text) }));
+    console.error = console.log;
+    withOutbox({ stage: 'dual-publish', events: [], quiet: true }, async () => await sql\`select 2\`).then(() => sql.end());`;
+  const [cwd, { url }] = [place(['drizzle', 'postgresql', 'cjs'], true), await migrated('postgresql')];
+  const env = { URL: url };
+  const printed = execFileSync(process.execPath, ['-e', script], { cwd, env, encoding: 'utf8', timeout: 120_000 });
+  // The client's own query for types is indented.
+  expect(printed.match(/^\S.*/gm)).toEqual(['select 2']);
 });

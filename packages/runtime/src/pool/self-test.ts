@@ -161,9 +161,12 @@ function lendAfter<Real extends Connection>(admitted: Promise<void>, pool: Pool<
 async function findContextFault(promiseClass: unknown): Promise<string | null> {
   if (!hasMethod(promiseClass, 'resolve') || !hasMethod(promiseClass, 'all')) return null;
   const values = new AsyncLocalStorage<number>();
-  const keepsValue = (value: number): Promise<boolean> =>
-    values.run(value, () => (promiseClass as PromiseConstructor).resolve().then(() => values.getStore() === value));
-  const kept = await Promise.all([1, 2].map(keepsValue));
+  const keepsValue = async (value: number): Promise<boolean> =>
+    await values.run(value, () =>
+      (promiseClass as PromiseConstructor).resolve().then(() => values.getStore() === value),
+    );
+  // A query of Postgres.js is a promise whose class cannot make others. That says nothing about the join.
+  const kept = await Promise.all([1, 2].map((value) => keepsValue(value).catch(() => true)));
   values.disable();
   return kept.includes(false) ? contextLost : null;
 }
