@@ -62,6 +62,8 @@ export async function createDatabase(engine: Engine, serverUrl: string): Promise
     rows: async (table) =>
       (await query(`SELECT * FROM ${table} ORDER BY ${table === 'inbox' ? 'consumer' : 'id'}`)).map((row) => ({
         ...row,
+        // MySQL has bytes there.
+        ...('consumer' in row ? { consumer: String(row['consumer']) } : {}),
       })),
     async reset(id = 'seed') {
       await query(

@@ -81,7 +81,7 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
       'knex',
       'postgresql',
       'parallel-transactions',
-      'if (delay <= 0) return',
+      /if \(delay <= 0\)\s+return/,
       'return',
       expect.any(String),
     ],

@@ -153,3 +153,19 @@ it.skipIf(!isHere.postgresql)('the join of Postgres.js passes its self-test, whi
   // The client's own query for types is indented.
   expect(printed.match(/^\S.*/gm)).toEqual(['select 2']);
 });
+
+it.skipIf(!isHere.postgresql)('the join passes its self-test behind a queue of one query at a time', async () => {
+  const script = `const { joinPool } = require('./source/outbox/runtime/join');
+    const { withOutbox } = require('./source/outbox/runtime/scope');
+    const pool = joinPool(new (require('pg').Pool)({ connectionString: process.env.URL }));
+    console.error = console.log;
+    pool.connect().then(async (client) => {
+      pool.query = (...args) => client.query(...args);
+      await withOutbox({ stage: 'dual-publish', events: [] }, async () => await pool.query('SELECT 2'));
+      client.release();
+      await pool.end();
+    });`;
+  const [cwd, { url }] = [place(['pg', 'postgresql', 'cjs']), await migrated('postgresql')];
+  const options = { cwd, env: { URL: url }, encoding: 'utf8', timeout: 120_000 } as const;
+  expect(execFileSync(process.execPath, ['-e', script], options)).toBe('');
+});

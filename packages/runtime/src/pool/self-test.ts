@@ -3,6 +3,7 @@ import { AsyncLocalStorage, AsyncResource } from 'async_hooks';
 import { setImmediate } from 'timers';
 import { hasMethod, propertyOf } from '../driver-types.js';
 import { isTestRun } from '../mocks.js';
+import { isTraceOn } from '../scope-trace.js';
 import { ScopeTransaction } from '../scope-transaction.js';
 import { createScope, joins, outside, runIn } from '../scope.js';
 import type { Frame, Joined } from '../scope.js';
@@ -22,13 +23,13 @@ const noRequest = new AsyncResource('OutboxSelfTest');
 // It stays usable, and Jest no longer takes it for an open handle.
 noRequest.emitDestroy();
 
-/** Has the first scope try the join with this query. Not in tests, whose mocks would answer it. */
+/** Has the first scope try the join with this query. Not in tests, whose mocks would answer it, nor under `prove`. */
 export function tryBeforeFirstScope(query: TrialQuery): void {
   enableAllAsyncHooks();
   if (joins.selfTest !== undefined) return;
   joins.startSelfTest = () => {
     enableAllAsyncHooks();
-    if (isTestRun || process.env['NODE_ENV'] === 'test') return void delete joins.startSelfTest;
+    if (isTestRun || process.env['NODE_ENV'] === 'test' || isTraceOn()) return void delete joins.startSelfTest;
     const finding = noRequest.runInAsyncScope(() => findJoinFault(query));
     if (finding === null) return;
     delete joins.startSelfTest;
@@ -79,10 +80,12 @@ function findJoinFault(query: TrialQuery): Promise<string | null> | null {
     const firstFault = ofPromises ?? (await Promise.race(trials.map(({ fault }) => fault)));
     return firstFault ?? (await Promise.all(trials.map(({ fault }) => fault))).find(Boolean) ?? null;
   })();
-  void endsInTime(finding).then(async (isInTime) => {
+  void finding.then((fault) => {
     for (const { frame } of trials) frame.scope.isOpen = false;
-    conclude(isInTime && (await finding) === null);
+    conclude(fault === null);
   });
+  // A service that takes one query at a time lets the second go only after the first.
+  void endsInTime(finding).then(() => conclude(false));
   return finding;
 }
 

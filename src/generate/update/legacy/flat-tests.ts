@@ -60,10 +60,10 @@ export function renderTests(
       content: up === '' ? written : written.replaceAll(/(from ['"])\.\/(?!test-database)/g, `$1${up}/`),
     };
   };
-  const files = [
-    place(`relay/${variantOf('open-database.ts', service)}`, 'test-database.ts'),
-    place(`${templates[role]}-test.ts`, path.posix.basename(file)),
-  ];
+  // TypeORM's relay opens the database through a module that a folder without a relay lacks.
+  const opener =
+    service.orm === 'typeorm' ? 'typeorm-test-database.ts' : `relay/${variantOf('open-database.ts', service)}`;
+  const files = [place(opener, 'test-database.ts'), place(`${templates[role]}-test.ts`, path.posix.basename(file))];
   // Vitest cannot be required; it compiles the imports of a test itself.
   const isImported = style.language === 'cjs' && files.some(({ content }) => /from ['"]vitest/.test(content));
   return inLanguage(files, isImported ? { ...style, language: 'esm' } : style);
