@@ -34,7 +34,7 @@ interface Transaction {
   afterCommit(hook: (transaction: unknown) => unknown): unknown;
 }
 
-const trialOptions = { transaction: null, logging: false, retry: { max: 1 } };
+const trialOptions: object = { transaction: null, logging: false, retry: { max: 1 } };
 const ownCheckout = { useMaster: true };
 /** By the options of a real checkout, which its hooks get. */
 const tracedCheckouts = new WeakMap<object, Trace>();
