@@ -1,5 +1,6 @@
 // What a project needs so that git and its image have the tarball of the run time's package.
 import path from 'node:path';
+import { usualLineEnd } from '../../core/line-ends.js';
 import { findDockerfile, type Instruction } from '../../workspace/dockerfile.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
@@ -28,7 +29,7 @@ export function listNewTarballs(changes: readonly Change[]): string[] {
 function unignore(workspace: Workspace, file: string, pattern: string): Change[] {
   const before = workspace.read(file) ?? '';
   if (!/^\uFEFF?(?:\*\*\/|\/)?\*+(?:\.tgz)?\s*$/m.test(before) || before.includes(`!${pattern}`)) return [];
-  const end = lineEndOf(before);
+  const end = usualLineEnd(before);
   return [{ file, before, after: `${before}${before.endsWith('\n') ? '' : end}!${pattern}${end}` }];
 }
 
@@ -47,7 +48,7 @@ function copyIntoImage(workspace: Workspace, home: string, name: string): Change
       return line === null ? [] : [{ at: instruction.start, line }];
     }),
   );
-  const end = lineEndOf(before);
+  const end = usualLineEnd(before);
   const after = lines.reduceRight((text, { at, line }) => text.slice(0, at) + line + end + text.slice(at), before);
   return lines.length === 0 ? [] : [{ file, before, after }];
 }
@@ -68,8 +69,4 @@ function toCopyOfTarball({ keyword, rest }: Instruction, folders: readonly strin
     target.replace(/(?<=^|\/)package\.json$/, '').replace(/\/$/, '') || (target.startsWith('/') ? '' : '.');
   // ADD would unpack it.
   return ['COPY', ...flags, joinPath(path.posix.dirname(source), name), `${folder}/`].join(' ');
-}
-
-function lineEndOf(text: string): string {
-  return text.includes('\r\n') ? '\r\n' : '\n';
 }
