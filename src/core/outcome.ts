@@ -37,6 +37,9 @@ export interface Choice {
  */
 export type Protection = 'all-writes' | 'last-write' | 'gap';
 
+/** The protection of each message of a handler, by the id of its finding. */
+export type Protections = Readonly<Record<string, Protection>>;
+
 /** A file that does not exist yet. */
 export interface NewFile {
   readonly file: string;
@@ -54,13 +57,15 @@ export type CodemodResult =
       readonly unresolvedRouteIn?: string | undefined;
       /** The answers that the edits rest on. */
       readonly answers?: Readonly<Record<string, string>>;
-      /** Set by a rewrite to dual-publish. */
+      /** Set by a rewrite to dual-publish: the weakest of its messages. */
       readonly protection?: Protection;
+      readonly protections?: Protections | undefined;
     }
   | {
       readonly kind: 'blocked';
       /** What the rewrite gives with the recommended answers, if only questions are open. */
       readonly protection?: Protection;
+      readonly protections?: Protections | undefined;
       /** The answers that were used so far, if only questions are open. */
       readonly answers?: Readonly<Record<string, string>>;
       /** Empty if answers to the questions are all that is missing. */

@@ -1,7 +1,7 @@
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/finding.js';
-import type { CodemodResult, Protection, Question, Reason } from '../core/outcome.js';
+import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
 import type { Change } from '../workspace/sink.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -35,6 +35,7 @@ export interface Prepared {
   readonly answers?: Readonly<Record<string, string>>;
   /** What a crash can leave after a rewrite to dual-publish. */
   readonly protection?: Protection | undefined;
+  readonly protections?: Protections | undefined;
   readonly codemod: string | null;
   readonly followUps: readonly string[];
   /** Whether types could be checked. */
@@ -207,6 +208,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     codemod,
     answers: result.answers ?? {},
     protection: result.protection,
+    protections: result.protections,
     followUps: [...result.followUps, ...noteUnresolvedRoute(result.unresolvedRouteIn)],
     typesChecked: verification.typesChecked,
   };
@@ -255,6 +257,7 @@ export interface RewritePreview {
   readonly questions?: readonly Question[];
   readonly snippet?: string;
   readonly protection?: Protection | undefined;
+  readonly protections?: Protections | undefined;
   readonly needsNoOutbox?: true;
   /** Unified diff; empty when it is not possible. */
   readonly patch: string;
@@ -268,7 +271,8 @@ export function previewRewrite(input: RewriteInput, finding: Finding, wishes: Re
   const to = (subject ?? finding).stage === 'legacy' ? 'dual-publish' : 'outbox-only';
   const { result, codemod } = planRewrite(findings, to, contextFor(input, finding.handler.file, wishes));
   const shown = preview(input.workspace, result, finding.handler);
-  return codemod === PLAIN_TRANSACTION ? { ...shown, needsNoOutbox: true } : shown;
+  if (codemod === PLAIN_TRANSACTION) return { ...shown, needsNoOutbox: true };
+  return 'protections' in result ? { ...shown, protections: result.protections } : shown;
 }
 
 /** What giving a subscriber its inbox would do. Planned, not verified. */

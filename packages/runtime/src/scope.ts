@@ -32,8 +32,8 @@ export interface ScopeOptions {
   readonly send?: SendMode | Readonly<Record<string, SendMode>>;
   /** With a joined pool: nothing is rolled back, and each message is stored, committed and sent where the work publishes it. */
   readonly quiet?: boolean;
-  /** What `scan` and `status` report of a quiet scope that protects less than all writes. The run time does not read it. */
-  readonly protection?: 'last-write' | 'gap';
+  /** What `scan` and `status` report of a quiet scope that protects less than all writes, or of each of its types. The run time does not read it. */
+  readonly protection?: 'last-write' | 'gap' | Readonly<Record<string, 'all-writes' | 'last-write' | 'gap'>>;
   /** In a quiet scope: lets the writes after the first message commit by themselves, or all writes. */
   readonly holds?: 'until-send' | 'none';
   /** In a quiet scope at `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */

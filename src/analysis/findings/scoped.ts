@@ -7,10 +7,11 @@ import {
   type SafePublish,
   type StoredEvent,
   type Write,
+  findEventName,
 } from '../../core/finding.js';
 import type { Protection } from '../../core/outcome.js';
 import { isWithin, sideOf, type Span } from '../../core/place.js';
-import { withSeparateWrites } from '../../core/protection.js';
+import { weakestOf, withSeparateWrites } from '../../core/protection.js';
 import { hasJoinedPool, type JoinsAtPool } from './joined-pools.js';
 import type { ScopeCall, ScopeCalls } from '../models/libraries/scope-calls.js';
 
@@ -101,14 +102,22 @@ function isDecoratorOf(scope: Span, method: Span): boolean {
 
 /** Returns what a quiet scope states, or less if the code shows that: a write may have moved out of it since. */
 function protectionOf(
-  { handler, writes }: Finding,
+  { handler, publish, writes }: Finding,
   scope: ScopeCall,
   joinsAtPool: JoinsAtPool,
 ): Protection | undefined {
   const earlier = writes.filter(({ order }) => order !== 'after');
   const held = earlier.filter((write) => holds(scope, write) && joinsAtPool(handler.file, write));
-  if (scope.protection === undefined || held.length === earlier.length) return scope.protection;
-  return held.length === 0 || scope.protection === 'gap' ? 'gap' : 'last-write';
+  const stated = findStatedFor(publish, scope) ?? scope.protection;
+  if (stated === undefined || held.length === earlier.length) return stated;
+  return held.length === 0 || stated === 'gap' ? 'gap' : 'last-write';
+}
+
+/** A type is the event's name or its destination, with a suffix if another route had taken that. */
+function findStatedFor(publish: Publish, { protectionByType }: ScopeCall): Protection | undefined {
+  const names = [findEventName(publish), publish.destination].filter((name) => name !== null);
+  const own = [...(protectionByType ?? [])].filter(([type]) => names.some((name) => `${type}.`.startsWith(`${name}.`)));
+  return weakestOf(own.map(([, protection]) => protection));
 }
 
 function holds(scope: ScopeCall, effect: Publish | Write): boolean {

@@ -2,7 +2,7 @@ import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { brokerFindingOf, type Finding, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
-import { oncePerObject } from '../../core/memo.js';
+import { getOrMake, oncePerObject } from '../../core/memo.js';
 import type { RewriteVerdict } from '../../plan/checklist.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 import { classFile } from '../../scaffold/common/php-layout.js';
@@ -13,7 +13,7 @@ import type { CommandContext } from '../context.js';
 import { isDatabaseOpen } from '../init/database.js';
 import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
 import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
-import type { Reason } from '../../core/outcome.js';
+import type { Protections, Reason } from '../../core/outcome.js';
 import type { RewriteInput } from '../../rewrite/engine/context.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { planEntry } from '../../scaffold/node/entry.js';
@@ -25,6 +25,8 @@ export interface Preview extends RewriteVerdict {
   /** Unified diff; empty when it is not possible. */
   readonly patch: string;
 }
+
+type HandlerPreview = Preview & { readonly protections?: Protections | undefined };
 
 export type PreviewOf = (finding: Finding) => Preview;
 
@@ -69,8 +71,8 @@ export async function createPreview(
   };
   const setUpRefusalsOf = await expectSetUp({ workspace, config }, 'outbox');
   /** One rewrite takes all findings of a handler. */
-  const known = new Map<string, Preview>();
-  const previewOf = (finding: Finding): Preview => {
+  const known = new Map<string, HandlerPreview>();
+  const previewOf = (finding: Finding): HandlerPreview => {
     const service = serviceOf(services, finding.handler.file);
     expectJoin(service);
     const { needsNoOutbox = false, ...planned } = previewRewrite(
@@ -105,9 +107,9 @@ export async function createPreview(
   return (finding) => {
     const isShared = isPhp(finding.handler.file) || brokerFindingOf(analysis.result.findings, finding) !== undefined;
     const key = isShared ? keyOf(finding) : finding.id;
-    const found = known.get(key) ?? previewOf(finding);
-    known.set(key, found);
-    return found;
+    const { protections, ...found } = getOrMake(known, key, () => previewOf(finding));
+    const protection = found.protection === undefined ? undefined : protections?.[finding.id];
+    return protection === undefined ? found : { ...found, protection };
   };
 }
 

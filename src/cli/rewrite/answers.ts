@@ -93,7 +93,7 @@ function assertAnswersFit(
 function noteUnused(given: Answers, prepared: Prepared): Prepared {
   const notes = Object.entries(given)
     .filter(([id]) => prepared.changes.length > 0 && prepared.answers?.[id] === undefined)
-    .filter(([id, value]) => kindOf(id) !== 'gap' || value !== 'as-is')
+    .filter(([id, value]) => kindOf(id) !== 'gap' || value === 'close')
     .map(
       ([id, value]) =>
         `Answer ${id}=${value} was not used: this rewrite has no such id, or does not offer that choice for it. Check it against the defaults taken.`,

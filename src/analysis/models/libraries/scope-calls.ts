@@ -25,6 +25,8 @@ export interface ScopeCall {
   readonly handsOverExit: boolean;
   /** Set only with `quiet: true`: the `protection` option, or else `all-writes`. */
   readonly protection?: Protection | undefined;
+  /** Set if that option states one for each type. `protection` is then `gap`. */
+  readonly protectionByType?: ReadonlyMap<string, Protection> | undefined;
   /** For a scope in a loop: the span of the calls in one iteration. */
   readonly round?: Span | undefined;
 }
@@ -81,6 +83,7 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
         stage: textOf(fieldOf(first, 'stage')),
         events,
         protection: protectionOf(call.fact.args[0], first),
+        protectionByType: protectionByTypeOf(first),
       };
       // Insert before the callback runs, so that an outer scope precedes nested ones in the map.
       scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
@@ -136,6 +139,7 @@ export function noteDecoratedScope(state: InterpreterState, { file, home }: Fram
     events,
     handsOverExit: false,
     protection: protectionOf(decorator.args[0], options),
+    protectionByType: protectionByTypeOf(options),
   });
   if (mayKeep(options)) keeping.set(spanKey(span), span);
 }
@@ -187,7 +191,16 @@ function protectionOf(source: Expression | undefined, options: Value): Protectio
   const quiet = source?.kind === 'object' ? source.properties.find(({ name }) => name === 'quiet')?.value : undefined;
   const stated = textOf(fieldOf(options, 'protection'));
   if (quiet?.kind !== 'boolean' || !quiet.value) return undefined;
+  if (protectionByTypeOf(options) !== undefined) return 'gap';
   return stated === 'gap' || stated === 'last-write' ? stated : 'all-writes';
+}
+
+function protectionByTypeOf(options: Value): ScopeCall['protectionByType'] {
+  const stated = fieldOf(options, 'protection');
+  if (stated.kind !== 'object') return undefined;
+  const toProtection = (text: string | null): Protection =>
+    text === 'all-writes' || text === 'last-write' ? text : 'gap';
+  return new Map([...stated.fields].map(([type, value]) => [type, toProtection(textOf(value))]));
 }
 
 function mayKeep(options: Value): boolean {

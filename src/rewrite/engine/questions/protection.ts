@@ -1,11 +1,32 @@
 /** What the owner is asked and told about the protection of a handler, in both languages. */
-import type { Protection } from '../../../core/outcome.js';
-import type { Decision } from '../verdict.js';
+import type { Choice, Protection } from '../../../core/outcome.js';
+import { questionId, type Decision } from '../verdict.js';
 
 const MAX_LISTED_CALLS = 5;
 
-/** `calls` describes the outside calls that stand between the last write and the publish. `other` explains any other cause. */
-export function gapQuestion(id: string, calls: readonly string[], other: string | null = null): Decision {
+/** A function of a library whose effect outboxify does not know. */
+export interface LibraryCall {
+  readonly library: string;
+  readonly name: string;
+}
+
+export const ONLY_READS = 'only-reads';
+
+/** Returns the id under which the answer `only-reads` is kept for the whole project. */
+export function libraryReadId({ library, name }: LibraryCall): string {
+  return questionId('gap', library, name);
+}
+
+/**
+ * `calls` describes the outside calls that stand between the last write and the publish. `other` explains any other cause.
+ * `libraryCalls` is set if nothing else is in the way.
+ */
+export function gapQuestion(
+  id: string,
+  calls: readonly string[],
+  other: string | null = null,
+  libraryCalls: readonly LibraryCall[] = [],
+): Decision {
   const rest = calls.length - MAX_LISTED_CALLS;
   const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
   const cause =
@@ -22,9 +43,23 @@ export function gapQuestion(id: string, calls: readonly string[], other: string 
         value: 'close',
         text: 'All writes and messages share one transaction, and you say for each call whether it runs inside that or after the commit. This changes what the handler does.',
       },
+      ...(libraryCalls.length === 0 ? [] : [offerDeclaration(libraryCalls)]),
     ],
     recommended: { value: 'as-is', reason: 'It changes nothing that the handler does.' },
   };
+}
+
+function offerDeclaration(calls: readonly LibraryCall[]): Choice {
+  const names = calls.map(({ library, name }) => `'${name}' of ${library}`).join(', ');
+  return {
+    value: ONLY_READS,
+    text: `This only reads your database or computes, and reaches nothing else: ${names}. There is no gap then. The answer is kept for every handler of the project.`,
+  };
+}
+
+/** Returns the refusal of a scope that has a gap and withdraws a failed send. `gap` and `withdrawal` are sentences. */
+export function describeUseless(gap: string, withdrawal: string, move: string): string {
+  return `A scope would save the event neither in a crash nor in an outage. ${gap} And your code has to get the error of a failed send: ${withdrawal} ${move}`;
 }
 
 /** `place` describes the first protected write of `last-write`, or the first call in a `gap`. */

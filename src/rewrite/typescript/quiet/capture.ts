@@ -1,4 +1,5 @@
 /** Writes the captures of a quiet scope, and returns its options. */
+import { weakestOf } from '../../../core/protection.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
 import { renderEvents } from '../captured/options.js';
@@ -17,16 +18,20 @@ import { isPlainFunction } from '../trace/package-publish.js';
 import { describe, fileOf, isUnder, type ExternalStep, type Step } from '../trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import type { Draft } from './draft.js';
-import { planFailedSends } from './failed-sends.js';
+import { planFailedSends, type FailedSend } from './failed-sends.js';
 import type { Send } from './sends.js';
 import type { Part } from './spans.js';
 
 export interface QuietScope {
   readonly events: readonly ScopeEvent[];
+  readonly failedSend: FailedSend;
   renderOptions(isDecorator: boolean): string;
 }
 
-export function writeScope(state: ScopeState, { draft, protection, findings }: Part): QuietScope {
+const IN_TRANSACTION: FailedSend = { option: 'withdraw: true', cause: 'it rolls your transaction back.' };
+
+export function writeScope(state: ScopeState, part: Part): QuietScope {
+  const { draft, findings } = part;
   const { edits, verdict, span } = state;
   const { commits, isInOuterTransaction, notice } = draft;
   const sendsFirst = mustSendFirst(draft);
@@ -57,7 +62,7 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
   const mayRollBack =
     !sends.some((send) => send.isInTransaction) &&
     findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
-  const failedSend = keepsPhantoms || mayRollBack ? 'withdraw: true' : planFailedSends(state, sends);
+  const failedSend = keepsPhantoms || mayRollBack ? IN_TRANSACTION : planFailedSends(state, sends);
   writeCaptures(state, blocks);
   checkFound(state);
   const events = planEvents(state, modes);
@@ -76,19 +81,34 @@ export function writeScope(state: ScopeState, { draft, protection, findings }: P
     deferred.length === events.length ? 'true' : `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
   const fields = [
     'quiet: true',
-    ...(protection === 'all-writes' ? [] : [`protection: ${quoted(style, protection)}`]),
+    ...(part.protection === 'all-writes' ? [] : [`protection: ${renderProtection(state, part, events)}`]),
     ...(commits.holds === 'all' || (commits.holds === 'none' && !hasQueries)
       ? []
       : [`holds: ${quoted(style, commits.holds)}`]),
     ...(sendsFirst ? ['sendFirst: true'] : []),
     ...(deferred.length === 0 ? [] : [`defer: ${types}`]),
-    failedSend,
+    failedSend.option,
     ...(isInOuterTransaction || keepsPhantoms ? [`inTransaction: ${String(!keepsPhantoms)}`] : []),
   ];
   return {
     events,
+    failedSend,
     renderOptions: (isDecorator) => `{ ${[...renderEvents(events, style, isDecorator), ...fields].join(', ')} }`,
   };
+}
+
+/** States the protection of each event if only some have a gap. */
+function renderProtection({ edits, span }: ScopeState, part: Part, events: readonly ScopeEvent[]): string {
+  const { style } = edits.set.open(fileOf(span.fn));
+  const byType = events.map(({ route, steps }) => ({
+    type: route.type,
+    protection: weakestOf(steps.map((step) => part.protections.get(step))) ?? part.protection,
+  }));
+  const isMixed = part.protection === 'gap' && byType.some(({ protection }) => protection !== 'gap');
+  const calls = [...part.protections.keys()].map(({ call }) => call);
+  if (!isMixed || !edits.hasFeature('oneOutcome', calls)) return quoted(style, part.protection);
+  const keyOf = (type: string): string => (/^[A-Za-z_]\w*$/.test(type) ? type : quoted(style, type));
+  return `{ ${byType.map(({ type, protection }) => `${keyOf(type)}: ${quoted(style, protection)}`).join(', ')} }`;
 }
 
 function getsStandIn({ isDeferred, isSynchronous, isInTransaction }: Send): boolean {

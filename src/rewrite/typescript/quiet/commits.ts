@@ -222,6 +222,7 @@ function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): bool
   );
   return (
     isIdempotent ||
+    !ts.isCallExpression(step.node) ||
     !runsWith(step, send.step) ||
     calleeFunctions(code, step.node).some((fn) => findIn(fn, checks) !== undefined)
   );

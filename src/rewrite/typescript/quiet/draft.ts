@@ -24,7 +24,9 @@ import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '
 import { rangeOf, type ExternalStep } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
+import { withoutDeclaredReads } from './declared-reads.js';
 import { findMovableNotice } from './moves.js';
+import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacle } from './obstacles.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
@@ -49,11 +51,13 @@ export interface Draft {
 }
 
 /** What a span does. Drafts share it if they differ only in the writes that they hold. */
-interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'sends' | 'isInOuterTransaction'> {
+interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'isInOuterTransaction'> {
   readonly tracers: readonly Tracer[];
   /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
-  readonly plans: Map<boolean, Pick<Draft, 'commits' | 'coverage'> | Refusal>;
+  readonly plans: Map<boolean, Plan | Refusal>;
 }
+
+type Plan = Pick<Draft, 'sends' | 'commits' | 'coverage'>;
 
 /** `findings` list only the writes that the scope is to hold. Returns null if they are not statements of one function. */
 export type DraftScope = (findings: HandlerFindings) => Draft | null;
@@ -115,38 +119,44 @@ function readSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: H
     verdict,
     edits,
   } as const;
-  const state = { ...base, steps: withSharedState({ ...base, steps }) };
+  const known = withNamedQueriesInPlace(withoutDeclaredReads(code, steps));
+  const state = { ...base, steps: withSharedState({ ...base, steps: known }) };
   const isInOuterTransaction = hasOuterTransaction(span, findings);
-  const together = planSends(state, isInOuterTransaction, true);
+  return { state, span, traced, isInOuterTransaction, tracers, plans: new Map() };
+}
+
+/** A send waits for a later one only so that both commit with the write. */
+function chooseSends({ state, isInOuterTransaction }: SpanReading, hasWrites: boolean): readonly Send[] {
+  const together = planSends(state, isInOuterTransaction, hasWrites);
   // A call before which no commit fits would overtake a deferred send.
   const isOvertaken =
     together.some(({ isDeferred }) => isDeferred) && planCommits(state, together, false, true).stuck.length > 0;
-  const sends = isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
-  return { state, span, traced, sends, isInOuterTransaction, tracers, plans: new Map() };
+  return isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
 }
 
 function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
-  const { span, traced, sends, isInOuterTransaction, plans } = reading;
+  const { span, traced, isInOuterTransaction, plans } = reading;
   const state = { ...reading.state, findings };
   const hasWrites = findings.some(({ writes }) => writes.length > 0);
   const moved = new Verdict(state.code.context.answers);
   if ('list' in span) checkMovable(span, moved);
-  const planFor = (own: ScopeState): Pick<Draft, 'commits' | 'coverage'> => {
+  const planFor = (own: ScopeState, sends: readonly Send[]): Plan => {
     const commits = planCommits(own, sends, hasWrites);
-    return { commits, coverage: findCoverage(own, sends, commits) };
+    return { sends, commits, coverage: findCoverage(own, sends, commits) };
   };
   const plan = getOrMake(plans, hasWrites, () => {
     try {
-      return planFor(state);
+      return planFor(state, chooseSends(reading, hasWrites));
     } catch (error) {
       if (error instanceof Refusal) return error;
       throw error;
     }
   });
   if (plan instanceof Refusal) throw plan;
+  const { sends } = plan;
   const notice = findMovableNotice(state, sends, plan.coverage.gaps);
   const own = notice === null ? state : { ...state, steps: state.steps.filter((step) => step !== notice) };
-  const { commits, coverage } = notice === null ? plan : planFor(own);
+  const { commits, coverage } = notice === null ? plan : planFor(own, sends);
   const obstacle = hasWrites ? findObstacle(own, traced, commits, moved) : null;
   return { state: own, span, traced, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }

@@ -16,27 +16,28 @@ import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect } from './compensation.js';
 import type { Send } from './sends.js';
 
-/** The option that a scope gets. */
-type FailedSendOption = 'recover: true' | 'withdraw: true';
+/** The option that a scope gets. With `withdraw`, `cause` says why the code has to get the error. */
+export type FailedSend =
+  { readonly option: 'recover: true' } | { readonly option: 'withdraw: true'; readonly cause: string };
 
 const WITHOUT_RECOVERY =
   "Until the service has recovery, a failed send is withdrawn from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.";
 
 /** Wraps the calls of publishers that have to see the error, and tells the owner the outcome. */
-export function planFailedSends(state: ScopeState, sends: readonly Send[]): FailedSendOption {
+export function planFailedSends(state: ScopeState, sends: readonly Send[]): FailedSend {
   const { edits, verdict } = state;
   const stops = new Map(sends.map((send) => [send, findStop(state, send)]));
   const cause = findCause(state, stops);
   if (cause !== null) {
     verdict.notes.add(`A failed send is withdrawn from the outbox, and your code gets its error, as today: ${cause}`);
-    return 'withdraw: true';
+    return { option: 'withdraw: true', cause };
   }
   for (const node of stops.values()) {
     if (node === null) continue;
     edits.wrap(node, 'sendAs', `${quoted(edits.set.open(fileOf(node)).style, 'recovered')}, () => `);
   }
   verdict.notes.add(hasRecovery(state) ? OUTAGE_FAILS_NO_REQUEST : WITHOUT_RECOVERY);
-  return 'recover: true';
+  return { option: 'recover: true' };
 }
 
 function hasRecovery({ code: { context } }: ScopeState): boolean {

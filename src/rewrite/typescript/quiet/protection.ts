@@ -1,6 +1,6 @@
 /** States what a crash can leave of a span's work. */
 import type { Protection } from '../../../core/outcome.js';
-import { SEVERAL_WRITES } from '../../../core/protection.js';
+import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { hasWritingHook } from '../rules/hooks.js';
 import { isUndoneWith } from '../rules/query-rules.js';
@@ -11,8 +11,19 @@ import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from '
 import { findCommitBetween } from './deferral.js';
 import type { Send } from './sends.js';
 
-export interface Coverage {
+export interface MessageCoverage {
+  readonly send: Send;
   readonly protection: Protection;
+  readonly gaps: readonly Level[];
+  /** True if it follows a write of the span on every path. */
+  readonly hasLastWrite: boolean;
+}
+
+export interface Coverage {
+  /** The weakest of its messages. */
+  readonly protection: Protection;
+  /** Those that announce a write. */
+  readonly messages: readonly MessageCoverage[];
   /** The steps between a last write and its publish at which the write is committed already. */
   readonly gaps: readonly Level[];
   /** True if each publish follows a write of the span on every path. Earlier writes cannot be the last one then. */
@@ -32,22 +43,28 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
   const events = sends.every(({ step }) => isInFailurePath(step))
     ? sends
     : sends.filter(({ step }) => !isInFailurePath(step));
-  const gaps = events.flatMap((send) => findGaps(state, sends, send, commits));
+  const followsCommit = (send: Send): boolean => {
+    const isEarlier = (step: Step): boolean => precedes(steps, step, send.step);
+    const isLoose = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
+    return (
+      indexOf(steps).writes.all.some((write) => isLoose(write) && isEarlier(write)) ||
+      commits.afterUnseen.some(isEarlier) ||
+      barriers.some((barrier) => isEarlier(barrier) && !followsSend(state, sends, barrier)) ||
+      !followsOneWrite(state, sends, send)
+    );
+  };
+  const messages = events.map((send): MessageCoverage => {
+    const gaps = findGaps(state, sends, send, commits);
+    const hasLastWrite = send.isInTransaction || lastWriteOf(send) !== undefined;
+    if (gaps.length > 0) return { send, gaps, hasLastWrite, protection: 'gap' };
+    return { send, gaps, hasLastWrite, protection: followsCommit(send) ? 'last-write' : 'all-writes' };
+  });
   const [first] = events;
-  const hasLastWrites = events.every((send) => send.isInTransaction || lastWriteOf(send) !== undefined);
-  const isLoose = (write: QueryStep): boolean =>
-    !writes.includes(write) && !isInFailurePath(write) && events.some(({ step }) => precedes(steps, write, step));
-  const isSplit =
-    indexOf(steps).writes.all.some(isLoose) ||
-    commits.afterUnseen.some((barrier) => events.some(({ step }) => precedes(steps, barrier, step))) ||
-    barriers.some((barrier) =>
-      events.some(({ step }) => precedes(steps, barrier, step) && !followsSend(state, sends, barrier)),
-    ) ||
-    !events.every((send) => followsOneWrite(state, sends, send));
   return {
-    protection: gaps.length > 0 ? 'gap' : isSplit ? 'last-write' : 'all-writes',
-    gaps: [...new Set(gaps)],
-    hasLastWrites,
+    protection: weakestOf(messages.map(({ protection }) => protection)) ?? 'all-writes',
+    messages,
+    gaps: [...new Set(messages.flatMap(({ gaps }) => gaps))],
+    hasLastWrites: messages.every(({ hasLastWrite }) => hasLastWrite),
     start: (first && lastWriteOf(first)) ?? writes[0],
   };
 }

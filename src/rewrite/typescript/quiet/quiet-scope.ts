@@ -1,11 +1,19 @@
 /** The default rewrite to dual-publish. Unless the process dies, the handler does what it did before. */
-import type { CodemodResult } from '../../../core/outcome.js';
-import type { Place } from '../../../core/place.js';
+import type { CodemodResult, Protection } from '../../../core/outcome.js';
+import { isSameSpan, type Place } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { supports } from '../../../scaffold/api-level.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
-import { describeOtherGap, describeProtection, gapQuestion } from '../../engine/questions/protection.js';
+import {
+  describeOtherGap,
+  describeProtection,
+  describeUseless,
+  gapQuestion,
+  libraryReadId,
+  ONLY_READS,
+  type LibraryCall,
+} from '../../engine/questions/protection.js';
 import { publishFirstQuestion } from '../../engine/questions/sends.js';
 import { kindOf } from '../../engine/questions/kinds.js';
 import { guarded } from '../../engine/refusal.js';
@@ -18,12 +26,10 @@ import { hasIdInBody } from '../rules/id-place.js';
 import { checkReplicaSet } from '../rules/mongodb-rules.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import { Code } from '../trace/code.js';
-import { findChain, isInvocation } from '../trace/queries.js';
 import { anchorsOf } from '../trace/span.js';
-import { describe, levelsOf, type Level } from '../trace/trace.js';
-import { writeScope } from './capture.js';
-import type { Draft } from './draft.js';
-import { mayTimeOut } from './outside.js';
+import { describe, levelsOf, rangeOf, type Level } from '../trace/trace.js';
+import { writeScope, type QuietScope } from './capture.js';
+import { listLibraryCalls } from './gaps.js';
 import { chooseParts, isEarlier, type Part } from './spans.js';
 import { findCatchWithEffects } from './compensation.js';
 
@@ -101,12 +107,17 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
   if (parts.length === 0) refuseSpan(findings, verdict);
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
   const worst = parts.filter((part) => part.protection === protection);
-  const gaps = worst.flatMap(({ draft }) => draft.coverage.gaps.map((gap) => ({ gap, cause: causeOf(draft, gap) })));
-  const calls = [...new Set(gaps.flatMap(({ gap, cause }) => (cause === null ? describe(gap.node) : [])))];
+  const gaps = worst.flatMap((part) => part.gaps);
+  const calls = [...new Set(gaps.flatMap(({ node, cause }) => (cause === null ? describe(node) : [])))];
   const obstacle = worst.find((part) => part.obstacle !== null)?.obstacle ?? null;
   const cause =
     gaps.find((each) => each.cause !== null)?.cause ?? (obstacle && `The write has to commit by itself. ${obstacle}`);
-  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, calls, cause));
+  const libraryCalls = obstacle === null ? listLibraryCalls(gaps) : [];
+  if (libraryCalls.length > 0 && verdict.answerTo(gapId) === ONLY_READS)
+    return planQuietly(withDeclarations(code, gapId, libraryCalls), fn, findings, gapId);
+  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, calls, cause, libraryCalls));
+  for (const [id, value] of Object.entries(code.context.answers))
+    if (value === ONLY_READS && id !== gapId && id.split(':').length === 3) verdict.answered[id] = value;
   const scopes = parts.map((part) => {
     const state = { ...part.draft.state, verdict, edits };
     checkPart(part, verdict);
@@ -116,23 +127,55 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
     checkCallers(state);
     return { state, span: part.draft.span, onError: null, ...writeScope(state, part) };
   });
+  refuseUseless(parts, scopes, cause, verdict);
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   for (const note of verdict.reasons.length > 0 ? [] : bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   const [start = fn] = worst.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
   const place = protection === 'gap' ? calls[0] : describe(start);
   const stated = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
-  return finishScopes({ code, findings, verdict, edits }, scopes, stated, protection);
+  const result = finishScopes({ code, findings, verdict, edits }, scopes, stated, protection);
+  const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
+  return hasProtection ? { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) } : result;
 }
 
-/** Explains a gap that is a read or a send, and no outside call. */
-function causeOf({ sends, state: { code } }: Draft, gap: Level): string | null {
-  if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
-    return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;
-  const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
-  if (send === undefined || send.lostWork !== null) return null;
-  if (send.isPhantom || send.isInTransaction)
-    return `${describe(gap.node)} has to be sent inside your transaction, as today: ${send.isPhantom ? "the code goes on with the broker's answer or error" : 'it precedes every query of the scope'}.`;
-  return `${describe(gap.node)} has to be sent before the next message is stored, because the code can tell its result or its error.`;
+/** Replaces the handler's answer `only-reads` with one for each function, which serves the whole project. */
+function withDeclarations({ context }: Code, gapId: string, calls: readonly LibraryCall[]): Code {
+  const others = Object.entries(context.answers).filter(([id]) => id !== gapId);
+  const declared = calls.map((call) => [libraryReadId(call), ONLY_READS] as const);
+  return new Code({ ...context, answers: Object.fromEntries([...others, ...declared]) }, true);
+}
+
+/** Returns the protection of each finding, by its id. */
+function listProtections({ findings, protection, protections }: Part): readonly (readonly [string, Protection])[] {
+  return findings.map(({ id, publish }) => {
+    const own = [...protections].filter(([{ call }]) => isSameSpan(publish.span, rangeOf(call)));
+    const isOnPath = (step: Level): boolean =>
+      publish.path.every(({ span }) => levelsOf(step).some(({ node }) => isSameSpan(rangeOf(node), span)));
+    const onPath = own.filter(([step]) => isOnPath(step));
+    return [id, weakestOf((onPath.length > 0 ? onPath : own).map(([, each]) => each)) ?? protection];
+  });
+}
+
+/** With a gap, a crash loses the event. With `withdraw`, an outage does. */
+function refuseUseless(
+  parts: readonly Part[],
+  scopes: readonly QuietScope[],
+  cause: string | null,
+  verdict: Verdict,
+): void {
+  const withdrawals = scopes.flatMap(({ failedSend }) => ('cause' in failedSend ? failedSend.cause : []));
+  const protectsAny = parts.some(({ protections }) => [...protections.values()].some((each) => each !== 'gap'));
+  const [withdrawal] = withdrawals;
+  const [send] = parts.flatMap(({ draft }) => draft.sends);
+  if (withdrawal === undefined || send === undefined || withdrawals.length < scopes.length || protectsAny) return;
+  const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null);
+  const publish = describe(levelsOf(send.step).at(-1)?.node ?? send.step.call);
+  const gap = call === undefined ? (cause ?? '') : `The write has to commit before ${describe(call.node)}.`;
+  const move =
+    call === undefined
+      ? `Move ${publish} to directly after the commit of its write.`
+      : 'Move that call before the write, or after the publish.';
+  verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
 }
 
 /** A scope that holds no write has only these refusals left: its code cannot move, or may never reach its publish. */

@@ -48,7 +48,7 @@ export function planReleasedScopes(
     ? traceRewritten(findings, edits, code, verdict)
     : null;
   const sends = state?.steps.filter(isPublish).map((step) => readSend(state, step, false, false)) ?? [];
-  const quietOption = state === null ? null : planFailedSends(state, sends);
+  const quietOption = state === null ? null : planFailedSends(state, sends).option;
   for (const options of scopes) {
     const option = hasOption(options, 'quiet') ? quietOption : null;
     const last = options.properties.at(-1) ?? options;

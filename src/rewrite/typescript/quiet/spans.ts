@@ -3,23 +3,32 @@ import { transactionsOf, type Finding, type TransactionSite, type Write } from '
 import { groupBy } from '../../../core/group.js';
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
+import { weakestOf } from '../../../core/protection.js';
 import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Refusal } from '../../../editing/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
+import { checkMovable } from '../captured/wrap.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import type { Code } from '../trace/code.js';
 import { anchorsOf, covers, findPassingOf } from '../trace/span.js';
-import { rangeOf } from '../trace/trace.js';
+import { isPublish, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
 import { createDrafter, type Draft, type DraftScope } from './draft.js';
+import { explainGaps, type Gap } from './gaps.js';
+import { runsWith } from './order.js';
+import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
 export interface Part {
   /** With all of their writes. */
   readonly findings: HandlerFindings;
   readonly draft: Draft;
+  /** The weakest of its messages. */
   readonly protection: Protection;
+  /** Of the messages that announce a write. */
+  readonly protections: ReadonlyMap<PublishStep, Protection>;
+  readonly gaps: readonly Gap[];
   /** Why the last write is outside the scope, if it is. */
   readonly obstacle: string | null;
 }
@@ -46,7 +55,77 @@ export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindi
     if (part === null) return null;
     parts.push(part);
   }
+  return parts.flatMap((part) => splitAtGap(code, fn, part) ?? part);
+}
+
+/** How much of the handler's writes a scope holds. */
+type Held = 'all' | 'later-ones' | 'none';
+
+function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
+  const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
+    if (held === 'all') return protection;
+    return held === 'later-ones' && hasLastWrite && protection !== 'gap' ? 'last-write' : 'gap';
+  };
+  const { messages, gaps } = draft.coverage;
+  const protections = new Map(messages.map((each) => [each.send.step, protectionOf(each)]));
+  const protection = weakestOf([...protections.values()]) ?? (held === 'all' ? 'all-writes' : 'gap');
+  return { findings, draft, protection, protections, gaps: explainGaps(draft, gaps), obstacle };
+}
+
+/**
+ * Behind a gap, a message gains nothing from a scope around the write. Returns a scope for the write with the publishes before
+ * the gap, and one around each later publish alone. Null if the part is better left whole.
+ */
+function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] | null {
+  if (part.protection !== 'gap' || isAboutTransaction(part) || !isOnOneDatabase(part.draft)) return null;
+  const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
+  const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
+  const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));
+  const isLost = ({ send, gaps }: MessageCoverage): boolean => gaps.some((gap) => runsWith(gap, send.step));
+  const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
+  const protectedCount = part.protections.size - withGap.length;
+  const gained = (head?.protections.size ?? 0) - protectedCount;
+  // Where a run can skip the call in the way, the whole scope protects that run.
+  const protectsSomeRuns = part.draft.commits.writes.length > 0 && !withGap.every(isLost);
+  if (gained < 0 || (gained === 0 && protectsSomeRuns)) return null;
+  const parts = head === null ? [] : [head];
+  for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
+    const draft = createDrafter(code, fn)(withWrites(findings, () => false));
+    if (draft === null || !canStandAlone(draft)) return null;
+    const alone = { ...toPart(findings, draft, 'none', part.obstacle), gaps: part.gaps };
+    if (parts.some((each) => overlap(each, alone))) return null;
+    parts.push(alone);
+  }
   return parts;
+}
+
+function isAboutTransaction({ findings, draft }: Part): boolean {
+  const isPending = findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
+  return isPending || draft.sends.some(({ isInTransaction, isPhantom }) => isInTransaction || isPhantom);
+}
+
+/** Returns how many of the first publishes may be free of a gap. An obstacle can lie behind any of them. */
+function countCandidates(fn: FunctionNode, part: Part, publishes: readonly HandlerFindings[]): number {
+  if (part.obstacle !== null) return Math.min(publishes.length - 1, MAX_STARTS);
+  const withGap = [...part.protections].filter(([, protection]) => protection === 'gap');
+  const firstGap = Math.min(...withGap.map(([step]) => levelsOf(step).at(-1)?.node.end ?? 0));
+  return publishes.filter(([first]) => endOf(fn, first) < firstGap).length;
+}
+
+/** Returns the scope of as many of these publishes as have no gap. */
+function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly HandlerFindings[]): Part | null {
+  for (let count = publishes.length; count > 0; count -= 1) {
+    const [findings] = toList(publishes.slice(0, count).flat());
+    const head = findings === undefined ? null : choosePart(code, fn, findings);
+    if (head !== null && head.protection !== 'gap') return head;
+  }
+  return null;
+}
+
+function canStandAlone({ span, state, commits }: Draft): boolean {
+  const verdict = new Verdict({});
+  if ('list' in span) checkMovable(span, verdict);
+  return verdict.reasons.length === 0 && commits.stuck.length === 0 && state.steps.some(isPublish);
 }
 
 function toList([first, ...rest]: readonly Finding[]): readonly HandlerFindings[] {
@@ -61,7 +140,7 @@ function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings, draft
   const { draft } = tryFrom(code, fn, findings, -1, draftScope);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
-  return isQuiet && isOnOneDatabase(draft) ? { findings, draft, protection: 'all-writes', obstacle: null } : null;
+  return isQuiet && isOnOneDatabase(draft) ? toPart(findings, draft, 'all', null) : null;
 }
 
 /** An earlier write on another pool is no matter for a scope that begins after it. */
@@ -85,15 +164,14 @@ function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Pa
     if (obstacle !== null && tried.draft?.commits.writes.length === 0) continue;
     if (tried.draft === null || obstacle !== null) break;
     best = tried.draft;
-    const { protection, hasLastWrites } = best.coverage;
     const isWhole = start === starts.at(-1) || findings.every((each) => holdsAll(code, fn, each, tried.draft));
-    if (isWhole) return { findings, draft: best, protection, obstacle };
-    if (hasLastWrites)
-      return { findings, draft: best, protection: protection === 'gap' ? 'gap' : 'last-write', obstacle };
+    if (isWhole) return toPart(findings, best, 'all', null);
+    if (best.coverage.hasLastWrites) break;
   }
-  const draft = best ?? draftScope(withWrites(findings, () => false));
+  if (best !== null) return toPart(findings, best, 'later-ones', obstacle);
+  const draft = draftScope(withWrites(findings, () => false));
   // A message that precedes all writes has nothing to commit with.
-  return draft === null ? null : { findings, draft, protection: starts.length === 0 ? 'all-writes' : 'gap', obstacle };
+  return draft === null ? null : toPart(findings, draft, starts.length === 0 ? 'all' : 'none', obstacle);
 }
 
 function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft | null): boolean {

@@ -2,10 +2,12 @@
 import { oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import { decoratorNames, findIn, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
+import { decoratorNames, findIn, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
 import { questionId, Verdict, type Decision } from '../../engine/verdict.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import { methodOf } from '../trace/external-calls.js';
+import { isUnresolved } from '../trace/inferred-queries.js';
 import { flowOf } from '../trace/flow.js';
 import { findInSources, oncePerService, sourcesWith, type Source } from '../trace/sources.js';
 import {
@@ -133,6 +135,7 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const effects = hooks
     .flatMap((hook) => stepsOf(code, hook))
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
+    .filter((step) => !runsOnlySql(code, step))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
   const cacheChanges = hooks.flatMap((hook) => findCacheChangesIn(code, hook));
   const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
@@ -145,7 +148,23 @@ export function hasWritingHook(state: PlanState, writes: readonly QueryStep[]): 
   const write = writes.find((each) => !hasOrmTransaction(each));
   if (write === undefined) return false;
   const hooks = narrowHooks(state, findHooks(state, write.orm), hookNames);
-  return hooks.some((hook) => stepsOf(state.code, hook).some(isWrite));
+  return hooks.some((hook) => stepsOf(state.code, hook).some((step) => isWrite(step) || runsOnlySql(state.code, step)));
+}
+
+/** The names under which ORMs hand a hook their connection or model. */
+const HOOK_HANDLE =
+  /^(?:[\w$]+[?!]?\.)*(?:manager|entityManager|em|queryRunner|connection|dataSource|transaction|trx|knex|sequelize|constructor|\$?model)[?!]?[.(]/;
+
+/** True for `event.manager.query(…)` and the like, where a function is given a handle whose type the source does not show. */
+function runsOnlySql(code: Code, step: Step): boolean {
+  const isOnHandle = (call: ts.Node): boolean => {
+    const text = call.getText();
+    const isGiven = text.startsWith('this.') || findVariable(call, /^[\w$]*/.exec(text)?.[0] ?? '') !== null;
+    return (
+      isGiven && isUnresolved(code.resolved(call)) && HOOK_HANDLE.test(text) && !/\.(?:emit|send|publish)/.test(text)
+    );
+  };
+  return step.kind === 'external' && (step.parts ?? [step.node]).every(isOnHandle);
 }
 
 /** TypeORM's `save` runs its hooks inside a transaction of its own. */
@@ -194,10 +213,26 @@ function toHookQuestion(code: Code, node: ts.Node, what: string): Decision {
 /** Finds the service's after-commit hooks, such as `runOnTransactionCommit`. Omits Sequelize's `afterCommit`, which our runtime defers. */
 const findCommitHooks = oncePerService((code, _: null) => {
   const names = /\b(?:afterTransactionCommit|runOnTransaction(?:Commit|Complete)|executionPromise)\b/;
-  return findInSources(code, names, ts.isIdentifier).filter(
-    ({ text, parent }) => names.test(text) && !ts.isImportSpecifier(parent) && !ts.isBindingElement(parent),
-  );
+  return findInSources(code, names, ts.isIdentifier).filter((name) => names.test(name.text) && registersHook(name));
 });
+
+/** False for a name that is only imported, declared in a type, or tested for. */
+function registersHook(name: ts.Identifier): boolean {
+  const { parent } = name;
+  if (ts.isImportSpecifier(parent) || ts.isBindingElement(parent)) return false;
+  if (ts.findAncestor(name, (node) => ts.isTypeElement(node) || ts.isTypeNode(node)) !== undefined) return false;
+  if (name.text !== 'executionPromise') return true;
+  const { kind, node, isStarted } = useOf(ts.isPropertyAccessExpression(parent) ? parent : name);
+  return isStarted || kind !== 'value' || !isTested(node);
+}
+
+function isTested({ parent }: ts.Node): boolean {
+  if (ts.isCallExpression(parent)) return parent.expression.getText() === 'Boolean';
+  if (ts.isBinaryExpression(parent)) return !isAssignment(parent);
+  return [ts.isPrefixUnaryExpression, ts.isTypeOfExpression, ts.isIfStatement, ts.isConditionalExpression].some(
+    (test) => test(parent),
+  );
+}
 
 /** Whether a hook or validator catches the error of a query, which then needs a savepoint. */
 export function catchesQueryError(state: PlanState, functions: readonly ts.Node[]): boolean {

@@ -305,7 +305,8 @@ export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: Step, s
   const open = controls.before(step).at(-1);
   if (open?.action !== 'transaction' || positionOf(open) > positionOf(write)) return false;
   // A batch holds what is written in it. A transaction without a callback lasts until its commit.
-  const isBatch = ts.isCallExpression(open.node) && open.node.arguments.some(ts.isArrayLiteralExpression);
+  const hasList = ts.isCallExpression(open.node) && open.node.arguments.some(ts.isArrayLiteralExpression);
+  const isBatch = hasList || open.orm.id === 'prisma';
   return isBatch
     ? isUnder(write, open) && isUnder(step, open)
     : [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
@@ -354,7 +355,7 @@ function checkCovered(state: PlanState): void {
     steps.some(isWrite) && (background.some((call) => leadsTo(call, write)) || isDeferredAlready(code, write));
   for (const write of runs.filter((each) => !followsCommit(each))) {
     const { transaction, file, line, orm } = write;
-    const matching = queries.filter(({ node }) => isWithin(write.span, rangeOf(node)));
+    const matching = queries.filter(({ node, madeAt = node }) => isWithin(write.span, rangeOf(madeAt)));
     if (matching.length === 0 && verdict.reasons.length === 0)
       verdict.refuse(
         'no-codemod',

@@ -1,12 +1,20 @@
 /** Facts about a function's syntax that the tracer needs and that do not depend on the call path. Memoized across findings. */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
+import { decoratorsOf, findIn, isAssignment, isFunctionNode, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { outlineOf } from '../../../editing/outline.js';
 import { isNewPromise } from './bluebird.js';
 import { callbackKind, continuesPromise } from './callbacks.js';
 import { oncePerView } from './code.js';
-import { externalRole, isAssertion, isInProcess, isListValue, methodOf } from './external-calls.js';
+import {
+  externalRole,
+  isAssertion,
+  isInProcess,
+  isListValue,
+  isLogging,
+  isTelemetry,
+  methodOf,
+} from './external-calls.js';
 import { effectOfCall, findPackage } from './outside-effects.js';
 import { findChain, isInvocation } from './queries.js';
 import { isRejection } from './uses.js';
@@ -69,6 +77,13 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
       (!hasEffects && isListValue(node) && effectOfCall(code, node) === 'unknown'));
   return { asserts: isAssertion(node), usual: isLocal ? null : role, hasEffects, runnable };
 });
+
+/** True for a function that does nothing but log or measure. */
+export function onlyLogs({ body }: FunctionNode): boolean {
+  const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && (isLogging(node) || isTelemetry(node));
+  const changesState = (node: ts.Node): boolean => ts.isBinaryExpression(node) && isAssignment(node);
+  return body !== undefined && actionsIn(body).every(isLog) && findIn(body, changesState) === undefined;
+}
 
 export const readDecorators = oncePerObject((fn: FunctionNode) => ({
   isTransactional: decoratorsOf(fn).some((each) => each.getText() === '@Transactional()'),

@@ -7,7 +7,7 @@ import { methodOf } from './external-calls.js';
 import { isRow } from './models.js';
 import { sourcesWith } from './sources.js';
 import { describe, type QueryStep } from './trace.js';
-import { useOf } from './uses.js';
+import { isContinuation, useOf } from './uses.js';
 import { questionId, type Verdict } from '../../engine/verdict.js';
 import { modelQuestion } from '../../engine/questions/databases.js';
 
@@ -26,6 +26,10 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const callee = unwrap(node.expression);
   if (orm !== undefined && ts.isPropertyAccessExpression(callee) && isOnJoinedSql(code, node))
     return { kind: 'query', node, orm, action: 'write', root: callee.expression, enlistment: 'pool', isLazy: true };
+  if (orm?.id === 'knex' && code.isJoined && isUnresolved(resolved) && isQueryOfRow(node)) {
+    const action = OBJECTION_WRITES.test(node.getText()) ? 'write' : 'read';
+    return { kind: 'query', node, orm, action, root: callee, enlistment: 'pool', isLazy: true };
+  }
   if (orm?.modelMethods?.test(methodOf(node)) !== true || !ts.isPropertyAccessExpression(callee)) return null;
   if (resolved === undefined || !isUnresolved(resolved)) return null;
   const root = callee.expression;
@@ -50,6 +54,21 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   // The receiver still needs `enlist`. 'no' is the user's answer that it is not a model.
   if (!isPlainPath(root) || verdict.answerTo(modelQuestionId(code, root)) === 'no') return null;
   return { ...step, enlistment: 'needed', isInferred: true };
+}
+
+const OBJECTION_WRITES = /\.(?:insert|upsert|patch|update|del|(?:un)?relate|increment|decrement)\w*\(/;
+
+/** Only Objection's rows have these methods, so the type of the receiver need not be known. */
+function isQueryOfRow(call: ts.CallExpression): boolean {
+  const { kind, isStarted } = useOf(call);
+  if (kind !== 'awaited' && kind !== 'returned' && !isStarted) return false;
+  for (let link: ts.Expression = call; ts.isCallExpression(link);) {
+    if (/^\$(?:query|relatedQuery|fetchGraph|loadRelated)$/.test(methodOf(link))) return true;
+    const callee = unwrap(link.expression);
+    if (!ts.isPropertyAccessExpression(callee) || isContinuation(callee.name.text)) return false;
+    link = unwrap(callee.expression);
+  }
+  return false;
 }
 
 /** True for a call on an object of unknown origin. The analysis names the module 'database' for a row whose model it has lost track of. */

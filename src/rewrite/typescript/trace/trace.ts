@@ -69,6 +69,8 @@ export interface QueryStep extends Level {
   readonly isLazy: boolean;
   /** True if it was recognised as a query only by its method name. */
   readonly isInferred?: boolean;
+  /** For a query of a batch that is named by a variable, which `node` then is: the call that makes it. */
+  readonly madeAt?: ts.Expression;
   /** It is PostgreSQL's `LOCK TABLE` or `REFRESH MATERIALIZED VIEW`. */
   readonly locksTable?: boolean;
 }

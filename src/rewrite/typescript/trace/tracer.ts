@@ -37,8 +37,11 @@ import { questionId, Verdict } from '../../engine/verdict.js';
 import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
 import { asyncOptionOf, listenerKind } from './listeners.js';
 import { resolveSubscriberRole } from './subscriber-answers.js';
+import { ormRewriters } from '../stacks/orms.js';
+import { isHandedQuery } from './library-reads.js';
+import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from './waits.js';
 import { isLoaderCall } from './loaders.js';
-import { actionsBelow, actionsIn, readCall, readDecorators, readForeignCall } from './actions.js';
+import { actionsBelow, actionsIn, onlyLogs, readCall, readDecorators, readForeignCall } from './actions.js';
 import { checkActionCount } from './limits.js';
 import { isRuledOut } from './dead-branches.js';
 import { callbackQuestion } from '../../engine/questions/calls.js';
@@ -145,8 +148,13 @@ export class Tracer {
     if (ts.isAwaitExpression(node)) this.visitAwait(node, frame);
     if (ts.isYieldExpression(node) && frame.parent === null)
       this.verdict.refuse('generator', `${describe(node)} would pause the transaction.`);
-    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && !this.isOwnGenerator(node.expression))
+    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && this.waitsForOthers(node.expression, frame))
       this.steps.push({ kind: 'external', role: 'other', node: node.expression, frame });
+  }
+
+  /** True if `for await` may take its values from outside the process, as from a stream. */
+  private waitsForOthers(source: ts.Expression, frame: Frame): boolean {
+    return !this.isOwnGenerator(source) && !isPlainList(this.code, source, frame);
   }
 
   private isOwnGenerator(node: ts.Node): boolean {
@@ -201,8 +209,23 @@ export class Tracer {
       !followArgument(this.code, node, frame) &&
       (ts.isIdentifier(operand) || ts.isPropertyAccessExpression(operand))
     )
-      this.steps.push({ kind: 'external', role: 'other', node: operand, frame });
+      this.visitAwaitedName(operand, frame);
     this.steps.push({ kind: 'await', node, frame });
+  }
+
+  private visitAwaitedName(node: ts.Expression, frame: Frame): void {
+    const { code } = this;
+    const getters = code.isJoined ? findGetters(code, node) : [];
+    if (getters.length > 0) return getters.forEach((getter) => this.enter(getter, node, frame, 'call'));
+    if (code.isJoined && isLazyRelation(code, node)) return this.addRead(node, frame);
+    this.steps.push({ kind: 'external', role: isKeptConnect(code, node) ? 'broker' : 'other', node, frame });
+  }
+
+  /** Records a read that the ORM or a library makes by itself, through the joined pool. */
+  private addRead(node: ts.Expression, frame: Frame): void {
+    const orm = ormRewriters.find(({ id }) => id === this.code.context.service.orm);
+    if (orm === undefined) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
+    this.steps.push({ kind: 'query', node, frame, orm, action: 'read', root: node, enlistment: 'pool', isLazy: false });
   }
 
   /** Returns the call chain of a lazy query builder, such as `knex('orders').where(…)`, or null. */
@@ -402,9 +425,20 @@ export class Tracer {
         frame,
       );
     const listeners = findBridgeListeners(this.code, this.findings, { ...call, node }, this.verdict);
+    if (listeners === null && this.isUnobserved(call)) return;
     if (listeners === null) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
     const kind = listenerKind(this.code, node);
     for (const fn of listeners) this.enter(fn, node, frame, isAsync(fn) ? kind : 'listener');
+  }
+
+  /** True if each listener of an event is known, and only logs or computes. */
+  private isUnobserved({ deliveries = [] }: ResolvedCall): boolean {
+    const isIdle = ({ span }: FunctionRef): boolean => {
+      const fn = this.code.functionAt(span);
+      return fn !== null && onlyLogs(fn);
+    };
+    const isKnown = deliveries.every(({ destination, listeners }) => destination !== null && listeners.length > 0);
+    return deliveries.length > 0 && isKnown && deliveries.flatMap(({ listeners }) => listeners).every(isIdle);
   }
 
   /** True if the callback itself opens a transaction. The outer call's effects cannot tell, as they include the callback's. */
@@ -467,6 +501,7 @@ export class Tracer {
     // A client's listeners run later, and not as a part of this work.
     if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter((step) => isQuery(step) || isPublish(step)));
     if (role === null || (callbacks.length > 0 && callbackKind(this.code, node, 0) !== null)) return;
+    if (role === 'other' && isHandedQuery(this.code, node)) return this.addRead(node, frame);
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);

@@ -1,0 +1,46 @@
+/** Says what stands between a write and its publish, and lets the owner declare that a library's function only reads. */
+import { ts } from '../../../core/typescript.js';
+import { libraryReadId, type LibraryCall } from '../../engine/questions/protection.js';
+import { findChain, isInvocation } from '../trace/queries.js';
+import { describe, levelsOf, type Level } from '../trace/trace.js';
+import type { Draft } from './draft.js';
+import { findLibraryCall } from './declared-reads.js';
+import { mayTimeOut } from './outside.js';
+
+export interface Gap {
+  readonly node: ts.Node;
+  /** Set if it is a read or a send, and no outside call. */
+  readonly cause: string | null;
+  /** Empty unless all of its outside calls go to libraries that outboxify does not know. */
+  readonly libraryCalls: readonly LibraryCall[];
+}
+
+export function explainGaps(draft: Draft, gaps: readonly Level[]): readonly Gap[] {
+  return gaps.map((gap) => ({ node: gap.node, cause: causeOf(draft, gap), libraryCalls: libraryCallsOf(draft, gap) }));
+}
+
+/** Returns the functions that would close all gaps if they only read. Empty if anything else is in the way too. */
+export function listLibraryCalls(gaps: readonly Gap[]): readonly LibraryCall[] {
+  if (gaps.some(({ libraryCalls }) => libraryCalls.length === 0)) return [];
+  const calls = gaps.flatMap(({ libraryCalls }) => libraryCalls);
+  return [...new Map(calls.map((call) => [libraryReadId(call), call])).values()];
+}
+
+function libraryCallsOf({ state: { code, steps } }: Draft, gap: Level): readonly LibraryCall[] {
+  const step = steps.find((each) => each === gap);
+  if (step?.kind !== 'external' || step.role !== 'other') return [];
+  const calls = (step.parts ?? [step.node]).map((part) =>
+    ts.isCallExpression(part) ? findLibraryCall(code, part) : null,
+  );
+  return calls.every((call) => call !== null) ? calls : [];
+}
+
+function causeOf({ sends, state: { code } }: Draft, gap: Level): string | null {
+  if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
+    return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;
+  const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
+  if (send === undefined || send.lostWork !== null) return null;
+  if (send.isPhantom || send.isInTransaction)
+    return `${describe(gap.node)} has to be sent inside your transaction, as today: ${send.isPhantom ? "the code goes on with the broker's answer or error" : 'it precedes every query of the scope'}.`;
+  return `${describe(gap.node)} has to be sent before the next message is stored, because the code can tell its result or its error.`;
+}

@@ -1,0 +1,47 @@
+/** Prisma runs a query only when it is awaited, so in `$transaction([a, b])` both run there, and not where they are made. */
+import { ts } from '../../../core/typescript.js';
+import { isInside, unwrap } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { isQuery, nodeIn, type QueryStep, type Step } from '../trace/trace.js';
+
+/** Returns the steps with each such query moved into its transaction. */
+export function withNamedQueriesInPlace(steps: readonly Step[]): readonly Step[] {
+  const moved = new Set<Step>();
+  const inPlace = steps.flatMap((step, index) => {
+    if (!isQuery(step) || step.orm.id !== 'prisma' || step.action !== 'transaction') return step;
+    const earlier = steps.slice(0, index).filter(isQuery);
+    const named = listNames(step.node).flatMap((name) => {
+      const makers = findMakers(name, step);
+      const queries = earlier.filter((query) => isMadeIn(query, makers, step));
+      for (const query of queries) moved.add(query);
+      return queries.map((query): QueryStep => ({ ...query, frame: step.frame, node: name, madeAt: query.node }));
+    });
+    return [step, ...named];
+  });
+  return inPlace.filter((step) => !moved.has(step));
+}
+
+/** Returns the variables that hold a batch's queries, or its whole list. */
+function listNames(call: ts.Node): readonly ts.Identifier[] {
+  const [first] = ts.isCallExpression(call) ? call.arguments.map(unwrap) : [];
+  if (first === undefined) return [];
+  const elements = ts.isArrayLiteralExpression(first) ? [...first.elements] : [first];
+  return elements.map((each) => unwrap(ts.isSpreadElement(each) ? each.expression : each)).filter(ts.isIdentifier);
+}
+
+/** Returns the code that gives a variable its queries: its initializer, and the arguments of `push`. */
+function findMakers(name: ts.Identifier, { frame }: QueryStep): readonly ts.Node[] {
+  const declaration = findVariable(name, name.text);
+  if (declaration === null || !ts.isVariableDeclaration(declaration)) return [];
+  const pushed = identifiersIn(frame.fn)
+    .filter((each) => each.text === name.text && each.parent.getText() === `${name.text}.push`)
+    .flatMap(({ parent: { parent: call } }) => (ts.isCallExpression(call) ? [...call.arguments] : []));
+  return [declaration.initializer ?? [], pushed].flat().filter((maker) => !/\bawait\b/.test(maker.getText()));
+}
+
+function isMadeIn(query: QueryStep, makers: readonly ts.Node[], { frame }: QueryStep): boolean {
+  const nodes = [nodeIn(query, frame) ?? [], query.node].flat();
+  return nodes.some((node) =>
+    makers.some((maker) => maker.getSourceFile() === node.getSourceFile() && isInside(node, maker)),
+  );
+}
