@@ -348,6 +348,8 @@ export interface StackAdapter {
   readonly declarations?: readonly string[];
   /** Other names of the same type: sub-types, and names of older versions. */
   readonly aliases?: Readonly<Record<ExternalName, ExternalName>>;
+  /** For another package's interface, this package's class that stands for it in a project that imports this package. */
+  readonly implementations?: Readonly<Record<ExternalName, ExternalName>>;
   /** Names of writes that nothing else has: they say it even where it isn't known what they are called on. */
   readonly unmistakable?: readonly string[];
   /** Packages whose functions run those that they are given, also in a list or an object, until each has called back: `async.waterfall([find, save], done)`. */

@@ -1,3 +1,4 @@
+import { groupBy } from '../core/group.js';
 import { oncePerText } from '../core/memo.js';
 import type {
   ArgumentPath,
@@ -41,6 +42,8 @@ export interface CatalogEffect {
 export interface Catalog {
   /** The name a type is described under: older names and sub-types lead to one. */
   canonical(name: string): string;
+  /** The classes of other packages that implement an interface. */
+  implementations(name: string): readonly ExternalName[];
   type(name: string): TypeShape | undefined;
   /** A type that nobody imports: `D1Database`. */
   globalType(name: string): ExternalName | undefined;
@@ -160,6 +163,10 @@ function anyLists(
 /** Builds the index. */
 export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
   const aliases = new Map<string, ExternalName>(adapters.flatMap((a) => Object.entries(a.aliases ?? {})));
+  const implementations = groupBy(
+    adapters.flatMap((a) => Object.entries(a.implementations ?? {})),
+    ([name]) => name,
+  );
   const types = new Map<string, TypeShape>(
     adapters.flatMap((a) =>
       Object.entries(a.types ?? {}).map(([name, shape]: [string, TypeShape]) => [name, withOwnNames(shape)] as const),
@@ -215,6 +222,7 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
   return {
     canonical: (name) =>
       aliases.get(name) ?? (isCalledEmitter(name) && isForeign(moduleOf(name)) ? 'events:EventEmitter' : name),
+    implementations: (name) => implementations.get(name)?.map(([, type]) => type) ?? [],
     type: (name) => types.get(name),
     globalType: (name) => globals.get(name),
     variable: variableFinder(adapters),

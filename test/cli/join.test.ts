@@ -109,11 +109,35 @@ describe('the first set-up', () => {
       nest('MongooseModule', '@nestjs/mongoose'),
       "\n  // OUTBOX_POOL lets queries join the outbox's transaction.\n  providers: [{ provide: 'OUTBOX_POOL', inject: [getConnectionToken()], useFactory: joinPool }],\n})",
     ],
+    [
+      ['typeorm', '@nestjs/typeorm', 'pg'],
+      `const MAIN = 'default';\n${nest('TypeOrmModule', '@nestjs/typeorm').replace('({})', '({ name: MAIN })')}`,
+      'inject: [getDataSourceToken()]',
+    ],
+    [
+      ['drizzle-orm', '@knaadh/nestjs-drizzle-pg', 'pg'],
+      nest('DrizzlePGModule', '@knaadh/nestjs-drizzle-pg').replace(
+        'forRoot({})',
+        "register({ tag: 'replica' }), DrizzlePGModule.registerAsync({ tag: STORE })",
+      ),
+      'inject: [STORE]',
+    ],
   ])('joins the pool of %j: %#', async (packages, source, joined) => {
     const { setUp, read } = project(packages, { 'src/db.ts': `${source}\n` });
     expect(await setUp()).toMatchObject({ outcome: 'written' });
     expect(read('src/db.ts')).toContain(joined);
     expect(read('src/db.ts')).toContain("import { joinPool } from './outbox';");
+  });
+
+  it.each([
+    ['mongoose', 'MongooseModule', '@nestjs/mongoose', "forRoot('x', { connectionName: 'default' })"],
+    ['drizzle-orm', 'DrizzlePGModule', '@knaadh/nestjs-drizzle-pg', "register({ pg: { connection: 'client' } })"],
+    ['drizzle-orm', 'DrizzlePGModule', '@knaadh/nestjs-drizzle-pg', 'register({ ...options })'],
+  ])('leaves a module of %s alone whose token or pool is not the usual one: %#', async (orm, name, from, call) => {
+    const source = nest(name, from).replace('forRoot({})', call);
+    const { setUp, read } = project([orm, from], { 'src/db.ts': source });
+    expect(await setUp()).toMatchObject({ outcome: 'written' });
+    expect(read('src/db.ts')).toBe(source);
   });
 
   it('joins a test module with a connection of its own, unless that is to a stand-in', async () => {

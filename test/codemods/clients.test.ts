@@ -153,6 +153,43 @@ export const db = await MikroORM.init({ allowGlobalContext: true });\n${more}`;
   expect(await verdicts(['@mikro-orm/core', '@mikro-orm/postgresql'], setup, work)).toEqual({ place: verdict });
 });
 
+test("TypeORM's connection named 'default' is no second one", async () => {
+  const names = { literal: "'default'", constant: 'MAIN', reports: "'reports'" };
+  const classes = Object.entries(names).map(
+    ([name, connection]) => `export class Of_${name} {
+  constructor(@InjectRepository(Order) private orders: Repository<Order>, @InjectEntityManager(${connection}) private manager: EntityManager) {}
+  async ${name}(id: number) {
+    await this.orders.update(id, {});
+    await this.manager.delete(Order, id);
+    await queue.add('${name}', { id });
+  }
+}`,
+  );
+  const { run } = await project(['typeorm', '@nestjs/typeorm', 'pg', 'bullmq'], {
+    'src/orders.ts': `${broker}import { InjectEntityManager, InjectRepository, TypeOrmModule } from '@nestjs/typeorm';
+import { EntityManager, Repository } from 'typeorm';
+const MAIN = 'default';
+class Order {}
+export const imports = [TypeOrmModule.forRoot({ name: MAIN, type: 'postgres' })];
+${classes.join('\n')}`,
+  });
+  const { findings } = await run('scan');
+  expect(findings.map(({ rewrite }) => verdictOf(rewrite))).toEqual(['', '', 'several-data-sources']);
+});
+
+test("a transaction's callback is no option, wherever it is written", async () => {
+  const setup = `import { drizzle } from 'drizzle-orm/node-postgres';
+export const db = drizzle('');
+export async function work(tx) { await tx.delete(orders); }
+export const workFor = (id) => async (tx) => { await tx.insert(orders).values({ id }); };`;
+  const work = {
+    named: 'await db.transaction(all.work);',
+    made: 'await db.transaction(all.workFor(order.id));',
+    strict: "await db.transaction(all.work, { isolationLevel: 'serializable' });",
+  };
+  expect(await verdicts(['drizzle-orm', 'pg'], setup, work)).toEqual({ named: '', made: '', strict: 'gap?' });
+});
+
 test("Kysely's objects for a schema are refused only beside another object", async () => {
   const setup =
     "import { Kysely } from 'kysely';\nexport const db = new Kysely({});\nexport const other = db.withSchema('audit');";

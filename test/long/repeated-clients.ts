@@ -16,6 +16,9 @@ export const load = await requireKept(
   'agenda@5.0.0',
   'azurite@3.35.0',
   'graphile-worker@0.16.6',
+  'graphql@16.11.0',
+  'graphql-amqp-subscriptions@3.0.1',
+  'graphql-subscriptions@3.0.0',
   'inngest@4.24.0',
   'moleculer@0.14.36',
   'nats@2.29.3',
@@ -203,6 +206,20 @@ export const trials: readonly Trial[] = [
         args: [{ exchange: 'amq.topic', routingKey: name }, body],
         receive: await bindQueue(href),
         close: () => connection.unsafeDestroy(),
+      };
+    },
+  ],
+  [
+    'graphql-amqp-subscriptions:AMQPPubSub.publish',
+    'rabbitmq',
+    async ({ href }) => {
+      const connection = (await load('amqplib').connect(href)).on('error', ignore);
+      const exchange = { name: 'amq.topic', options: { durable: true } };
+      return {
+        client: new (load('graphql-amqp-subscriptions').AMQPPubSub)({ connection, exchange }),
+        args: [name, body],
+        receive: await bindQueue(href),
+        close: () => connection.close().catch(ignore),
       };
     },
   ],

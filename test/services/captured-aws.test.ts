@@ -2,9 +2,11 @@ import { EventBridge, PutEventsCommand } from '@aws-sdk/client-eventbridge';
 import { PublishBatchCommand, PublishCommand, SNS } from '@aws-sdk/client-sns';
 import { DeleteMessageCommand, SendMessageBatchCommand, SendMessageCommand, SQS } from '@aws-sdk/client-sqs';
 import { SqsService } from '@ssut/nestjs-sqs';
+import { Producer } from 'sqs-producer';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { eventBridgeBus, snsBus, sqsBus } from '../../packages/runtime/src/buses/aws.js';
 import { nestSqsBus } from '../../packages/runtime/src/buses/nestjs-sqs.js';
+import { sqsProducerBus } from '../../packages/runtime/src/buses/sqs-producer.js';
 import { eventBridgeResender, snsResender, sqsResender } from '../../packages/runtime/src/recovery/resend/aws.js';
 import { findDestinations } from '../../packages/runtime/src/relay/destinations.js';
 import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
@@ -221,6 +223,18 @@ describe.skipIf(!aws.available)('captured messages on AWS', () => {
           args: () => [{ QueueUrl: `${QueueUrl}-missing`, MessageBody: 'a' }],
         }),
       ).toMatch(/^message: /);
+    });
+
+    it('sends through sqs-producer, and recovers through the producer of the queue only', async () => {
+      const client = Producer.create({ queueUrl: QueueUrl, sqs, batchSize: 1 });
+      const resender = sqsResender();
+      const producer = { ...trial, bus: sqsProducerBus, resender, client, idOf };
+      const message = (id: string) => ({ id, body: JSON.stringify({ id }), messageAttributes: attributes() });
+      await sendThreeWays({ ...producer, args: () => [[message('a'), message('b')]] }, true);
+      const { rows } = await sendThreeWays({ ...producer, args: () => ['plain'] }, false);
+      for (const other of [Producer.create({ queueUrl: fifoUrl, sqs }), sqs])
+        expect(await resender.fits?.(other, rows[0]!)).toBe(false);
+      await expect(captureRows({ ...producer, args: () => [{ id: 'a', body: {} }] })).rejects.toThrow('not a string');
     });
 
     it("sends through @ssut/nestjs-sqs to the producer's queue", async () => {

@@ -1,12 +1,18 @@
 import type { StackAdapter } from '../adapter.js';
 
 /**
- * Clients of RabbitMQ beside amqplib: rabbitmq-client, @cloudamqp/amqp-client, rabbitmq-stream-js-client, nestjs-rmq. Facts from their typings and READMEs.
+ * Clients of RabbitMQ beside amqplib: rabbitmq-client, @cloudamqp/amqp-client, rabbitmq-stream-js-client, nestjs-rmq, graphql-amqp-subscriptions. Facts from their typings and READMEs.
  * @see https://cody-greene.github.io/node-rabbitmq-client/
  */
 const rabbitmqClients = {
   name: 'rabbitmq-clients',
-  enablers: ['rabbitmq-client', '@cloudamqp/amqp-client', 'rabbitmq-stream-js-client', 'nestjs-rmq'],
+  enablers: [
+    'rabbitmq-client',
+    '@cloudamqp/amqp-client',
+    'rabbitmq-stream-js-client',
+    'nestjs-rmq',
+    'graphql-amqp-subscriptions',
+  ],
   types: {
     'rabbitmq-client:Connection': {
       members: {
@@ -31,6 +37,7 @@ const rabbitmqClients = {
     '@cloudamqp/amqp-client:AMQPWebSocketClient': '@cloudamqp/amqp-client:AMQPClient',
     '@cloudamqp/amqp-client:AMQPBaseClient': '@cloudamqp/amqp-client:AMQPClient',
   },
+  implementations: { 'graphql-subscriptions:PubSubEngine': 'graphql-amqp-subscriptions:AMQPPubSub' },
   functions: { 'rabbitmq-stream-js-client:connect': 'rabbitmq-stream-js-client:Client' },
   effects: [
     {
@@ -85,6 +92,15 @@ const rabbitmqClients = {
       on: ['nestjs-rmq:RMQService'],
       call: ['send'],
       bus: 'nestjs-rmq',
+      transport: 'broker',
+      destination: [0],
+      message: 1,
+    },
+    {
+      effect: 'publish',
+      on: ['graphql-amqp-subscriptions:AMQPPubSub'],
+      call: ['publish'],
+      bus: 'graphql-amqp-subscriptions',
       transport: 'broker',
       destination: [0],
       message: 1,

@@ -69,6 +69,7 @@ const redisMessaging = {
     '@redis/client:RedisClientType': 'redis:RedisClientType',
     'redis:RedisClient': 'redis:RedisClientType',
   },
+  implementations: { 'graphql-subscriptions:PubSubEngine': 'graphql-redis-subscriptions:RedisPubSub' },
   functions: {
     'node-redis-pubsub:default': 'node-redis-pubsub:NodeRedisPubsub',
     'node-redis-pubsub:*': 'node-redis-pubsub:NodeRedisPubsub',

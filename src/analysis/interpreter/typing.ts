@@ -410,7 +410,10 @@ export function externalType(
   name: string,
   target: string | null = null,
 ): ExternalValue {
-  const canonical = state.catalog.canonical(`${module}:${name}`);
+  const [only, other] = state.catalog
+    .implementations(`${module}:${name}`)
+    .filter((each) => state.program.importedModules().has(each.slice(0, each.lastIndexOf(':'))));
+  const canonical = state.catalog.canonical(only === undefined || other !== undefined ? `${module}:${name}` : only);
   const colon = canonical.lastIndexOf(':');
   return external(canonical.slice(0, colon), canonical.slice(colon + 1), { target });
 }

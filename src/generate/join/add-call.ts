@@ -59,10 +59,10 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
   const metadata = imports?.parent;
   const fields = [`provide: ${quoted(style, 'OUTBOX_POOL')}`, `inject: [${token.text}]`, 'useFactory: joinPool'];
   const provider = `{ ${fields.join(', ')} }`;
-  edits.need(file, token.text.replace(/\(.*/, ''), token.package);
+  if (token.package !== null) edits.need(file, token.text.replace(/\(.*/, ''), token.package);
   if (imports === undefined || metadata === undefined || !ts.isObjectLiteralExpression(metadata)) {
     // The `forRoot` of Nest's own packages returns a module that only imports another, so no provider is overwritten.
-    if (!token.package.startsWith('@nestjs/'))
+    if (token.package?.startsWith('@nestjs/') !== true)
       refuseEdit('helper-unresolved', `${describe(forRoot)} is not in the 'imports' of a module`);
     const [open, close] = ts.isArrowFunction(forRoot.parent) ? ['({', '})'] : ['{', '}'];
     edits.insert(file, forRoot.getStart(), `${open} ...`);

@@ -76,7 +76,7 @@ export function toSite(code: Code, node: Maker): Site | null {
   const token = tokenOf(code, node);
   if (token !== null) {
     const text = hasOldTypeorm(code.context.workspace, code.context.service) ? forOldTypeorm(token.text) : token.text;
-    return isNamedConnection(node) ? null : { kind: 'module', node, token: { ...token, text } };
+    return isNamedConnection(code, node) ? null : { kind: 'module', node, token: { ...token, text } };
   }
   if (returnsPromise(code, node)) return toPromiseSite(node);
   if (!ts.isCallExpression(node) || nameOf(code, node) !== 'mongoose:connect') return { kind: 'value', node };

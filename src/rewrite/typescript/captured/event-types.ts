@@ -121,9 +121,10 @@ function clientArguments(code: Code, client: Bound): readonly (Bound | null)[] {
     .map(({ node }) => {
       const maker = injectionsOf(node).find(({ expression }) => expression.getText() === 'InjectQueue') ?? node;
       const call = ts.isCallOrNewExpression(maker) ? baseCallOf(code, maker) : null;
-      return call?.first !== undefined && /(?:Queue|Bull|createSender)$/.test(call.callee.getText())
-        ? { node: call.first, frame: null }
-        : null;
+      if (call?.first === undefined) return null;
+      const first = { node: call.first, frame: null };
+      if (/Producer(?:\.create)?$/.test(call.callee.getText())) return fieldOf(code, first, 'queueUrl');
+      return /(?:Queue|Bull|createSender)$/.test(call.callee.getText()) ? first : null;
     });
 }
 

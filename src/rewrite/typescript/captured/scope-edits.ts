@@ -50,7 +50,7 @@ const EXPORTED_BY = {
 } as const;
 
 /** These buses store fields that the `buses/message` of release 0.2.0 does not know. */
-const NEEDS_NEWER_MESSAGE = /^buses\/(?:aws|aws-v2|nestjs-sqs|bull|bullmq|redis|graphql-subscriptions)$/;
+const NEEDS_NEWER_MESSAGE = /^buses\/(?:aws|aws-v2|nestjs-sqs|sqs-producer|bull|bullmq|redis|graphql-subscriptions)$/;
 
 /** What the captured form works on. */
 export interface ScopeState extends PlanState {

@@ -43,7 +43,7 @@ export function clientName({ transport, connection, client, findClient }: Addres
 export function throughClient(route: Address, bus: BusRewriter): RouteWay | null {
   const [file, name] = RESENDERS[route.transport] ?? [];
   if (file === undefined || name === undefined || bus.file === 'node-rdkafka') return null;
-  const command = bus.isRequest === true || bus.file === 'nestjs-sqs' ? '' : AWS_COMMANDS[route.transport];
+  const command = bus.file === 'aws' ? AWS_COMMANDS[route.transport] : '';
   const sdk = command ? [{ name: command, from: `@aws-sdk/client-${route.transport}`, isPackage: true }] : [];
   return {
     fields: [`client: '${clientName(route)}'`, `resender: ${file === 'aws' ? `${name}(${command ?? ''})` : name}`],

@@ -25,6 +25,7 @@ import { questionId, type Decision, type Verdict } from '../../engine/verdict.js
 import { checkValidators } from './validators.js';
 import { hasOnlyMongooseClient } from '../../../workspace/joins.js';
 import { sharedPoolOf } from '../../../workspace/shared-pools.js';
+import { isDefaultConnection } from '../trace/pool-makers.js';
 import { choosePool } from '../trace/pool-choice.js';
 import {
   areOnJoinedPool,
@@ -178,7 +179,9 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
     const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);
     const index = orm.injectors?.[injection?.expression.getText() ?? ''];
-    return index === undefined ? undefined : (injection?.arguments[index]?.getText() ?? 'default');
+    if (index === undefined) return undefined;
+    const name = injection?.arguments[index];
+    return isDefaultConnection(code, name) ? 'default' : name?.getText();
   };
   const names = [...new Set(queries.map(connectionOf))];
   const [one, other] = names.filter((name) => name !== undefined);

@@ -173,6 +173,16 @@ export const busRewriters: readonly BusRewriter[] = [
     needsClient: true,
   },
   {
+    client: /^sqs-producer:Producer$/,
+    methods: { send: 'client' },
+    transport: 'sqs',
+    file: 'sqs-producer',
+    name: 'sqsProducerBus',
+    answer: 'truthy',
+    isAsync: true,
+    needsClient: true,
+  },
+  {
     client: /^nats:NatsConnection$/,
     methods: { publish: [0] },
     transport: 'nats',

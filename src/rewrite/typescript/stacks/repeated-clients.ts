@@ -75,6 +75,11 @@ const repeatedClients: readonly RepeatedClient[] = [
     bodyAt: 1,
     caveat: "Without 'confirm: true' the broker confirms nothing.",
   },
+  {
+    call: /^graphql-amqp-subscriptions:AMQPPubSub\.publish$/,
+    bodyAt: 1,
+    caveat: 'AMQPPubSub asks RabbitMQ for no confirmation, and does not connect again after it has lost its channel.',
+  },
   { call: /^nestjs-rmq:RMQService\.notify$|^pg-listen:Subscriber\.notify$/, bodyAt: 1 },
   { call: /^@azure\/storage-queue:QueueClient\.sendMessage$/, bodyAt: 0, hasHandle: true },
   { call: /^firebase-admin.*:TaskQueue\.enqueue$/, bodyAt: 0 },
@@ -84,7 +89,7 @@ const repeatedClients: readonly RepeatedClient[] = [
 
 /** The buses of these clients, as findings name them. */
 export const repeatedBuses =
-  /^(?:inngest|trigger\.dev|hatchet|qstash|temporal|pg-boss|graphile-worker|agenda|moleculer|mqtt|nsq|dapr|rabbitmq-client|nestjs-rmq|postgres-notify|azure-storage-queue|rsmq|svix)$/;
+  /^(?:inngest|trigger\.dev|hatchet|qstash|temporal|pg-boss|graphile-worker|agenda|moleculer|mqtt|nsq|dapr|rabbitmq-client|nestjs-rmq|graphql-amqp-subscriptions|postgres-notify|azure-storage-queue|rsmq|svix)$/;
 
 export function findRepeatedClient(client: string, method: string): RepeatedClient | undefined {
   return repeatedClients.find(({ call }) => call.test(`${client}.${method}`));

@@ -6,14 +6,17 @@ import { assignedNames, findVariable } from '../../../editing/scope.js';
 import type { Code } from './code.js';
 import { follow } from './constants.js';
 import { methodOf } from './external-calls.js';
+import { makersOf } from './makers.js';
 import { calleeFunctions, endsOf } from './origins.js';
 import { fileOf, type Frame } from './trace.js';
 
-/** Returns the functions behind a literal, a name, a parameter or `method.bind(this)`. */
+/** Returns the functions behind a literal, a name, a parameter, `method.bind(this)` or a call that returns one. */
 export function functionsOf(code: Code, value: ts.Expression, frame: Frame): readonly FunctionNode[] {
   const { node } = follow(code, { node: value, frame });
   if (ts.isCallExpression(node) && methodOf(node) === 'bind' && ts.isPropertyAccessExpression(node.expression))
     return endsOf(code, node.expression.expression).filter(isFunctionNode);
+  const returned = ts.isCallExpression(node) ? makersOf(code, { node, frame }).map((each): ts.Node => each.node) : [];
+  if (returned.length > 0 && returned.every(isFunctionNode)) return returned;
   return endsOf(code, node)
     .filter(isFunctionNode)
     .filter((fn) => !ts.isGetAccessor(fn));

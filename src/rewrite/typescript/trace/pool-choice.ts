@@ -60,7 +60,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     (each) => isPassedToJoin(each) && isInFolder(fileOf(each.at), code.context.service.root),
     (each) => each.lifetime !== 'call' && !namesReplica(each.name) && !isRoutedReplica(code, each),
     (each) => written.includes(each),
-    ({ name, maker }) => !SECONDARY_NAME.test(wordsOf(name)) && !isNamedConnection(maker),
+    ({ name, maker }) => !SECONDARY_NAME.test(wordsOf(name)) && !isNamedConnection(code, maker),
     ({ maker }) => tokenOf(code, maker) !== null,
     isUsed,
     ({ lifetime }) => lifetime === 'process',
@@ -154,7 +154,8 @@ function isAlike(one: PoolInstance, other: PoolInstance): boolean {
 
 /** Returns a key for a pool that is shared per process, however often it is created. Null for other pools. */
 function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
-  if (tokenOf(code, maker) !== null) return isNamedConnection(maker) ? null : 'nest';
+  const token = tokenOf(code, maker);
+  if (token !== null) return isNamedConnection(code, maker) ? null : `nest ${token.package ?? token.text}`;
   const name = nameOf(code, maker);
   if (name === 'mongoose:connect') return name;
   if (isCached(code, maker)) return `${fileOf(maker)} ${maker.pos}`;
@@ -167,7 +168,9 @@ function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
 
 /** True if every call of the helper around a maker gets the same pool. */
 function isCached(code: Code, maker: Maker): boolean {
-  return isMemoized(maker) || (nameOf(code, maker) === 'typeorm:createConnection' && opensDefaultConnection(maker));
+  return (
+    isMemoized(maker) || (nameOf(code, maker) === 'typeorm:createConnection' && opensDefaultConnection(code, maker))
+  );
 }
 
 /** True for the pool of `once(() => new Pool())`. With a parameter, a cache may hold several. */
@@ -180,11 +183,11 @@ function isMemoized(maker: ts.Node): boolean {
 }
 
 /** TypeORM keeps connections by name, and refuses to open a second `default`. A helper that looks for that one first opens no other. */
-function opensDefaultConnection(maker: ts.Node): boolean {
+function opensDefaultConnection(code: Code, maker: ts.Node): boolean {
   if (ts.isCallExpression(maker) && maker.arguments.length === 0) return true;
   const helper = enclosingFunction(maker)?.getText() ?? '';
   const looksForDefault = /\bgetConnection\(\)|\.(?:has|get)\(['"]default['"]\)/.test(helper);
-  return looksForDefault && !isNamedConnection(maker) && helper.split('createConnection(').length === 2;
+  return looksForDefault && !isNamedConnection(code, maker) && helper.split('createConnection(').length === 2;
 }
 
 /** Whether a Prisma client takes its address from its schema. */
@@ -226,7 +229,7 @@ const findModelBindings = oncePerService((code, _: null) =>
 );
 
 function hasModels(code: Code, { maker, at }: PoolInstance): boolean {
-  if (tokenOf(code, maker) !== null) return !isNamedConnection(maker);
+  if (tokenOf(code, maker) !== null) return !isNamedConnection(code, maker);
   return (
     nameOf(code, maker) === 'mongoose:connect' ||
     /(?:^|\/)models\/index\.\w+$/.test(fileOf(at)) ||

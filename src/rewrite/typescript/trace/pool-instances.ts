@@ -29,7 +29,8 @@ export function findInstances(code: Code): readonly PoolInstance[] {
 /** Returns the pool that `at` yields. If the function around `at` returns the pool, returns one instance per caller instead. */
 function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): readonly PoolInstance[] {
   if (ts.isClassLike(at)) return [{ maker, at, name: at.name?.text ?? '', lifetime: 'process' }];
-  if (tokenOf(code, at) !== null) return [{ maker, at, name: '', lifetime: 'process' }];
+  const token = tokenOf(code, at);
+  if (token !== null) return [{ maker, at, name: token.package === null ? token.text : '', lifetime: 'process' }];
   const fn = enclosingFunction(at);
   const value = valueAround(at);
   const target = targetOf(value);

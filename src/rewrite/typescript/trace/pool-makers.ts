@@ -5,7 +5,8 @@ import type { OrmId } from '../../../core/config.js';
 import { ts } from '../../../core/typescript.js';
 import { isRequire } from '../../../editing/requires.js';
 import type { Code } from './code.js';
-import { packageExportOf } from './origins.js';
+import { toPattern } from './constants.js';
+import { keyOf, packageExportOf } from './origins.js';
 import { baseOf, isRedundantDataSource } from './pools.js';
 import { findInSources, isImported } from './sources.js';
 import { fileOf } from './trace.js';
@@ -13,7 +14,8 @@ import { fileOf } from './trace.js';
 /** The injection token under which Nest provides a pool. */
 export interface Token {
   readonly text: string;
-  readonly package: string;
+  /** Null if the project names the token itself. */
+  readonly package: string | null;
 }
 
 /** How an ORM creates pools. `value` and `promise` match a callee's `package:export`; `mention` preselects files. */
@@ -27,13 +29,16 @@ interface PoolPatterns {
 
 interface NestModule {
   readonly name: string;
-  readonly token: Token;
+  readonly package: string;
+  /** Null if the module takes its token from its option `tag`. */
+  readonly token: string | null;
 }
 
 const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
 const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
 const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
-const ofNest = (name: string, text: string, from: string): NestModule => ({ name, token: { text, package: from } });
+const DEFAULT_NAME = /^@nestjs\/(?:typeorm|sequelize)\b.*:DEFAULT_(?:DATA_SOURCE|CONNECTION)_NAME$/;
+const ofNest = (name: string, token: string | null, from: string): NestModule => ({ name, token, package: from });
 
 const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
   typeorm: {
@@ -74,8 +79,13 @@ const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
     modules: ['PrismaModule', 'PrismaService'].map((name) => ofNest(name, 'PrismaService', 'nestjs-prisma')),
   },
   drizzle: {
-    mention: /drizzle-orm\//,
+    mention: /drizzle-orm\/|nestjs-drizzle/,
     value: /^drizzle-orm\/(?:node-postgres|postgres-js|mysql2):drizzle$/,
+    modules: [
+      ofNest('DrizzlePGModule', null, '@knaadh/nestjs-drizzle-pg'),
+      ofNest('DrizzlePostgresModule', null, '@knaadh/nestjs-drizzle-postgres'),
+      ofNest('DrizzleMySqlModule', null, '@knaadh/nestjs-drizzle-mysql2'),
+    ],
   },
   kysely: drivers,
   pg: drivers,
@@ -147,22 +157,44 @@ export function tokenOf(code: Code, node: ts.Node): Token | null {
   const module = isSetUp ? callee.expression : node;
   if (!ts.isIdentifier(module)) return null;
   const found = patternsOf(code)?.modules?.find(
-    ({ name, token }) =>
-      name === module.text &&
-      (name === 'MikroOrmModule' || packageExportOf(code, module)?.module.startsWith(token.package)),
+    ({ name, package: from }) =>
+      name === module.text && (name === 'MikroOrmModule' || packageExportOf(code, module)?.module.startsWith(from)),
   );
-  return found?.token ?? null;
+  if (found === undefined) return null;
+  return found.token === null ? findTag(node) : { text: found.token, package: found.package };
+}
+
+/** Returns the token of a Drizzle module: its `tag`. Null if the tag is out of sight, or the module opens one connection and no pool. */
+function findTag(setUp: ts.Node): Token | null {
+  const [options] = ts.isCallExpression(setUp) ? setUp.arguments : [];
+  if (options === undefined || !ts.isObjectLiteralExpression(options)) return null;
+  if (options.properties.some(ts.isSpreadAssignment)) return null;
+  if (/\bconnection:\s*['"]client['"]/.test(options.getText())) return null;
+  return { text: findOption(setUp, /^tag$/)?.getText() ?? "'default'", package: null };
+}
+
+function findOption(call: ts.Node, key: RegExp): ts.Expression | undefined {
+  const option = (ts.isCallExpression(call) ? call.arguments.filter(ts.isObjectLiteralExpression) : [])
+    .flatMap(({ properties }) => [...properties])
+    .find((each) => key.test(keyOf(each)));
+  if (option !== undefined && ts.isShorthandPropertyAssignment(option)) return option.name;
+  return option !== undefined && ts.isPropertyAssignment(option) ? option.initializer : undefined;
 }
 
 /** True for a named Nest connection, which has a different injection token from the default one. */
-export function isNamedConnection(node: ts.Node): boolean {
-  const args = ts.isCallExpression(node) ? [...node.arguments] : [];
-  if (node.getText().startsWith('KnexModule') && args.length > 1) return true;
-  return args
-    .filter(ts.isObjectLiteralExpression)
-    .some(({ properties }) =>
-      properties.some((each) => /^(?:connection|context)?[nN]ame\b(?!: ['"]default['"])/.test(each.getText())),
-    );
+export function isNamedConnection(code: Code, node: ts.Node): boolean {
+  if (ts.isCallExpression(node) && node.getText().startsWith('KnexModule') && node.arguments.length > 1) return true;
+  return !isDefaultConnection(code, findOption(node, /^(?:connection|context)?[nN]ame$/));
+}
+
+/** True if a connection's name is left out, or is the default one's. To Mongoose and MikroORM, 'default' is a name like any other. */
+export function isDefaultConnection(code: Code, name: ts.Expression | undefined): boolean {
+  if (name === undefined || name.getText() === 'undefined') return true;
+  const { orm } = code.context.service;
+  if (orm !== 'typeorm' && orm !== 'sequelize') return false;
+  if (toPattern(code, { node: name, frame: null }) === 'default') return true;
+  const imported = packageExportOf(code, name);
+  return imported !== null && DEFAULT_NAME.test(`${imported.module}:${imported.name}`);
 }
 
 const prismaAliasesIn = oncePerObject(({ text }: ts.SourceFile) =>

@@ -11,6 +11,7 @@ import { methodOf } from './external-calls.js';
 import { endsOf, propertiesOf } from './origins.js';
 import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
 import { describe, type Frame, type QueryStep } from './trace.js';
+import { functionsOf } from './function-values.js';
 import { hasTransactionOptions } from './transaction-options.js';
 import { isContinuation, useOf } from './uses.js';
 import type { Verdict } from '../../engine/verdict.js';
@@ -147,10 +148,14 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
     /transaction/i.test(method) &&
     type !== 'Objection' &&
     hasTransactionOptions(code, method, argumentsOf(call), frame);
+  const namesCallback = ({ node: call }: Link): boolean =>
+    argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
   if (action === 'transaction' && links.some(hasOptions))
     verdict.refuse(
       'transaction-shape',
-      `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
+      !code.isJoined && links.some(namesCallback)
+        ? `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool. Run 'outboxify update --join --write', or write the function in place.`
+        : `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
     );
   const args = argumentsOf(links.at(-1)?.node ?? node);
   const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));

@@ -1,4 +1,4 @@
-import { propertyOf } from '../../driver-types.js';
+import { hasMethod, propertyOf } from '../../driver-types.js';
 import { notOfMessage, toCapturedAwsEntry } from '../../relay/aws-entry.js';
 import { bytesOf, delayOf, optionsOf, without } from '../../relay/captured.js';
 import type { Fields } from '../../relay/captured.js';
@@ -8,7 +8,7 @@ import type { Resender } from '../types.js';
 /** The class of a command in version 3 of the SDK. Version 2 has none. */
 type Command = new (input: never) => unknown;
 
-/** A producer of an SqsService. */
+/** A Producer of sqs-producer. An SqsService has one for each queue. */
 interface Producer {
   readonly queueUrl: string;
   send(message: object): Promise<unknown>;
@@ -16,13 +16,15 @@ interface Producer {
 
 const maxDelaySeconds = 900;
 
-/** Sends through a client of SQS, or through the SqsService of @ssut/nestjs-sqs. */
+/** Sends through a client of SQS, a Producer of sqs-producer, or the SqsService of @ssut/nestjs-sqs. */
 export function sqsResender(command?: Command): Resender {
   return {
     isOutage,
     fits(client, message) {
-      const producer = findProducer(client, message);
-      return isInRegion(propertyOf(client, 'producers') === undefined ? client : propertyOf(producer, 'sqs'), message);
+      if (listProducers(client) !== null) return isInRegion(propertyOf(findProducer(client, message), 'sqs'), message);
+      // Clients of both versions may have one name. Only version 3 has `send`, which needs the command.
+      if (command === undefined && hasMethod(client, 'send')) return false;
+      return isInRegion(client, message);
     },
     send(client, message) {
       const delay = delayOf(message.delivery);
@@ -32,7 +34,7 @@ export function sqsResender(command?: Command): Resender {
         MessageBody: bytesOf(message).toString(),
         ...(delay === null ? {} : { DelaySeconds: Math.min(Math.ceil(delay / 1_000), maxDelaySeconds) }),
       };
-      // A service with an SqsService need not depend on the SDK, so there may be no command.
+      // A service with producers need not depend on the SDK, so there may be no command.
       return (
         findProducer(client, message)?.send({
           id: message.id,
@@ -97,9 +99,14 @@ async function isInRegion(client: unknown, { delivery }: CapturedOutboxMessage):
 }
 
 function findProducer(client: unknown, { delivery }: CapturedOutboxMessage): Producer | undefined {
+  return listProducers(client)?.find(({ queueUrl }) => queueUrl === delivery.destination);
+}
+
+/** Returns null for a client of the SDK. */
+function listProducers(client: unknown): readonly Producer[] | null {
   const producers = propertyOf(client, 'producers');
-  const all = producers instanceof Map ? Array.from((producers as Map<string, Producer>).values()) : [];
-  return all.find(({ queueUrl }) => queueUrl === delivery.destination);
+  if (producers instanceof Map) return Array.from((producers as Map<string, Producer>).values());
+  return typeof propertyOf(client, 'queueUrl') === 'string' ? [client as Producer] : null;
 }
 
 function entryOf(message: CapturedOutboxMessage): Fields {

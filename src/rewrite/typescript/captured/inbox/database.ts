@@ -8,6 +8,7 @@ import { indentAt, quoted } from '../../../../editing/style.js';
 import { ormRewriters } from '../../stacks/orms.js';
 import type { OrmRewriter } from '../../stacks/seams.js';
 import { findClientSource, importOf, NEST_CLASSES } from '../../trace/client-source.js';
+import { isDefaultConnection } from '../../trace/pool-makers.js';
 import type { Code } from '../../trace/code.js';
 import { follow, injectionsOf } from '../../trace/constants.js';
 import { isLoadedAtRunTime, sourcesOf } from '../../trace/sources.js';
@@ -48,7 +49,8 @@ function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseS
   if (inPlace !== undefined) return { text: inPlace.getText(), imports: [] };
   const isNamed = roots.some((root) =>
     injectionsOf(root).some(
-      ({ expression, arguments: given }) => given[orm?.injectors?.[expression.getText()] ?? -1] !== undefined,
+      ({ expression, arguments: given }) =>
+        !isDefaultConnection(code, given[orm?.injectors?.[expression.getText()] ?? -1]),
     ),
   );
   const candidates = [
