@@ -14,11 +14,17 @@ import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } fro
 const INSERT = "$this->db->insert('log', []);";
 const PERSIST = '$this->em->persist(new Order());';
 const OTHER = '$this->bus->dispatch(new OrderPlaced(1));';
+const VALUES = String.raw`$criteria = \Doctrine\Common\Collections\Criteria::create()->where(\Doctrine\Common\Collections\Criteria::expr()->eq('a', 1));
+    $criteria->andHaving(1); \Symfony\Component\Uid\Uuid::v4()->compare($order); (new \DateTime())->sub($rows[0])->diff($rows[1]); State::all();`;
+const STATE = {
+  'src/Service/State.php': php('enum State { case Paid; static function all() { return self::cases(); } }'),
+};
 const GAP = 'gap:src/Service/Subject.php:Subject.run';
 const members = String.raw`
     private \Symfony\Component\Lock\LockFactory $locks;
     private \Symfony\Component\Mailer\MailerInterface $post;
     private \Psr\Log\LoggerInterface $logger;
+    private \Acme\Paging\Pages $pages;
     function each($hooks) { foreach ($hooks as $hook) { $hook(); } }
     function check() {}
     function fail() { throw new \DomainException(); }
@@ -33,6 +39,12 @@ const caller = (body: string): Rule['files'] => ({
 const RUN = '$this->subject->run($order, []);';
 const THROW = 'throw new \\DomainException();';
 const IN_TRANSACTION = caller(`$this->db->transactional(function () use ($order) { ${RUN} });`);
+
+interface JsonFinding {
+  readonly handler: { readonly name: string };
+  readonly publish: { readonly destination: string };
+  readonly rewrite: { readonly protection?: string };
+}
 
 function inputOf(shop: Shop): Parameters<typeof contextFor>[0] {
   const workspace = memoryWorkspace(Object.fromEntries(shop.files()));
@@ -102,7 +114,15 @@ describe('the default rewrite', () => {
   // prettier-ignore
   it.each<[string, string, string, string, Rule['files']?]>([
     ['a logger and a read', `${FLUSH} $this->logger->info('a'); $this->em->find(Order::class, 1); ${SEND}`, 'all-writes', '[ flush dispatch ]'],
-    ['two statements', `${INSERT} ${INSERT} ${SEND}`, 'last-write', '[ insert insert dispatch ]'],
+    ['two statements', `${INSERT} ${INSERT} ${SEND}`, 'last-write', 'insert [ insert dispatch ]'],
+    ['a second statement now and then', `${INSERT} if ($rows) { ${INSERT} } ${SEND}`, 'last-write', '[ insert insert dispatch ]'],
+    ['a second statement that an error may skip', `${INSERT} try { $this->fail(); ${INSERT} } catch (\\DomainException) {} ${SEND}`, 'last-write', '[ insert insert dispatch ]'],
+    ['a call between two writes of a branch', `if ($rows) { ${INSERT} ${HTTP} ${FLUSH} } ${SEND}`, 'last-write', '[ insert commitSoFar request flush dispatch ]'],
+    ['a call before each write of a loop', `${FLUSH} foreach ($rows as $row) { ${HTTP} ${INSERT} } ${SEND}`, 'last-write', '[ flush commitSoFar request insert dispatch ]'],
+    ['a call whose write a round may skip', `${FLUSH} foreach ($rows as $row) { ${HTTP} if ($row) { continue; } ${INSERT} } ${SEND}`, 'gap', '[ flush commitSoFar request insert dispatch ]'],
+    ['a helper that writes and calls, before the last write', `${FLUSH} if ($rows) { $this->both(); } ${PERSIST} ${FLUSH} ${SEND}`, 'last-write', 'flush both [ flush dispatch ]'],
+    ['criteria, dates, ids and enums', `${FLUSH} ${VALUES} ${SEND}`, 'all-writes', '[ flush dispatch ]', STATE],
+    ['a method of an unknown value', `${FLUSH} $day = new \\DateTime(); $day = $rows[0]; $day->sync(); ${SEND}`, 'gap', 'flush [ dispatch ]'],
     ['a later read of the insert id on MySQL', `${INSERT} ${SEND} $this->http->request('GET', $this->db->lastInsertId());`, 'all-writes', '[ insert dispatch request ]', onMariadb],
     ['two flushes', `${FLUSH} ${FLUSH} ${SEND}`, 'last-write', '[ flush flush dispatch ]'],
     ['a loop of writes', `foreach ($rows as $row) { ${INSERT} } ${SEND}`, 'last-write', '[ insert dispatch ]'],
@@ -155,8 +175,73 @@ describe('the default rewrite', () => {
     expect(outline(shop)).toBe(expected);
   });
 
+  // prettier-ignore
+  it.each([
+    ['a call', HTTP, '[ flush dispatch ] request [ dispatch ]'],
+    ['a helper that sometimes writes and calls', 'if ($rows) { $this->both(); }', '[ flush dispatch ] both [ dispatch ]'],
+  ])('protects the first message although the second waits for %s', async (_, between, expected) => {
+    const shop = subject(`${FLUSH}\n${SEND}\n${between}\n${OTHER}`);
+    const scan = async (): Promise<unknown> => {
+      const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd: shop.folder });
+      const { findings } = JSON.parse(stdout) as { findings: JsonFinding[] };
+      const own = findings.filter(({ handler }) => handler.name === 'Subject.run');
+      return Object.fromEntries(own.map(({ publish, rewrite }) => [publish.destination, rewrite.protection]));
+    };
+    const protections = { OrderPaid: 'all-writes', OrderPlaced: 'gap' };
+    expect(await scan()).toEqual(protections);
+
+    const { followUps } = await shop.rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
+
+    expect(outline(shop)).toBe(expected);
+    expect(followUps.slice(0, 2)).toEqual([
+      expect.stringContaining('Protection: gap.'),
+      expect.stringMatching(/^Protection of .*OrderPaid.*: all-writes/),
+    ]);
+    expect(await scan()).toEqual(protections);
+  });
+
+  // prettier-ignore
+  it.each([
+    ['a call', `${FLUSH}\n${HTTP}\n$sent = ${SEND}`, /Move '\$this->http->request.*:\d+\) before the write, or after .*dispatch/],
+    ['a later flush', `${FLUSH} ${PERSIST} $sent = ${SEND} ${FLUSH}`, /is sent before .*flush.* Move the publish/],
+    ['a loop', `${FLUSH} foreach ($rows as $row) { $sent = ${SEND} }`, /Move the write into that loop/],
+  ])('is refused if a failed send is withdrawn and %s makes a gap', async (_, body, move) => {
+    const { reasons } = await subject(body).rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
+
+    expect(reasons).toEqual([{ code: 'nothing-to-protect', message: expect.stringMatching(move) }]);
+  });
+
+  it('is offered if one of its withdrawn messages has no gap', async () => {
+    const shop = subject(`${FLUSH} $sent = ${SEND} ${HTTP} $next = ${OTHER}`);
+
+    expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish'))).toBe('gap?');
+  });
+
+  it("takes the owner's word that a library only reads, for every handler", async () => {
+    const work = `${FLUSH} $this->pages->slice($rows); ${SEND}`;
+    const choicesOf = async (shop: Shop): Promise<unknown> =>
+      (await shop.rewrite('Subject.run', 'dual-publish')).questions?.[0]?.choices.map(({ value }) => value);
+    const shop = subject(work);
+    expect(await choicesOf(shop)).toEqual(['as-is', 'close', 'only-reads']);
+    expect(await choicesOf(subject(`${FLUSH} $this->pages->slice($rows); ${HTTP} ${SEND}`))).toEqual([
+      'as-is',
+      'close',
+    ]);
+
+    const { answers = {}, protection } = await shop.rewrite('Subject.run', 'dual-publish', {
+      answers: { [GAP]: 'only-reads' },
+    });
+
+    expect([protection, outline(shop)]).toEqual(['all-writes', '[ flush dispatch ]']);
+    expect(answers).toEqual({ 'gap:Acme-Paging-Pages:slice': 'only-reads' });
+    expect(outcomeOf(await subject(work).rewrite('Subject.run', 'dual-publish', { answers }))).toBe('');
+    const other = subject(work.replace('slice', 'purge'));
+    expect(outcomeOf(await other.rewrite('Subject.run', 'dual-publish', { answers }))).toBe('gap?');
+  });
+
   it.each([
     ['gap', `${FLUSH} ${HTTP} ${SEND}`],
+    ['last-write', `${INSERT} ${INSERT} ${SEND}`],
     ['last-write', `${FLUSH} ${HTTP} ${FLUSH} ${SEND} ${INSERT}`],
   ])('with the protection %s goes to outbox-only and back', async (protection, body) => {
     const shop = subject(body);

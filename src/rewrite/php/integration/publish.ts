@@ -38,7 +38,7 @@ function extend(plan: Plan, findings: HandlerFindings, result: CodemodResult): C
   if (taken !== undefined)
     refuse('message-shape-unknown', `'${taken.file}' exists and belongs to no mapping. Rename or delete it.`);
   for (const message of added) checkConsumers(plan, message);
-  const protection = 'protection' in result ? { protection: result.protection } : {};
+  const protection = 'protection' in result ? { protection: result.protection, protections: result.protections } : {};
   const questions = [...(result.kind === 'blocked' ? result.questions : []), ...verdict.questions];
   if (questions.length > 0) return { kind: 'blocked', reasons: [], questions, snippet: null, ...protection };
   const edits = [

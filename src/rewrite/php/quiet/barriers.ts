@@ -23,6 +23,7 @@ import {
   type Step,
 } from '../trace/steps.js';
 import { surveyOf } from '../trace/traces.js';
+import { isDeclaredRead } from './declared-reads.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
 
@@ -60,9 +61,10 @@ export function findRowWrites(steps: readonly Step[]): readonly Step[] {
 }
 
 /** Whether a step is a call that may write unseen. The run time holds and counts that write like any other. */
-export function isUnresolved({ code }: ScopePlan, step: Step): boolean {
+export function isUnresolved(plan: ScopePlan, step: Step): boolean {
+  const { code } = plan;
   if (step.kind !== 'library' && step.kind !== 'external') return false;
-  return outsideEffectOf(code, step) === 'unknown' && mayWriteUnseen(code, step);
+  return outsideEffectOf(code, step) === 'unknown' && mayWriteUnseen(code, step) && !isDeclaredRead(plan, step);
 }
 
 function endsTransaction({ file, node }: Step): boolean {
@@ -108,12 +110,12 @@ function changesRows(step: Step): boolean {
 function isBarrier(plan: ScopePlan, step: Step): boolean {
   switch (step.kind) {
     case 'external':
-      return outsideEffectOf(plan.code, step) !== 'none';
+      return outsideEffectOf(plan.code, step) !== 'none' && !isDeclaredRead(plan, step);
     case 'publish':
     case 'mail':
       return !isToOwnDatabase(plan, step);
     case 'library':
-      return isUnknownCall(plan.code, step);
+      return isUnknownCall(plan.code, step) && !isDeclaredRead(plan, step);
     case 'connection':
       return !/^(?:is|get)/.test(nameOf(step.file, step.node));
     case 'statement':

@@ -1,7 +1,6 @@
 /** Decides where one quiet scope commits: before its barriers, and at which of its publishes. */
 import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../rules/flushes.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import type { Captures } from '../source/closure.js';
 import { ancestorsOf, contains, findAll } from '../source/nodes.js';
@@ -21,7 +20,7 @@ import {
 import { isUnresolved } from './barriers.js';
 import { isResultUsed } from './failed-sends.js';
 import { leadsTo } from './order.js';
-import { statementOf, type Span } from './spans.js';
+import { sendsInPlace, statementOf, type Span } from './spans.js';
 
 export interface Commits {
   readonly region: Region;
@@ -36,16 +35,6 @@ export interface Commits {
 
 export function isIn(region: Region, step: Level): boolean {
   return contains(region, rootOf(step).node);
-}
-
-/** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
-export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): boolean {
-  return (
-    position !== 'ahead' &&
-    position !== 'inside' &&
-    publish.transactions.length === 0 &&
-    !isToOwnDatabase(plan, publish)
-  );
 }
 
 /** Whether a publish runs again in a loop that has none of its writes. */

@@ -1,12 +1,15 @@
 import type { Edit } from '../../../core/edit.js';
-import type { CodemodResult, Protection } from '../../../core/outcome.js';
+import { groupBy } from '../../../core/group.js';
+import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
+import { isSameSpan } from '../../../core/place.js';
+import { CRASH_LEAVES } from '../../../core/protection.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
-import { gapQuestion } from '../../engine/questions/protection.js';
+import { libraryReadId, ONLY_READS } from '../../engine/questions/protection.js';
 import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../rules/callers.js';
 import { checkConnection } from '../rules/connection.js';
 import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../rules/late-flushes.js';
-import { isToOwnDatabase, needsOnlyTransaction, QUIET_OWN_DATABASE } from '../rules/own-database.js';
+import { needsOnlyTransaction, QUIET_OWN_DATABASE } from '../rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../rules/plan-state.js';
 import { requireQuietScope } from '../rules/run-time.js';
 import { checkClosures, checkLaterChange, checkResult } from '../rules/sends.js';
@@ -28,20 +31,22 @@ import {
 } from '../scoped/scope.js';
 import { checkMovable, planCaptures, wrapRegion, type Wrapper } from '../source/closure.js';
 import { Imports } from '../source/imports.js';
-import { bodyOf, contains, describe, type Located } from '../source/nodes.js';
+import { bodyOf, contains, describe, spanOf, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import { referenceTakers } from '../source/references.js';
 import { toRegion } from '../source/region.js';
 import { messageClass } from '../trace/message-class.js';
 import { anchorOf, hasOuterTransaction, isInInbox } from '../trace/regions.js';
-import { levelsOf, publishesAmong, rootOf, viaText, type Step } from '../trace/steps.js';
+import { levelsOf, publishesAmong, rootOf, type Step } from '../trace/steps.js';
 import { surveyFrom } from '../trace/traces.js';
 import { findBarriers } from './barriers.js';
-import { isIn, planCommits, sendsInPlace, type Commits } from './commits.js';
+import { isIn, planCommits, type Commits } from './commits.js';
+import { listLibraryCalls } from './declared-reads.js';
 import { chooseOutcome, type SendOutcome } from './failed-sends.js';
 import { checkFailureNotice } from './failure-notices.js';
-import { findProtection, type Protected } from './protection.js';
-import { findQuietRegions, findSpans, withClearPositions, type Span } from './spans.js';
+import { askAboutGap, refuseUseless } from './gaps.js';
+import { findProtections, findWeakest, type MessageProtection } from './protection.js';
+import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
 
 /** Puts quiet scopes around the last writes and the publishes of a handler. */
 export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
@@ -67,14 +72,24 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
     return { region, captures, commits: planCommits(survey, region, { spans, barriers, captures }) };
   });
   const commits = planned.map((each) => each.commits);
-  const reached = withUntracedWrites(survey, handler, spans, findProtection(survey, commits, barriers));
-  const { protection, places } = reached;
+  const reached = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
+  const { protection, places } = findWeakest(reached);
+  const asks = protection === 'gap' && method === 'dualPublish';
+  const libraryCalls = asks ? listLibraryCalls(code, places) : [];
+  const answer = verdict.answerTo(idOf(plan, 'gap'));
+  const undeclared = libraryCalls.map(libraryReadId).filter((id) => verdict.answered[id] === undefined);
+  if (answer === ONLY_READS && undeclared.length > 0) {
+    for (const id of undeclared) verdict.answered[id] = ONLY_READS;
+    return planQuiet(plan, findings, method);
+  }
   const scopes = planned.map(({ region, captures, commits: own }) => {
     const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
+    const inScope = reached.filter(({ span }) => own.spans.includes(span));
+    const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
     const edits = [
       ...wrapRegion(region, captures, [
-        renderWrapper({ ...scope, protection }, method, injector.use('Outbox'), imports),
+        renderWrapper({ ...scope, protection: stated }, method, injector.use('Outbox'), imports),
       ]),
       ...insertCommits(region, points, injector),
       ...scope.portCalls.flatMap((call) => rewritePortCall(call, injector.use('Outbox'), imports)),
@@ -87,17 +102,37 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
     ...scopes.flatMap((scope) => scope.edits),
     ...rewriteClientCalls(plan, calls.clientCalls, home),
   ];
-  if (protection === 'gap' && method === 'dualPublish') askAboutGap(survey, commits, reached);
+  if (asks) askAboutGap(survey, commits, places, libraryCalls);
+  const mayBeDeclared = libraryCalls.length > 0 && answer === undefined;
+  if (asks && !mayBeDeclared) refuseUseless(survey, scopes, reached);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   if (verdict.reasons.length === 0)
     requireQuietScope(plan, scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope');
   const result = isBlocked(plan)
     ? blocked(plan, renderSnippet(findings))
     : toResult(plan, [...imports.edits(), ...edits], scopes, [
+        ...describeBetterProtected(reached, protection),
         ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
         ...describeChange(survey, spans),
       ]);
-  return withProtection(result, protection, places[0] && describe(places[0]));
+  return withProtection(result, protection, places[0] && describe(places[0]), listByFinding(findings, reached));
+}
+
+function listByFinding(findings: HandlerFindings, messages: readonly MessageProtection[]): Protections {
+  const entries = findings.flatMap((finding) => {
+    const own = messages.filter(({ span }) => span.findings.includes(finding));
+    // One call of the handler may lead to several publishes.
+    const exact = own.filter(({ span }) => isSameSpan(spanOf(span.publish), finding.publish.span));
+    return own.length === 0 ? [] : [[finding.id, findWeakest(exact.length > 0 ? exact : own).protection] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+function describeBetterProtected(messages: readonly MessageProtection[], weakest: Protection): readonly string[] {
+  return [...groupBy(messages, ({ span }) => describe(span.publish))].flatMap(([publish, own]) => {
+    const { protection } = findWeakest(own);
+    return protection === weakest ? [] : `Protection of ${publish}: ${protection}, so ${CRASH_LEAVES[protection]}.`;
+  });
 }
 
 function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult {
@@ -127,15 +162,20 @@ function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings):
 }
 
 /** Of a handler that is too large, only the end has been traced. */
-function withUntracedWrites(plan: ScopePlan, handler: Located, spans: readonly Span[], found: Protected): Protected {
+function withUntracedWrites(
+  plan: ScopePlan,
+  handler: Located,
+  messages: readonly MessageProtection[],
+): readonly MessageProtection[] {
   const [first] = plan.steps;
   const start = (first && rootOf(first).frame.statements[0]?.start) ?? 0;
   const isCut = plan.findings.some(({ writes }) =>
     writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
   );
-  return isCut && found.protection === 'all-writes' && !plan.isJoined
-    ? { protection: 'last-write', places: spans.flatMap(({ earlier }) => earlier) }
-    : found;
+  if (!isCut || plan.isJoined) return messages;
+  return messages.map((each) =>
+    each.protection === 'all-writes' ? { ...each, protection: 'last-write', places: each.span.earlier } : each,
+  );
 }
 
 interface QuietScope extends StoredCalls {
@@ -228,35 +268,6 @@ function renderWrapper(
   ];
   const call = scope.messages.length === 0 ? 'transactional(' : `${method}(${listOf(scope.messages)}, `;
   return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
-}
-
-const ONLY_CLOSE_HELPS = {
-  value: 'close',
-  reason: "A message for 'doctrine://' is safe only in the transaction of its write.",
-};
-
-function askAboutGap(plan: ScopePlan, scopes: readonly Commits[], { places }: Protected): void {
-  const calls = new Set(places.map((step) => `${describe(step)}${viaText(step).replace(/,$/, '')}`));
-  const question = gapQuestion(idOf(plan, 'gap'), [...calls]);
-  const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
-  const [flush] = between?.later ?? [];
-  const text =
-    between === undefined || flush === undefined
-      ? question.text
-      : `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
-  // A message for `doctrine://` gains nothing from a scope that has none of its writes.
-  const isInVain = scopes.some(({ region, spans }) =>
-    spans.some(
-      ({ publish, earlier, position }) =>
-        isToOwnDatabase(plan, publish) && position === 'behind' && !earlier.some((write) => isIn(region, write)),
-    ),
-  );
-  plan.verdict.decide({ ...question, text, ...(isInVain ? { recommended: ONLY_CLOSE_HELPS } : {}) });
-  if (isInVain && plan.verdict.answerTo(question.id) === 'as-is')
-    plan.verdict.refuse(
-      'own-outbox',
-      `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
-    );
 }
 
 function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly string[] {

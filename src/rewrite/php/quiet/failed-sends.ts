@@ -9,6 +9,8 @@ import type { PhpCode } from '../trace/code.js';
 export interface SendOutcome {
   /** The option of `quiet()`. */
   readonly option: 'recover' | 'withdraw';
+  /** Of `withdraw`, why the code has to get the error. */
+  readonly cause?: string;
   readonly note: string;
 }
 
@@ -24,7 +26,8 @@ export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome 
   if (cause !== undefined)
     return {
       option: 'withdraw',
-      note: `${cause}. So a failed send throws as before, and the scope withdraws the message's row.`,
+      cause,
+      note: `${cause.replace(/^the/, 'The')}. So a failed send throws as before, and the scope withdraws the message's row.`,
     };
   return { option: 'recover', note: sendsStoredMessages(code.context) ? OUTAGE_FAILS_NO_REQUEST : NEEDS_RECOVERY };
 }
@@ -36,7 +39,7 @@ export function isResultUsed(way: Way): boolean {
 
 function findNeedForError(code: PhpCode, way: Way): string | undefined {
   const send = way.at(-1);
-  if (send !== undefined && isResultUsed(way)) return `The result of ${describe(send)} is used`;
+  if (send !== undefined && isResultUsed(way)) return `the result of ${describe(send)} is used`;
   const reaction = findSendReaction(code, way);
   return reaction && `${describe(reaction)} may undo or repeat the work when a send fails`;
 }

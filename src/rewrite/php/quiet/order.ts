@@ -1,5 +1,5 @@
 /** The order of the steps within one round of a handler. */
-import { leavesFunction } from '../source/flow.js';
+import { isJump, leavesFunction } from '../source/flow.js';
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { ancestorsOf, contains, findOwn, isClosure, isLoop } from '../source/nodes.js';
 import {
@@ -53,5 +53,27 @@ export function mustFollow(first: Step, second: Step): boolean {
     const isReturnOnTheWay = (each: PhpNode): boolean =>
       each.type === 'return_statement' && each.start >= (from?.end ?? 0) && each.end <= node.start;
     return !ancestorsOf(node, frame.fn).some(isOptional) && findOwn(frame.statements, isReturnOnTheWay).length === 0;
+  });
+}
+
+const CHOICES = /^(?:else_if_clause|(?:case|default)_statement|match_(?:conditional|default)_expression)$/;
+
+/** Whether `step` runs on every way from `first` to `last`, also on one through a `catch`. */
+export function liesBetween(first: Step, step: Step, last: Step): boolean {
+  if (!leadsTo(first, step) || !leadsTo(step, last)) return false;
+  return levelsOf(step).every(({ frame, node }) => {
+    const [from, to] = [first, last].map((end) => levelsOf(end).find((level) => level.frame === frame)?.node);
+    const maySkip = (part: PhpNode): boolean => {
+      const { parent } = part;
+      if (parent === null || (to !== undefined && contains(part, to))) return false;
+      if (parent.type === 'try_statement' || isClosure(part)) return true;
+      const isOptional = BRANCHES.test(parent.type) || CHOICES.test(parent.type) || isLoop(parent);
+      return isOptional && !(from !== undefined && contains(part, from));
+    };
+    const isWayRound = (each: PhpNode): boolean => {
+      const leaves = isJump(each) || (each.type === 'return_statement' && to === undefined);
+      return leaves && each.start >= (from?.end ?? 0) && each.end <= node.start;
+    };
+    return ![node, ...ancestorsOf(node, frame.fn)].some(maySkip) && findOwn(frame.statements, isWayRound).length === 0;
   });
 }

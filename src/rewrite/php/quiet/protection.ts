@@ -1,10 +1,11 @@
 /** Works out what a crash leaves of a handler's work, given where its quiet scopes commit. */
 import type { Protection } from '../../../core/outcome.js';
+import { weakestOf } from '../../../core/protection.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { isInside, isSameUnit, loopsAround, unitOf, type Step } from '../trace/steps.js';
-import { isIn, repeats, sendsInPlace, type Commits } from './commits.js';
-import { alwaysPrecedes, leadsTo, runsWith } from './order.js';
-import type { Span } from './spans.js';
+import { isIn, repeats, type Commits } from './commits.js';
+import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
+import { sendsInPlace, type Span } from './spans.js';
 
 export interface Protected {
   readonly protection: Protection;
@@ -12,25 +13,39 @@ export interface Protected {
   readonly places: readonly Step[];
 }
 
-/** Returns the weakest protection of the publishes. */
-export function findProtection(plan: ScopePlan, scopes: readonly Commits[], barriers: readonly Step[]): Protected {
-  const sends = scopes.flatMap(({ spans, isTogether }) =>
-    spans.filter((span) => !isTogether && sendsInPlace(plan, span)).map(({ publish }) => publish),
-  );
-  const all = plan.isJoined
-    ? []
-    : scopes.flatMap((scope) => scope.spans.map((span) => protectionOf(plan, scope, span, { barriers, sends })));
-  const gaps = [
-    ...all.flatMap(({ protection, places }) => (protection === 'gap' ? places : [])),
-    ...barriers.filter((step) => scopes.some(({ region }) => isIn(region, step)) && precedesItsFlush(plan, step)),
-  ];
-  if (gaps.length > 0) return { protection: 'gap', places: gaps };
-  return all.find(({ protection }) => protection === 'last-write') ?? { protection: 'all-writes', places: [] };
+export interface MessageProtection extends Protected {
+  readonly span: Span;
+}
+
+/** Returns the protection of each publish. */
+export function findProtections(
+  plan: ScopePlan,
+  scopes: readonly Commits[],
+  barriers: readonly Step[],
+): readonly MessageProtection[] {
+  return scopes.flatMap((scope) => {
+    const sends = scopes
+      .filter((each) => each !== scope || !each.isTogether)
+      .flatMap(({ spans }) => spans.filter((span) => sendsInPlace(plan, span)).map(({ publish }) => publish));
+    const early = barriers.filter((step) => isIn(scope.region, step) && precedesItsFlush(plan, step));
+    return scope.spans.map((span): MessageProtection => {
+      if (plan.isJoined) return { span, protection: 'all-writes', places: [] };
+      const own = protectionOf(plan, scope, span, { barriers, sends });
+      if (early.length === 0) return { span, ...own };
+      return { span, protection: 'gap', places: [...(own.protection === 'gap' ? own.places : []), ...early] };
+    });
+  });
+}
+
+/** Returns the weakest of some protections, with the places of all that have it. */
+export function findWeakest(all: readonly Protected[]): Protected {
+  const protection = weakestOf(all.map((each) => each.protection)) ?? 'all-writes';
+  return { protection, places: all.flatMap((each) => (each.protection === protection ? each.places : [])) };
 }
 
 /** A callee's own message is stored and sent in its place, so one about an unflushed change stays ahead of it. */
-function precedesItsFlush({ steps, isJoined }: ScopePlan, step: Step): boolean {
-  if (isJoined || step.kind !== 'publish' || step.transactions.length > 0) return false;
+function precedesItsFlush({ steps }: ScopePlan, step: Step): boolean {
+  if (step.kind !== 'publish' || step.transactions.length > 0) return false;
   const last = steps.findLast((each) => (each.kind === 'change' || each.kind === 'flush') && leadsTo(each, step));
   return last?.kind === 'change' && steps.some((each) => each.kind === 'flush' && leadsTo(step, each));
 }
@@ -43,7 +58,6 @@ function protectionOf(
 ): Protected {
   const { publish, position, earlier, later } = span;
   if (position === 'between') return { protection: 'gap', places: [publish] };
-  if (obstacle !== undefined && position !== 'inside') return { protection: 'gap', places: [obstacle] };
   const writes =
     position === 'ahead'
       ? later.filter((write) => isIn(region, write))
@@ -62,8 +76,14 @@ function protectionOf(
         isIn(region, write) &&
         (alwaysPrecedes(write, publish) || (isSameUnit(write, publish) && runsWith(write, publish))),
     );
+  const held = writes.filter((write) => isIn(region, write));
+  const isHeldAfter = (step: Step): boolean => held.some((write) => liesBetween(step, write, publish));
+  // In a branch, a call with a write after it leaves no gap, provided that the way round the branch has none.
+  const precedesLastWrite = (step: Step): boolean =>
+    isHeldAfter(step) && earlier.every((write) => held.includes(write) || isHeldAfter(write));
   const gaps = [
-    ...breaks.filter((step) => !isFollowedByWrite(step)),
+    ...(obstacle === undefined || position === 'inside' ? [] : [obstacle]),
+    ...breaks.filter((step) => !isFollowedByWrite(step) && !precedesLastWrite(step)),
     ...(sends.includes(publish) && repeats(span) ? [publish] : []),
   ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };

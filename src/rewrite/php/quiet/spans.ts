@@ -2,15 +2,18 @@
 import type { Finding } from '../../../core/finding.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../rules/flushes.js';
+import { isToOwnDatabase } from '../rules/own-database.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { isBlock } from '../source/flow.js';
 import { ancestorsOf, contains, enclosingFunction, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
 import { findRegion, mergeRegions, type Region } from '../source/region.js';
+import { calleesOf } from '../trace/callees.js';
 import { anchorOf, publishAnchors, withOwnTransactions } from '../trace/regions.js';
 import {
   catchAround,
   finallyAround,
   isSameUnit,
+  levelsOf,
   mayPrecede,
   publishesAmong,
   rootOf,
@@ -18,7 +21,7 @@ import {
 } from '../trace/steps.js';
 import { findRowWrites, isUnresolved } from './barriers.js';
 import { isNoticeBefore } from './failure-notices.js';
-import { alwaysPrecedes, leadsTo } from './order.js';
+import { alwaysPrecedes, leadsTo, liesBetween } from './order.js';
 
 /**
  * `behind`: the publish follows its writes. `ahead`: it precedes them, and waits for them. `between`: it may be about a write
@@ -34,6 +37,16 @@ export interface Span {
   readonly earlier: readonly Step[];
   /** The writes after it that it may be about. */
   readonly later: readonly Step[];
+}
+
+/** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
+export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): boolean {
+  return (
+    position !== 'ahead' &&
+    position !== 'inside' &&
+    publish.transactions.length === 0 &&
+    !isToOwnDatabase(plan, publish)
+  );
 }
 
 /** `plan` has the steps of the whole handler. */
@@ -164,7 +177,7 @@ export function findQuietRegions(
   const regions = [
     ...unseen,
     ...spans.map((span) => {
-      const writes = plan.isJoined ? [] : findHeldWrites(plan, handler, span, barriers);
+      const writes = plan.isJoined ? [] : findHeldWrites(plan, handler, span, { spans, barriers });
       const root = rootOf(span.publish).node;
       return regionAround(root, [...writes.map((write) => rootOf(write).node), ...findIdReads(plan, handler, span)]);
     }),
@@ -180,7 +193,13 @@ function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish
 }
 
 /** A scope begins after a barrier, unless that runs only now and then and a commit can go before it. */
-function findHeldWrites({ code }: ScopePlan, handler: Located, span: Span, barriers: readonly Step[]): readonly Step[] {
+function findHeldWrites(
+  plan: ScopePlan,
+  handler: Located,
+  span: Span,
+  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly Step[] },
+): readonly Step[] {
+  const { code } = plan;
   const { publish, findings, position, earlier, later } = span;
   const anchors = findings.flatMap(({ writes }) => writes.map((write) => anchorOf(code, handler, write)));
   const isPaired = (write: Step): boolean => anchors.includes(rootOf(write).node);
@@ -201,7 +220,23 @@ function findHeldWrites({ code }: ScopePlan, handler: Located, span: Span, barri
     );
   const isCommittedFirst = (write: Step): boolean =>
     position === 'inside' && earlier.some((own) => isSameUnit(own, publish)) && !isSameUnit(write, publish);
-  return earlier.filter(
-    (write) => (write === earlier.at(-1) || isPaired(write)) && !isCutOff(write) && !isCommittedFirst(write),
-  );
+  // An earlier message that cannot wait for this one commits the write, in a scope of its own.
+  const senders = spans
+    .filter((other) => sendsInPlace(plan, other))
+    .map((other) => other.publish)
+    .filter((sender) => barriers.some((barrier) => leadsTo(sender, barrier) && leadsTo(barrier, publish)));
+  const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
+  const isNeverLast = (write: Step): boolean =>
+    senders.some((sender) => liesBetween(write, sender, publish)) ||
+    candidates.some((next) => replacesHeldWrite(plan, write, next, barriers) && liesBetween(write, next, publish));
+  return candidates.filter((write) => !isCutOff(write) && !isCommittedFirst(write) && !isNeverLast(write));
+}
+
+/** A flush may have nothing to write, so the write before it stays in the scope unless a barrier would need a commit there. */
+function replacesHeldWrite({ code, steps }: ScopePlan, write: Step, next: Step, barriers: readonly Step[]): boolean {
+  const isBetween = (step: Step): boolean => leadsTo(write, step) && leadsTo(step, next);
+  const calls = levelsOf(next).slice(0, -1);
+  if (next.index <= write.index || calls.some((call) => calleesOf(code, call).length !== 1)) return false;
+  if (next.kind === 'statement') return true;
+  return barriers.some(isBetween) && steps.some((step) => step.kind === 'change' && liesBetween(write, step, next));
 }

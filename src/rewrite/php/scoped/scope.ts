@@ -1,6 +1,6 @@
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
-import type { CodemodResult, Protection } from '../../../core/outcome.js';
+import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
 import { symfonyRuntimeChanges } from '../../../scaffold/symfony/whitelist.js';
 import { describeProtection } from '../../engine/questions/protection.js';
 import type { Injector } from './injection.js';
@@ -150,10 +150,20 @@ export function blocked({ verdict: { reasons, questions } }: Plan, snippet: stri
 }
 
 /** States the protection of a form that holds all its writes in one transaction, or in the parts that its owner has chosen. */
-export function withProtection(result: CodemodResult, protection: Protection, place = ''): CodemodResult {
+export function withProtection(
+  result: CodemodResult,
+  protection: Protection,
+  place = '',
+  protections?: Protections,
+): CodemodResult {
   if (result.kind === 'edits')
-    return { ...result, protection, followUps: [describeProtection(protection, place), ...result.followUps] };
-  return result.kind === 'blocked' && result.reasons.length === 0 ? { ...result, protection } : result;
+    return {
+      ...result,
+      protection,
+      protections,
+      followUps: [describeProtection(protection, place), ...result.followUps],
+    };
+  return result.kind === 'blocked' && result.reasons.length === 0 ? { ...result, protection, protections } : result;
 }
 
 /** Completes edits with the whitelist entries for what the scopes store. */

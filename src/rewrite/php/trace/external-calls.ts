@@ -1,11 +1,12 @@
 import { MAILER, type ResolvedCall } from '../../../core/finding.js';
 import { classNameOf } from '../../../frontends/php/names.js';
-import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE } from '../../../ir/php.js';
 import type { PhpCode } from './code.js';
 import { isAsynchronous } from './routing.js';
-import { isCall, isMethodCall, isName, nameOf, type Located } from '../source/nodes.js';
-import { classOf } from './types.js';
+import { isCall, isMethodCall, isName, nameOf, unwrap, type Located } from '../source/nodes.js';
+import { classAround } from '../source/project.js';
+import { assignedValues, classOf, parameterOf } from './types.js';
 
 /** PHP's functions that wait, or act outside the process. */
 const EXTERNAL_FUNCTIONS =
@@ -18,6 +19,11 @@ const LOCAL_PACKAGES =
 /** Services of any package whose name says that they compute. */
 const LOCAL_SERVICES =
   /(?:Signer|Slugger|Hasher|Encoder|[nN]ormalizer|Serializer|Formatter|Parser|Mapper|Factory|(?:Url|Token|Id|Uuid)Generator|Clock|Logger|IriConverter|NameConverter|ClassResolver|Validator|Calculator|Sanitizer|Purifier|Inflector|Translator|Router|Paginator|Hydrator|Transformer)(?:Interface)?$/;
+
+/** Classes and functions that make a value whose methods only compute, and return such values or scalars. */
+const VALUE_MAKERS =
+  /^(?:u|Date(?:Time(?:Immutable|Zone)?|Interval)|Doctrine\\Common\\Collections\\Criteria|(?:Carbon|Cake\\Chronos|Ramsey\\Uuid|Brick\\(?:Math|Money|DateTime)|Money|Symfony\\Component\\(?:Mime|String|Uid))\\.+)$/;
+const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
 
 /** Clients, of which any method but a few may leave the process. */
 const CLIENTS =
@@ -71,10 +77,35 @@ export function isUnknownCall(code: PhpCode, call: Located): boolean {
   if (call.node.type === 'function_call_expression') return /^(?:[$(]|call_user_func)/.test(name);
   const resolved = code.resolved(call);
   const type = receiverClass(code, call, resolved);
-  if (type === null) return !COMPUTES.test(name) && !CONVERTS.test(name);
+  if (call.node.type === 'scoped_call_expression' && ENUM_METHODS.test(name) && isOnEnum(code, call)) return false;
+  if (type === null) return !COMPUTES.test(name) && !CONVERTS.test(name) && !isOnValue(code, call);
   const own = code.project.findClass(type);
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
   return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !LOCAL_SERVICES.test(type) && !COMPUTES.test(name);
+}
+
+function isOnEnum(code: PhpCode, call: Located): boolean {
+  const isOwn = /^(?:self|static)$/.test(sourceOf(call.file, fieldOf(call.node, 'scope')));
+  const owner = isOwn ? classAround(call) : code.project.findClass(receiverClass(code, call, undefined) ?? '');
+  return owner?.node.type === 'enum_declaration';
+}
+
+/** Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable may hold its start. */
+function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
+  const seen = new Set<PhpNode>();
+  const isValue = (written: PhpNode | undefined): boolean => {
+    if (written === undefined) return false;
+    const place = { file, node: unwrap(written) };
+    const { node } = place;
+    if (VALUE_MAKERS.test(classOf(code.project, place) ?? '')) return true;
+    if (node.type === 'function_call_expression') return VALUE_MAKERS.test(nameOf(file, node));
+    if (node.type === 'scoped_call_expression') return VALUE_MAKERS.test(receiverClass(code, place, undefined) ?? '');
+    if (isMethodCall(node)) return isValue(fieldOf(node, 'object'));
+    if (node.type !== 'variable_name' || parameterOf(place) !== undefined) return false;
+    const values = assignedValues(place);
+    return values.length > 0 && values.every((value) => seen.has(value) || (seen.add(value) && isValue(value)));
+  };
+  return isValue(fieldOf(call, 'object'));
 }
 
 /** Whether a call may run code that writes through the project's connection. A known client does not. */
@@ -82,6 +113,14 @@ export function mayWriteUnseen(code: PhpCode, call: Located): boolean {
   if (!isCall(call.node) || !isUnknownCall(code, call)) return false;
   const type = receiverClass(code, call, code.resolved(call)) ?? '';
   return !CLIENTS.test(type) && !CACHES.test(type);
+}
+
+/** Returns the class of a package that a call is on, unless the class or the method's name shows that it leaves the process. */
+export function findUnknownLibrary(code: PhpCode, call: Located): string | null {
+  if (!isCall(call.node) || SENDS.test(nameOf(call.file, call.node))) return null;
+  const type = receiverClass(code, call, code.resolved(call));
+  const isOfPackage = type !== null && type.includes('\\') && code.project.findClass(type) === null;
+  return isOfPackage && mayWriteUnseen(code, call) ? type : null;
 }
 
 /** A project's class for the interface of a package's client may only be a test double, while production has the real one. */

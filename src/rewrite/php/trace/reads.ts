@@ -27,13 +27,19 @@ export function tablesReadBy(code: PhpCode, read: Step): ReadonlySet<string> {
   const counted = findCountedEntities(code, read);
   if (counted.length > 0) return new Set(counted.map(keyOf));
   const receiver = fieldOf(read.node, 'object') ?? read.node;
-  const owners = [read.frame.self ?? '', classOf(code.project, { file: read.file, node: receiver }) ?? ''];
-  return new Set([...owners, ...(textOf(read).match(/\w+/g) ?? [])].map(keyOf));
+  const owner = classOf(code.project, { file: read.file, node: receiver }) ?? '';
+  const isFinderOfRepository = owner.endsWith('Repository') && code.project.findClass(owner) !== null && isFinder(read);
+  const text = isFinderOfRepository ? sourceOf(read.file, read.node) : textOf(read);
+  return new Set([read.frame.self ?? '', owner, ...(text.match(/\w+/g) ?? [])].map(keyOf));
 }
 
 /** The SQL or the query builder may be in a variable, or anywhere in a method that the handler calls. */
 function textOf(read: Step): string {
   const { file, node, frame } = read;
   if (frame.caller !== null) return sourceOf(file, frame.fn);
-  return /^(?:find|count$)/.test(nameOf(file, node)) ? sourceOf(file, node) : expand(read);
+  return isFinder(read) ? sourceOf(file, node) : expand(read);
+}
+
+function isFinder({ file, node }: Step): boolean {
+  return /^(?:find|count$)/.test(nameOf(file, node));
 }

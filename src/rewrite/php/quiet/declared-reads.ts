@@ -1,0 +1,33 @@
+/** The owner's declarations that a method of a library only reads. */
+import { libraryReadId, ONLY_READS, type LibraryCall } from '../../engine/questions/protection.js';
+import type { Plan } from '../rules/plan-state.js';
+import { nameOf } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+import { findUnknownLibrary } from '../trace/external-calls.js';
+import { outsideEffectOf } from '../trace/outside-effects.js';
+import type { Step } from '../trace/steps.js';
+
+function findLibraryCall(code: PhpCode, step: Step): LibraryCall | null {
+  if (step.kind !== 'external' && step.kind !== 'library') return null;
+  if (outsideEffectOf(code, step) !== 'unknown' || code.isPublish(step)) return null;
+  // A bundle's write, whose hooks run the project's own code.
+  if (code.resolved(step)?.effects.write === true) return null;
+  const library = findUnknownLibrary(code, step);
+  return library === null ? null : { library, name: nameOf(step.file, step.node) };
+}
+
+/** Returns the methods that some steps call, each once. Empty unless all are of unknown libraries. */
+export function listLibraryCalls(code: PhpCode, steps: readonly Step[]): readonly LibraryCall[] {
+  const calls = steps.map((step) => findLibraryCall(code, step));
+  if (!calls.every((call) => call !== null)) return [];
+  return [...new Map(calls.map((call) => [libraryReadId(call), call])).values()];
+}
+
+/** Whether the owner has declared that a step only reads. If so, the plan rests on that answer. */
+export function isDeclaredRead({ code, verdict }: Plan, step: Step): boolean {
+  const call = findLibraryCall(code, step);
+  if (call === null) return false;
+  const id = libraryReadId(call);
+  if (verdict.answerTo(id) === ONLY_READS) verdict.answered[id] = ONLY_READS;
+  return verdict.answered[id] === ONLY_READS;
+}

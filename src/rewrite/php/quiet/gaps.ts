@@ -1,0 +1,85 @@
+/** What the owner hears of a gap: a question, or a refusal if no scope would save an event. */
+import { describeUseless, gapQuestion, type LibraryCall } from '../../engine/questions/protection.js';
+import { isToOwnDatabase } from '../rules/own-database.js';
+import { describeSubject, idOf, type ScopePlan } from '../rules/plan-state.js';
+import { describe } from '../source/nodes.js';
+import { rootOf, viaText, type Step } from '../trace/steps.js';
+import { isIn, type Commits } from './commits.js';
+import type { SendOutcome } from './failed-sends.js';
+import type { MessageProtection } from './protection.js';
+import type { Span } from './spans.js';
+
+const ONLY_CLOSE_HELPS = {
+  value: 'close',
+  reason: "A message for 'doctrine://' is safe only in the transaction of its write.",
+};
+
+interface PlannedScope {
+  readonly commits: Commits;
+  readonly outcome: SendOutcome | undefined;
+  readonly isInTransaction: boolean;
+}
+
+/** `places` are the steps in the way. */
+export function askAboutGap(
+  plan: ScopePlan,
+  scopes: readonly Commits[],
+  places: readonly Step[],
+  libraryCalls: readonly LibraryCall[],
+): void {
+  const question = gapQuestion(idOf(plan, 'gap'), [...new Set(places.map(describeWithWay))], null, libraryCalls);
+  const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
+  const [flush] = between?.later ?? [];
+  const text =
+    between === undefined || flush === undefined
+      ? question.text
+      : `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
+  // A message for `doctrine://` gains nothing from a scope that holds none of its writes.
+  const isInVain = scopes.some(({ region, spans, obstacle }) =>
+    spans.some(
+      ({ publish, earlier, position }) =>
+        isToOwnDatabase(plan, publish) &&
+        position === 'behind' &&
+        (obstacle !== undefined || !earlier.some((write) => isIn(region, write))),
+    ),
+  );
+  plan.verdict.decide({ ...question, text, ...(isInVain ? { recommended: ONLY_CLOSE_HELPS } : {}) });
+  if (isInVain && plan.verdict.answerTo(question.id) === 'as-is')
+    plan.verdict.refuse(
+      'own-outbox',
+      `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
+    );
+}
+
+/** With a gap, a crash loses the event. With `withdraw`, an outage does. In a caller's transaction, the scope still saves it. */
+export function refuseUseless(
+  plan: ScopePlan,
+  scopes: readonly PlannedScope[],
+  messages: readonly MessageProtection[],
+): void {
+  const [first] = messages;
+  if (first === undefined || messages.some(({ protection }) => protection !== 'gap')) return;
+  const causes = scopes.map(({ outcome, isInTransaction }) => (isInTransaction ? undefined : outcome?.cause));
+  const [cause] = causes;
+  if (cause === undefined || causes.includes(undefined)) return;
+  const [gap, move] = explainGap(first.span, first.places);
+  const close = `Or put the writes and the publish into one transaction: --answer ${idOf(plan, 'gap')}=close`;
+  plan.verdict.refuse('nothing-to-protect', describeUseless(gap, `${cause}.`, `${move} ${close}`));
+}
+
+function explainGap({ publish, later: [flush], position }: Span, places: readonly Step[]): [gap: string, move: string] {
+  const send = describe(rootOf(publish));
+  if (position === 'between' && flush !== undefined)
+    return [`${send} is sent before ${describe(flush)}.`, 'Move the publish to directly after its write.'];
+  const call = places.find((step) => step !== publish);
+  if (call === undefined)
+    return [`${send} runs in a loop after its write has committed.`, 'Move the write into that loop.'];
+  return [
+    `The write has to commit before ${describeWithWay(call)}.`,
+    `Move ${describe(rootOf(call))} before the write, or after ${send}.`,
+  ];
+}
+
+function describeWithWay(step: Step): string {
+  return `${describe(step)}${viaText(step).replace(/,$/, '')}`;
+}
