@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { Queue } from 'bullmq';
+import { FlowProducer, Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { vi } from 'vitest';
@@ -150,6 +150,22 @@ export const trials: readonly Trial[] = [
         args: ['hourly', { every: 3_600_000 }, { data: body }],
         receive: async () => (await client.getJobScheduler('hourly')).template.data,
         close: () => client.disconnect(),
+      };
+    },
+  ],
+  [
+    'bullmq:FlowProducer.add',
+    'redis',
+    async ({ hostname: host, port }) => {
+      const options = { connection: { host, port: Number(port) } };
+      const client = new FlowProducer(options).on('error', ignore);
+      const queue = new Queue(`${name}_flow`, options).on('error', ignore);
+      const job = { name: 'ship', queueName: queue.name };
+      return {
+        client,
+        args: [{ ...job, data: body, children: [job] }],
+        receive: async () => (await queue.getWaitingChildren())[0].data,
+        close: () => Promise.all([client.disconnect(), queue.disconnect()]),
       };
     },
   ],

@@ -3,7 +3,7 @@ import { BrokerFault, reasonOf } from './publisher.js';
 type Fields = Readonly<Record<string, unknown>>;
 
 const connectionWords =
-  /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect|closed|socket|timed? ?out|unavailable|fetch failed|DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|max retries per request|offline|\b57P0[1-3]\b/i;
+  /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect|closed|channel ended|socket|timed? ?out|unavailable|fetch failed|DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|max retries per request|offline|\b57P0[1-3]\b/i;
 
 /** Besides 5xx, the HTTP statuses after which the same message can pass later. */
 const transientStatuses: readonly number[] = [401, 407, 408, 425, 429];

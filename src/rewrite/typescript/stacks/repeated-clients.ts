@@ -57,6 +57,12 @@ const repeatedClients: readonly RepeatedClient[] = [
     caveat: "The relay's call may come late, and then brings back a schedule that was changed or removed since.",
   },
   {
+    call: /^bullmq:FlowProducer\.add$/,
+    bodyAt: 0,
+    idIn: 'data',
+    caveat: "Only the root of a flow gets the event's id. A second copy runs every child again that has no 'jobId'.",
+  },
+  {
     call: /^moleculer:ServiceBroker\.(?:emit|broadcast|sendToChannel)$/,
     bodyAt: 1,
     caveat: 'Moleculer reports success even if no node gets the event, which is then lost.',
