@@ -1,4 +1,5 @@
 /** Applies the owner's declarations that a function of a library only reads. */
+import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { libraryReadId, ONLY_READS, type LibraryCall } from '../../engine/questions/protection.js';
 import { findOrmRewriter } from '../stacks/orms.js';
@@ -12,7 +13,7 @@ import type { Step } from '../trace/trace.js';
 export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCall | null {
   const library = findPackage(code, call);
   if (library === undefined || library === 'database' || findOrmRewriter(library) !== undefined) return null;
-  if (effectOfCall(code, call) !== 'unknown' || code.resolved(call)?.effects.publish === true) return null;
+  if (isOutsideClient(library) || effectOfCall(code, call) !== 'unknown' || code.resolved(call)?.effects.publish === true) return null;
   const name = packageExportOf(code, call.expression)?.name ?? methodOf(call);
   return name === '' ? null : { library, name };
 }

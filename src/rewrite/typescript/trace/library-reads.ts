@@ -1,4 +1,5 @@
 /** Recognises a library that is only handed a query of the service, as one for paging is. */
+import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -6,7 +7,7 @@ import { findOrmRewriter } from '../stacks/orms.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { valuesOf } from './origins.js';
-import { effectOfCall, findPackage } from './outside-effects.js';
+import { findPackage } from './outside-effects.js';
 import { findChain, isInvocation } from './queries.js';
 import { useOf } from './uses.js';
 
@@ -20,7 +21,7 @@ export function isHandedQuery(code: Code, call: ts.CallExpression): boolean {
   if (!code.isJoined || !/^(?:awaited|returned)$/.test(useOf(call).kind)) return false;
   if (!call.arguments.some((argument) => isQueryObject(code, argument))) return false;
   const library = findPackage(code, call);
-  if (library === undefined || effectOfCall(code, call) !== 'unknown') return false;
+  if (library === undefined || isOutsideClient(library)) return false;
   if (PASSES_ROWS_ON.test(`${library} ${methodOf(call)}`)) return false;
   return call.arguments.every((argument) => isQueryObject(code, argument) || isData(code, argument, library));
 }

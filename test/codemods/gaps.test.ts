@@ -1,0 +1,168 @@
+import { describe, expect, it } from 'vitest';
+import { project, script } from './publish-kit.js';
+
+const queues = `import { Queue } from 'bullmq';
+const queue = new Queue('loans');
+const mail = new Queue('mail');`;
+const add = "await queue.add('lent', { id });";
+
+/** Returns the protection that a scan offers each handler's first message. */
+async function protectionsOf(files, packages) {
+  const { run } = await project(files, ['bullmq', 'typescript', ...packages]);
+  const { findings } = await run('scan');
+  return Object.fromEntries(
+    findings.toReversed().map(({ handler, rewrite }) => [handler.name.replace(/.*\./, ''), rewrite.protection]),
+  );
+}
+
+function toFunctions(handlers, first = '') {
+  return Object.entries(handlers)
+    .map(([name, [body]]) => `export async function ${name}(id: number, given: any, ids: number[]) {\n${first}\n${body}\n${add}\n}`)
+    .join('\n');
+}
+
+function expected(handlers) {
+  return Object.fromEntries(Object.entries(handlers).map(([name, [, protection]]) => [name, protection]));
+}
+
+describe('what is no outside call', () => {
+  it('on TypeORM', async () => {
+    const handlers = {
+      paging: ["await paginate({}, loans.createQueryBuilder('loan'), { limit: 5 });", 'all-writes'],
+      pagingOfRepository: ['await paginate({}, loans);', 'all-writes'],
+      pagingWithCallback: ['await paginate({}, loans, () => given.tell());', 'gap'],
+      upload: ['await uploadRows(loans.createQueryBuilder());', 'gap'],
+      getter: ['await given.count;', 'all-writes'],
+      getterThatCalls: ['await given.rate;', 'gap'],
+      getterOfKeptPromise: ['await given.pending;', 'gap'],
+      lazyRelation: ['await given.reader;', 'all-writes'],
+      typedList: ['for await (const each of ids) console.log(each);', 'all-writes'],
+      rows: ['for await (const each of await loans.find()) console.log(each);', 'all-writes'],
+      stream: ['for await (const each of given.body) console.log(each);', 'gap'],
+      keptConnect: ['await connecting;', 'all-writes'],
+      loggingListener: ["events.emit('seen', id);", 'all-writes'],
+      callingListener: ["events.emit('told', id);", 'gap'],
+      publishingListener: ["events.emit('lent', id);", 'all-writes'],
+    };
+    const source = `${queues}
+import { EventEmitter } from 'events';
+import amqp from 'amqplib';
+import { paginate, uploadRows } from 'pages';
+import { DataSource, Entity, ManyToOne } from 'typeorm';
+@Entity()
+export class Loan {
+  @ManyToOne(() => Loan) reader!: Promise<Loan>;
+  private started = fetch('/slow');
+  get count() { return loans.count(); }
+  get rate() { return fetch('/rates'); }
+  get pending() { return this.started; }
+}
+export const source = new DataSource({ type: 'postgres', entities: [Loan] });
+const loans = source.getRepository(Loan);
+const connecting = amqp.connect('');
+const events = new EventEmitter();
+events.on('seen', (id) => console.log(id));
+events.on('told', (id) => fetch('/' + id));
+events.on('lent', async (id) => { await mail.add('lent', { id }); });
+${toFunctions(handlers, 'await loans.update(id, {});')}`;
+    const files = { 'package.json': manifest('typeorm', 'pages', 'amqplib'), 'src/loans.ts': source };
+    expect(await protectionsOf(files, [])).toEqual(expected(handlers));
+  });
+
+  it("in Prisma's transaction of named queries", async () => {
+    const create = 'db.loan.create({ data: { id } })';
+    const handlers = {
+      named: [`const a = ${create};\nconst b = ${create};\nawait db.$transaction([a, b]);`, 'all-writes'],
+      mapped: [`const all = ids.map((id) => ${create});\nawait db.$transaction(all);`, 'all-writes'],
+      pushed: [`const all = [];\nfor (const id of ids) all.push(${create});\nawait db.$transaction(all);`, 'all-writes'],
+      // The run time commits the write before a transaction of the code's own.
+      ofReads: [`await ${create};\nconst count = db.loan.count();\nawait db.$transaction([count]);`, 'gap'],
+    };
+    const files = {
+      'package.json': manifest('@prisma/client', 'prisma'),
+      'prisma/schema.prisma':
+        'datasource db {\n  provider = "postgresql"\n  url = env("DATABASE_URL")\n}\nmodel Loan {\n  id Int @id\n}\n',
+      'src/loans.ts': `${queues}\nimport { PrismaClient } from '@prisma/client';\nexport const db = new PrismaClient();\n${toFunctions(handlers)}`,
+    };
+    expect(await protectionsOf(files, [])).toEqual(expected(handlers));
+  });
+
+  it.each([
+    ["await context.transaction.raw('select 1');", '', 'last-write'],
+    ["await context.mailer.send('lent');", '', 'gap'],
+    ['', 'export const isOpen = (trx: { executionPromise?: unknown }) => Boolean(trx.executionPromise);', 'all-writes'],
+    ['', "export const later = (trx: any) => trx.executionPromise.then(() => fetch('/'));", 'gap'],
+  ])('on Objection, with the hook %s%s', async (hook, rest, protection) => {
+    const write = hook === '' ? 'db.transaction((trx) => Loan.query(trx).insert({ id }))' : 'Loan.query().insert({ id })';
+    const source = `${queues}
+import knex from 'knex';
+import { Model } from 'objection';
+export const db = knex({ client: 'pg' });
+export class Loan extends Model { async $afterInsert(context: any) { ${hook} } }
+${rest}
+${toFunctions({ lend: [`await ${write};\nawait given.$relatedQuery('books').where({ id });`] })}`;
+    expect(await protectionsOf({ 'src/loans.ts': source }, ['objection'])).toEqual({ lend: protection });
+  });
+});
+
+function manifest(...packages) {
+  const dependencies = Object.fromEntries(['pg', 'bullmq', 'typescript', ...packages].map((name) => [name, '*']));
+  return JSON.stringify({ name: 'library', dependencies });
+}
+
+const head = `const { Queue } = require('bullmq');
+const { summarize } = require('loan-stats');
+const redis = new (require('ioredis'))();
+const queue = new Queue('loans');
+const mail = new Queue('mail');
+async function tellBoth(id) {
+  await queue.add('lent', { id });
+  await fetch('/hook');
+  await mail.add('lent', { id });
+}`;
+const packages = ['bullmq', 'loan-stats', 'ioredis'];
+
+it("keeps 'only-reads' for the project, and offers it only for an unknown library", async () => {
+  const read = `await summarize(id);\n  ${add}`;
+  const handlers = { one: read, two: read, known: `await redis.sadd('lent', id);\n  ${add}` };
+  const { run, rewrite, read: readFile } = await project(script(head, handlers), packages);
+  const choicesOf = async (name) => {
+    const { questions = [] } = await run('rewrite', name, '--to', 'dual-publish');
+    return questions.flatMap(({ choices }) => choices.map(({ value }) => value));
+  };
+  expect(await choicesOf('one')).toEqual(['as-is', 'close', 'only-reads']);
+  expect(await rewrite('one', '--answer', 'gap=only-reads')).toMatchObject({ outcome: 'written' });
+  expect(JSON.parse(readFile('outboxify.json')).answers).toEqual({ 'gap:loan-stats:summarize': 'only-reads' });
+  expect(await choicesOf('two')).toEqual([]);
+  expect(await choicesOf('known')).toEqual(['as-is', 'close']);
+  const { findings } = await run('scan');
+  expect(findings.map(({ rewrite: { protection } }) => protection)).toEqual(['all-writes', 'all-writes', 'gap']);
+});
+
+it.each([
+  ['in the handler', `${add}\n  await fetch('/hook');\n  await mail.add('lent', { id });`],
+  ['in a helper', 'await tellBoth(id);'],
+])('protects a job that follows its write at once, whatever a later message waits for %s', async (_, body) => {
+  const { run, rewrite } = await project(script(head, { lend: body }), packages);
+  const protections = async () =>
+    Object.fromEntries(
+      (await run('scan')).findings.map(({ publish, rewrite }) => [publish.destination, rewrite.protection]),
+    );
+  expect(await protections()).toEqual({ loans: 'all-writes', mail: 'gap' });
+  expect(await rewrite('lend', '--answer', 'gap=as-is')).toMatchObject({ outcome: 'written' });
+  expect(await protections()).toEqual({ loans: 'all-writes', mail: 'gap' });
+});
+
+it('leaves the write and the call in the way outside a scope with a gap', async () => {
+  const { rewrite, read } = await project(script(head, { lend: `await fetch('/hook');\n  ${add}` }), packages);
+  await rewrite('lend', '--answer', 'gap=as-is');
+  expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await withOutbox\(/);
+});
+
+it('refuses a scope that saves the event neither in a crash nor in an outage, and names the call to move', async () => {
+  const undone = `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`;
+  const { rewrite } = await project(script(head, { lend: `await fetch('/pay');\n  ${undone}` }), packages);
+  expect((await rewrite('lend', '--answer', 'gap=as-is')).reasons).toEqual([
+    { code: 'nothing-to-protect', message: expect.stringMatching(/'fetch\('\/pay'\)' \(src\/loans.js:14\).* Move that call/) },
+  ]);
+});
