@@ -4,6 +4,7 @@
 // `migration outbox --write`, and then the rewrite to dual-publish with its verification.
 // Questions get their recommended choice, or else their first. Each risk counts as one question.
 // If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
+// A finding counts as rewritten if its handler gets a patch, and as protected if its own message then has no gap.
 // 'broken-promise' means that `scan` offered a rewrite which the commands then refused.
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -57,7 +58,8 @@ console.log(
     repositories: repositories.length,
     findings: repositories.flat().length,
     automatic: meanShare(['automatic']),
-    withAnswers: meanShare(['automatic', 'asks']),
+    rewritten: meanShare(['automatic', 'asks']),
+    protected: meanOf(({ protection }) => protection !== undefined && protection !== 'gap'),
     questionsPerHandler: {
       handlers: counts.length,
       mean: (counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1)).toFixed(2),
@@ -69,7 +71,11 @@ console.log(
 );
 
 function meanShare(outcomes) {
-  const shares = repositories.map((all) => all.filter(({ outcome }) => outcomes.includes(outcome)).length / all.length);
+  return meanOf(({ outcome }) => outcomes.includes(outcome));
+}
+
+function meanOf(test) {
+  const shares = repositories.map((all) => all.filter(test).length / all.length);
   return (shares.reduce((sum, share) => sum + share, 0) / Math.max(shares.length, 1)).toFixed(2);
 }
 
@@ -92,12 +98,13 @@ async function measure(copy, repository) {
     const finding = input.analysis.result.findings.find((each) => each.id === id);
     if (!byHandler.has(key)) byHandler.set(key, await attempt(input, finding, {}));
     const result = { ...byHandler.get(key) };
+    result.protection = result.protections?.[id] ?? result.protection;
     const { wasAsked, refusal } = setUps.get(serviceOf(services, handler.file));
     if (result.outcome === 'automatic' && wasAsked) Object.assign(result, { outcome: 'asks', detail: 'init' });
     if (result.outcome === 'refused' && refusal !== '') result.detail += `\tmigration: ${refusal}`;
     if (result.outcome === 'refused' && promised.has(id))
       Object.assign(result, { outcome: 'broken-promise', codes: ['broken-promise', ...result.codes] });
-    console.log(`${result.outcome}\t${repository} ${key} (${publish.bus})\t${result.detail}`);
+    console.log(`${result.outcome}\t${repository} ${key} (${publish.bus})\t${result.protection ?? '-'}\t${result.detail}`);
     attempts.push(result);
     if (values.patches === undefined || result.changes.length === 0) continue;
     mkdirSync(values.patches, { recursive: true });
@@ -138,6 +145,7 @@ async function attempt(input, finding, answers, asked = []) {
     reasons,
     followUps,
     protection,
+    protections,
     questions = [],
   } = await prepareRewrite(input, findings, 'dual-publish', { answers });
   const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
@@ -145,8 +153,9 @@ async function attempt(input, finding, answers, asked = []) {
     return {
       outcome: kinds.length === 0 ? 'automatic' : 'asks',
       codes: [],
-      detail: [protection, ...kinds].join(' '),
+      detail: kinds.join(' '),
       protection,
+      protections,
       changes,
       asked,
       followUps,

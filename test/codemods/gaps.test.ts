@@ -11,13 +11,19 @@ async function protectionsOf(files, packages) {
   const { run } = await project(files, ['bullmq', 'typescript', ...packages]);
   const { findings } = await run('scan');
   return Object.fromEntries(
-    findings.toReversed().map(({ handler, rewrite }) => [handler.name.replace(/.*\./, ''), rewrite.protection]),
+    findings
+      .filter(({ publish }) => publish.transport === 'broker')
+      .toReversed()
+      .map(({ handler, rewrite }) => [handler.name.replace(/.*\./, ''), rewrite.protection]),
   );
 }
 
 function toFunctions(handlers, first = '') {
   return Object.entries(handlers)
-    .map(([name, [body]]) => `export async function ${name}(id: number, given: any, ids: number[]) {\n${first}\n${body}\n${add}\n}`)
+    .map(
+      ([name, [body]]) =>
+        `export async function ${name}(id: number, given: any, ids: number[]) {\n${first}\n${body}\n${add}\n}`,
+    )
     .join('\n');
 }
 
@@ -74,7 +80,10 @@ ${toFunctions(handlers, 'await loans.update(id, {});')}`;
     const handlers = {
       named: [`const a = ${create};\nconst b = ${create};\nawait db.$transaction([a, b]);`, 'all-writes'],
       mapped: [`const all = ids.map((id) => ${create});\nawait db.$transaction(all);`, 'all-writes'],
-      pushed: [`const all = [];\nfor (const id of ids) all.push(${create});\nawait db.$transaction(all);`, 'all-writes'],
+      pushed: [
+        `const all = [];\nfor (const id of ids) all.push(${create});\nawait db.$transaction(all);`,
+        'all-writes',
+      ],
       // The run time commits the write before a transaction of the code's own.
       ofReads: [`await ${create};\nconst count = db.loan.count();\nawait db.$transaction([count]);`, 'gap'],
     };
@@ -93,7 +102,8 @@ ${toFunctions(handlers, 'await loans.update(id, {});')}`;
     ['', 'export const isOpen = (trx: { executionPromise?: unknown }) => Boolean(trx.executionPromise);', 'all-writes'],
     ['', "export const later = (trx: any) => trx.executionPromise.then(() => fetch('/'));", 'gap'],
   ])('on Objection, with the hook %s%s', async (hook, rest, protection) => {
-    const write = hook === '' ? 'db.transaction((trx) => Loan.query(trx).insert({ id }))' : 'Loan.query().insert({ id })';
+    const write =
+      hook === '' ? 'db.transaction((trx) => Loan.query(trx).insert({ id }))' : 'Loan.query().insert({ id })';
     const source = `${queues}
 import knex from 'knex';
 import { Model } from 'objection';
@@ -104,6 +114,36 @@ ${toFunctions({ lend: [`await ${write};\nawait given.$relatedQuery('books').wher
     expect(await protectionsOf({ 'src/loans.ts': source }, ['objection'])).toEqual({ lend: protection });
   });
 });
+
+it.each([
+  ['typeorm', 'Loan', 'gap'],
+  ['typeorm', 'Book', 'all-writes'],
+  ['mongoose', 'Loan', 'gap'],
+  ['mongoose', 'Book', 'all-writes'],
+])(
+  'on %s, a hook of %s that reaches outside gives a write of Loan the protection %s',
+  async (orm, owner, protection) => {
+    const sources = {
+      typeorm: `import { DataSource, Entity, EventSubscriber } from 'typeorm';
+@Entity() export class Loan {}
+@Entity() export class Book {}
+@EventSubscriber()
+export class Watcher { listenTo() { return ${owner}; } async afterInsert() { await fetch('/'); } }
+export const source = new DataSource({ type: 'postgres' });
+${toFunctions({ lend: ['await source.getRepository(Loan).insert({ id });'] })}`,
+      mongoose: `import mongoose from 'mongoose';
+const LoanSchema = new mongoose.Schema({});
+const BookSchema = new mongoose.Schema({});
+${owner}Schema.post('save', async () => { await fetch('/'); });
+const Loan = mongoose.model('Loan', LoanSchema);
+export const Book = mongoose.model('Book', BookSchema);
+mongoose.connect('mongodb://localhost/?replicaSet=library');
+${toFunctions({ lend: ['await Loan.create({ id });'] })}`,
+    };
+    const files = { 'package.json': manifest(orm), 'src/loans.ts': `${queues}\n${sources[orm]}` };
+    expect(await protectionsOf(files, [])).toEqual({ lend: protection });
+  },
+);
 
 function manifest(...packages) {
   const dependencies = Object.fromEntries(['pg', 'bullmq', 'typescript', ...packages].map((name) => [name, '*']));
@@ -163,6 +203,9 @@ it('refuses a scope that saves the event neither in a crash nor in an outage, an
   const undone = `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`;
   const { rewrite } = await project(script(head, { lend: `await fetch('/pay');\n  ${undone}` }), packages);
   expect((await rewrite('lend', '--answer', 'gap=as-is')).reasons).toEqual([
-    { code: 'nothing-to-protect', message: expect.stringMatching(/'fetch\('\/pay'\)' \(src\/loans.js:14\).* Move that call/) },
+    {
+      code: 'nothing-to-protect',
+      message: expect.stringMatching(/'fetch\('\/pay'\)' \(src\/loans.js:14\).* Move that call/),
+    },
   ]);
 });

@@ -26,6 +26,11 @@ async function saveAndTell(id) {
   await db('books').insert({ id });
   await axios.post('/books');
 }
+async function saveTellAndMark(id) {
+  await db('books').insert({ id });
+  await axios.post('/books');
+  await db('books').update({ id });
+}
 async function enqueueAndMark(id) {
   await queue.add('lent', { id });
   await db('books').update({ id });
@@ -52,7 +57,7 @@ function inTime(work, timer) {
 function writeReceipt(id) {
   return fs.writeFileSync('receipt', id);
 }
-exports.other = (id) => Promise.all([sendLaterAndTell(id), findBook(id), saveAndTell(id), enqueueAndMark(id), axios.get('/')]);`;
+exports.other = (id) => Promise.all([sendLaterAndTell(id), findBook(id), saveAndTell(id), saveTellAndMark(id), enqueueAndMark(id), axios.get('/')]);`;
 const add = "await queue.add('lent', { id });";
 const second = "await db('books').insert({ id });";
 const call = "await axios.post('/hook');";
@@ -76,22 +81,23 @@ const cases = {
   ownTransaction: [`await db.transaction((trx) => trx('books').insert({ id }));\n  ${add}`, 'last-write'],
   cacheRead: [`flag = await redis.get(id);\n  ${add}`, 'all-writes'],
   notice: [`await mailer.sendMail({ to: flag.address });\n  ${add}`, 'all-writes'],
-  sharedNotice: [`letter.to = flag;\n  await mailer.sendMail({ ...letter });\n  ${add}`, 'gap', '', 1],
-  changedNotice: [`await mailer.sendMail({ to: flag.address });\n  flag.address = '';\n  ${add}`, 'gap', '', 1],
-  gap: [`${call}\n  ${add}`, 'gap', '', 1],
-  twoCalls: [`${call}\n  await axios.get('/rates');\n  ${add}`, 'gap', '', 1],
+  sharedNotice: [`letter.to = flag;\n  await mailer.sendMail({ ...letter });\n  ${add}`, 'gap'],
+  changedNotice: [`await mailer.sendMail({ to: flag.address });\n  flag.address = '';\n  ${add}`, 'gap'],
+  gap: [`${call}\n  ${add}`, 'gap'],
+  twoCalls: [`${call}\n  await axios.get('/rates');\n  ${add}`, 'gap'],
   optionalLastWrite: [`${call}\n  if (flag) ${second}\n  ${add}`, 'gap', '', 1],
-  eviction: [`byId.delete(id);\n  ${add}`, 'gap', '', 1],
-  cacheFill: [`byId.set(id, flag);\n  ${add}`, 'gap', '', 1],
-  responseInHelper: [`const sent = answer(flag, id);\n  ${add}\n  return sent;`, 'gap', '', 1],
-  plainResponse: [`flag.json({ id });\n  ${add}`, 'gap', '', 1],
-  keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'gap', '', 1],
-  fileInHelper: [`const written = writeReceipt(id);\n  ${add}\n  return written;`, 'gap', '', 1],
-  readWithTimeout: [`await db('books').first().timeout(200);\n  ${add}`, 'gap', '', 1],
+  eviction: [`byId.delete(id);\n  ${add}`, 'gap'],
+  cacheFill: [`byId.set(id, flag);\n  ${add}`, 'gap'],
+  responseInHelper: [`const sent = answer(flag, id);\n  ${add}\n  return sent;`, 'gap'],
+  plainResponse: [`flag.json({ id });\n  ${add}`, 'gap'],
+  keptResponse: [`const sent = flag.status(200).json(id);\n  ${add}\n  return sent;`, 'gap'],
+  fileInHelper: [`const written = writeReceipt(id);\n  ${add}\n  return written;`, 'gap'],
+  readWithTimeout: [`await db('books').first().timeout(200);\n  ${add}`, 'gap'],
   racedRead: [`await Promise.race([db('books').first(), flag]);\n  ${add}`, 'gap'],
   readInTime: [`await inTime(db('books').first(), flag);\n  ${add}`, 'gap'],
   writeWithTimeout: [`await db('books').del().timeout(200, { cancel: true });\n  ${add}`, 'last-write'],
   callInSharedHelper: [`await saveAndTell(id);\n  ${add}`, 'gap'],
+  callBeforeLastWriteOfSharedHelper: [`await saveTellAndMark(id);\n  ${add}`, 'last-write', '', 1],
   twoSends: [`${add}\n  await mail.add('lent', { id });`, 'all-writes', "defer: ['loans']"],
   loopOfSends: ["for (const each of flag) await queue.add('lent', each);", 'all-writes', 'defer: true'],
   parallelSends: ["await Promise.all(flag.map((each) => queue.add('lent', each)));", 'all-writes'],
@@ -138,8 +144,6 @@ const cases = {
   tryAfterSynchronousSend: [
     `channel.sendToQueue('lent', Buffer.from(id));\n  try {\n    ${add}\n  } catch (error) {\n    logger.error(error);\n  }`,
     'gap',
-    '',
-    1,
   ],
   callAfterSynchronousSend: ['await sendAndTell(id);', 'gap', "holds: 'none', sendFirst: true"],
   callAfterLateSynchronousSend: ['sendLaterAndTell(id).catch(logger.error);', 'gap', "holds: 'none', sendFirst: true"],
@@ -172,7 +176,7 @@ function scopeOf(patch) {
     .join('\n');
   return {
     options: (added.match(/(?:defer|holds|sendFirst|withdraw): (?:\[.*?\]|[\w'-]+)/g) ?? []).join(', '),
-    commits: added.split('await commitSoFar()').length - 1,
+    commits: added.split('await commitSoFar(').length - 1,
   };
 }
 
@@ -181,7 +185,8 @@ describe('the default rewrite', async () => {
   const { findings } = await run('scan');
 
   it.each(Object.entries(cases))('%s', async (name, [, protection, options = '', commits = 0]) => {
-    const { rewrite } = findings.find(({ handler }) => handler.name === name);
+    const own = findings.filter(({ handler }) => handler.name === name).map(({ rewrite }) => rewrite);
+    const rewrite = own.find((each) => each.protection === 'gap') ?? own[0];
     expect(rewrite.protection).toBe(protection);
     expect((rewrite.questions ?? []).map(({ id }) => id)).toEqual(
       protection === 'gap' ? [`gap:src/loans.js:${name}`] : [],
@@ -198,7 +203,7 @@ it('commits where the code has just waited, so that no other request comes betwe
   const post = "await axios.post('/letters', letter);";
   const { run } = await project(
     script(head, {
-      filled: `letter.to = id;\n  ${post}\n  ${add}`,
+      filled: `letter.to = id;\n  flag && (${post.slice(0, -1)});\n  ${add}`,
       guarded: `if (!letter.isBusy) {\n    letter.isBusy = true;\n    ${post}\n  }\n  ${add}`,
     }),
     packages,
@@ -208,7 +213,7 @@ it('commits where the code has just waited, so that no other request comes betwe
   expect(await patchOf('guarded')).toMatch(/commitSoFar\(\);\n\+ +if \(!letter\.isBusy\)/);
 });
 
-it('sends at once in a transaction that goes on with the answer', async () => {
+it('refuses a send in a transaction that goes on with its answer, since nothing would save it', async () => {
   const inTransaction = (work) =>
     `return db.transaction(async (trx) => {\n    await trx('books').insert({ id });\n    ${work}\n  });`;
   const handlers = {
@@ -216,13 +221,10 @@ it('sends at once in a transaction that goes on with the answer', async () => {
     caught: inTransaction(`try {\n      ${add}\n    } catch {\n      await trx('books').update({ id });\n    }`),
   };
   const { run } = await project(script(head, handlers), packages);
-  const optionsOf = async (name) => {
-    const { patch, reasons, questions } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
-    expect([reasons, questions ?? []]).toEqual([[], []]);
-    return patch.match(/(?<=^\+.*)(?:(?:protection|withdraw|inTransaction): [\w'-]+|await commitSoFar)/gm).join(', ');
-  };
-  const phantom = "protection: 'gap', withdraw: true, inTransaction: false";
-  expect([await optionsOf('jobId'), await optionsOf('caught')]).toEqual([phantom, phantom]);
+  for (const name of Object.keys(handlers))
+    expect((await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).reasons).toEqual([
+      { code: 'nothing-to-protect', message: expect.stringMatching(/Move 'queue\.add.* to directly after the commit/) },
+    ]);
 });
 
 it('recovers a failed send whatever a caller does with an error, since that gets none', async () => {
@@ -386,10 +388,13 @@ exports.lend = async function lend(req) {
     expect(patch).toContain("protection: 'last-write'");
   });
 
-  it.each([
-    ['a shared helper', `await card.addOwner(1);\n  ${post}`],
-    ['its helper', `await attach(card);`],
-  ])('holds no write if no commit fits after an unresolved call in %s', async (_, body) => {
+  it('commits in a shared helper only for quiet scopes', async () => {
+    const shared = `${register(`await card.addOwner(1);\n  ${post}`)}\nexports.other = (card) => register(card);`;
+    expect(await patchOf(shared, registers)).toMatch(/\+ +await commitSoFar\(\{ ifQuiet: true \}\);\n +await axios/);
+  });
+
+  it('holds no write if no commit fits after an unresolved call in its helper', async () => {
+    const body = 'await attach(card);';
     const attach = `async function attach(card) {\n  await card.addOwner(1);\n  ${post}\n}`;
     const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
     const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
@@ -507,7 +512,7 @@ it('names the call of a gap and the call that passes a secret, and mentions no r
 async function enqueue(data) { await far.add('mail', data); }`;
   const { run } = await project(
     script(`${head}\n${helpers}`, {
-      shared: `await saveAndTell(id);\n  try {\n    ${add}\n  } catch {\n    await db('loans').del();\n  }`,
+      shared: `await saveAndTell(id);\n  ${add}`,
       invite: 'const { inviteLink: link } = flag;\n  await enqueue({ link });',
     }),
     packages,
@@ -516,7 +521,6 @@ async function enqueue(data) { await far.add('mail', data); }`;
     (await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is')).notes.join('\n');
   const [shared, invite] = [await notesOf('shared'), await notesOf('invite')];
   expect.soft(shared).toMatch(/Protection: gap\..*axios\.post\('\/books'\)/);
-  expect.soft(shared).not.toContain('loses nothing');
   expect.soft(invite).toMatch(/'enqueue\({ link }\)' \S+ appears to hold a secret \('inviteLink'\)/);
   expect.soft(invite).not.toContain('several connections');
 });

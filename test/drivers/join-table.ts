@@ -77,6 +77,7 @@ export function describeJoin(kit: () => Kit, hasSavepoints: boolean) {
         await runtime.commitSoFar();
         expect((await state()).stored).toContain(first);
         await add(second);
+        await runtime.commitSoFar({ ifQuiet: true });
         await last();
       };
       await expect(scope(work('a', 'x', () => Promise.reject(failure)))).rejects.toBe(failure);

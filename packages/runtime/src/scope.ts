@@ -405,13 +405,13 @@ export async function commitScope(scope: Scope): Promise<void> {
 /**
  * With a joined pool: stores the scope's messages so far, commits and sends them. The next write begins a new transaction, so
  * a call in between, such as a payment, holds no locks. It does nothing outside a scope, and in a quiet one that has joined
- * an inbox or a scope that is not quiet.
+ * an inbox or a scope that is not quiet. With `ifQuiet`, it leaves any scope alone that is one transaction.
  */
-export async function commitSoFar(): Promise<void> {
+export async function commitSoFar(options?: { readonly ifQuiet: boolean }): Promise<void> {
   const frame = openFrame();
   if (frame === null) return;
   if (isQuiet(frame.scope)) await frame.scope.quiet.transaction?.commitSoFar();
-  else if (frame.options.quiet !== true) await commitScope(frame.scope);
+  else if (frame.options.quiet !== true && options?.ifQuiet !== true) await commitScope(frame.scope);
 }
 
 export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {

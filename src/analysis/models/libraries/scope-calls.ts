@@ -71,7 +71,8 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
   if ((kind === 'with-outbox' || kind === 'with-inbox') && mayKeep(first)) keeping.set(spanKey(span), span);
   switch (kind) {
     case 'commit-so-far':
-      commits.set(spanKey(span), span);
+      // Its only option keeps it from committing a scope that is one transaction.
+      if (call.fact.args.length === 0) commits.set(spanKey(span), span);
       return UNKNOWN;
     case 'with-outbox': {
       const events = eventsOf(fieldOf(first, 'events'));

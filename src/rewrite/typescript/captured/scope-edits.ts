@@ -155,14 +155,15 @@ export class ScopeEdits implements SpanEdits {
     this.needFunction(first, 'afterCommit');
   }
 
-  commitBefore(statement: ts.Node): void {
+  /** `isShared`: other code runs the statement too, perhaps in a scope that is one transaction. */
+  commitBefore(statement: ts.Node, isShared = false): void {
     if (!this.isNew(statement, 'commitSoFar')) return;
     const { file, start } = rangeOf(statement);
     const { text, style } = this.set.open(file);
     const at = ts.getLeadingCommentRanges(text, statement.pos)?.[0]?.pos ?? start;
     const isAlone = /\n[ \t]*$/.test(text.slice(0, at));
     const end = isAlone ? `${style.semicolon}${style.eol}${indentAt(text, at)}` : '; ';
-    this.set.insert(file, at, `await commitSoFar()${end}`);
+    this.set.insert(file, at, `await commitSoFar(${isShared ? '{ ifQuiet: true }' : ''})${end}`);
     this.needFunction(statement, 'commitSoFar');
   }
 

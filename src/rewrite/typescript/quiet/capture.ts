@@ -17,6 +17,7 @@ import { flowOf } from '../trace/flow.js';
 import { isPlainFunction } from '../trace/package-publish.js';
 import { describe, fileOf, isUnder, type ExternalStep, type Step } from '../trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
+import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
 import type { Send } from './sends.js';
@@ -42,7 +43,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
       `${describe(notice.node)} runs after the message is stored and before it is sent. If it fails, the message is withdrawn.`,
     );
   }
-  for (const { node } of commits.places) edits.commitBefore(node);
+  for (const place of commits.places) edits.commitBefore(place.node, !isPrivate(state, place));
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
   if (!sendsFirst || sends.some((send) => send.isInTransaction))
     for (const step of commits.stuck.filter(countsOnSend)) placeAfterSend(state, step);

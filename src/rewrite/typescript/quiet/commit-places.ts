@@ -11,6 +11,7 @@ import {
 } from '../../../editing/ast.js';
 import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
+import { supports } from '../../../scaffold/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import { changedBy } from '../rules/default-places.js';
 import type { PlanState } from '../rules/plan-state.js';
@@ -18,9 +19,9 @@ import { cannotFollow, commonFrameOf } from '../trace/branches.js';
 import { oncePerView } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
-import { fileOf, isQuery, isUnder, levelsOf, type Level, type Step } from '../trace/trace.js';
+import { fileOf, isInFrame, isQuery, isUnder, levelsOf, type Level, type Step } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
-import { precedes } from './order.js';
+import { precedes, runsWith } from './order.js';
 
 /**
  * Returns the outermost statement that leads to a barrier and begins after all the open work has ended. A commit lets other
@@ -31,7 +32,7 @@ export function findPlace(state: PlanState, barrier: Step, open: readonly Step[]
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
     const fits = (each: ts.Node): boolean =>
-      canCommitAt(state, { frame, node: each }) &&
+      (canCommitAt(state, { frame, node: each }) || precedesOwnWrite(state, barrier, { frame, node: each })) &&
       open.every((step) => (step === barrier ? isInLoopBody(each) : hasEnded(step, { frame, node: each })));
     if (statement === undefined || !fits(statement)) continue;
     const canPass = (each: ts.Node): boolean =>
@@ -121,13 +122,25 @@ function isContinuedBy(promise: ts.Node, call: ts.Node): boolean {
 
 /** True for a statement of the span next to which `await commitSoFar()` can stand. */
 export function canCommitAt(state: PlanState, place: Level): boolean {
-  const { frame, node } = place;
+  return canAwaitAt(place) && isPrivate(state, place);
+}
+
+function canAwaitAt({ frame, node }: Level): boolean {
   const isInSpan = frame.statements?.some((top) => isInside(node, top)) ?? true;
-  return isInSpan && isAsync(frame.fn) && enclosingFunction(node) === frame.fn && isPrivate(state, place);
+  return isInSpan && isAsync(frame.fn) && enclosingFunction(node) === frame.fn;
+}
+
+/** A helper with other callers is edited only where that closes a gap: it writes again after the barrier. */
+function precedesOwnWrite({ code, steps }: PlanState, barrier: Step, place: Level): boolean {
+  const { workspace, service } = code.context;
+  if (!canAwaitAt(place) || !reachesOutbox(code, fileOf(place.node))) return false;
+  const writes = indexOf(steps).writes.after(barrier);
+  const writesAgain = writes.some((write) => isInFrame(write, place.frame) && runsWith(write, barrier));
+  return writesAgain && supports(workspace, service, 'oneOutcome');
 }
 
 /** A commit in a helper that has other callers would also end their transactions. */
-function isPrivate({ code }: PlanState, place: Level): boolean {
+export function isPrivate({ code }: PlanState, place: Level): boolean {
   return (
     (place.frame.parent === null || reachesOutbox(code, fileOf(place.node))) &&
     levelsOf(place).every(

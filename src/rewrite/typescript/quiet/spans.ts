@@ -13,10 +13,10 @@ import { checkMovable } from '../captured/wrap.js';
 import { checkDatabase } from '../rules/service-rules.js';
 import type { Code } from '../trace/code.js';
 import { anchorsOf, covers, findPassingOf } from '../trace/span.js';
-import { isPublish, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
+import { isPublish, levelsOf, rangeOf, type PublishStep, type Step } from '../trace/trace.js';
 import { createDrafter, type Draft, type DraftScope } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
-import { runsWith } from './order.js';
+import { precedes, runsWith } from './order.js';
 import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
@@ -81,12 +81,12 @@ function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] |
   const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
   const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
   const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));
-  const isLost = ({ send, gaps }: MessageCoverage): boolean => gaps.some((gap) => runsWith(gap, send.step));
   const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
   const protectedCount = part.protections.size - withGap.length;
   const gained = (head?.protections.size ?? 0) - protectedCount;
   // Where a run can skip the call in the way, the whole scope protects that run.
-  const protectsSomeRuns = part.draft.commits.writes.length > 0 && !withGap.every(isLost);
+  const protectsSomeRuns =
+    part.draft.commits.writes.length > 0 && !withGap.every((each) => hasGapInEveryRun(part.draft, each));
   if (gained < 0 || (gained === 0 && protectsSomeRuns)) return null;
   const parts = head === null ? [] : [head];
   for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
@@ -97,6 +97,12 @@ function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] |
     parts.push(alone);
   }
   return parts;
+}
+
+function hasGapInEveryRun({ state: { steps }, commits }: Draft, { send, gaps }: MessageCoverage): boolean {
+  const mayBeMended = (gap: Step): boolean =>
+    commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
+  return gaps.some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && mayBeMended(step)));
 }
 
 function isAboutTransaction({ findings, draft }: Part): boolean {

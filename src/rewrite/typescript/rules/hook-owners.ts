@@ -1,9 +1,9 @@
 /** Filters out ORM hooks that belong to other models or operations. In doubt, a hook is assumed to run. */
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import type { FunctionNode } from '../../../editing/ast.js';
+import { decoratorNames, type FunctionNode } from '../../../editing/ast.js';
 import type { Code } from '../trace/code.js';
-import { isInSources } from '../trace/sources.js';
+import { isInSources, sourcesWith } from '../trace/sources.js';
 import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
@@ -19,7 +19,7 @@ const NESTED = /\binclude\b|[rR]elatedQuery/;
 /** Sequelize's association methods, such as `user.addRole(…)`, which the scan treats as reads. */
 const ASSOCIATION_WRITE = /\.\$?(?:set|add|remove|create)\w*\(/;
 
-/** Returns the hooks that the writes may trigger. Filters only for Sequelize and Objection (`knex`), whose plain writes concern one model. */
+/** Returns the hooks that the writes may trigger. Filters only for ORMs whose plain writes concern one model. */
 export function narrowHooks(
   { code, steps, findings }: PlanState,
   hooks: readonly FunctionNode[],
@@ -32,10 +32,13 @@ export function narrowHooks(
   const isNested = steps
     .filter(isQuery)
     .some((step) => (step.action === 'write' ? NESTED : ASSOCIATION_WRITE).test(step.node.getText()));
-  const isSupportedOrm = /^(?:sequelize|knex)$/.test(code.context.service.orm ?? '');
+  const { orm } = code.context.service;
+  const isSupportedOrm = /^(?:sequelize|knex|typeorm|mongoose)$/.test(orm ?? '');
   if (hooks.length === 0 || writes.length === 0 || !isSupportedOrm || !areWritesKnown || isNested) return hooks;
   const triggered = hooks.filter((hook) =>
     writes.some(({ operation, target }) => {
+      if (orm === 'typeorm') return !isOfOtherEntity(code, hook, target);
+      if (orm === 'mongoose') return !isOfOtherSchema(code, hook, target);
       const [, others] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
       if (others === undefined) return true;
       const events = namesOf(hook).filter((name) => /^\$?(?:before|after)/i.test(name));
@@ -48,6 +51,32 @@ export function narrowHooks(
     code.context.analysis.callsIn(rangeOf(hook)).some(({ effects }) => effects.write),
   );
   return writesMore ? hooks : triggered;
+}
+
+/** True for a listener of another entity, or a subscriber of one. An entity with a cascade may write any other. */
+function isOfOtherEntity(code: Code, { parent }: FunctionNode, target: string | null): boolean {
+  if (!ts.isClassDeclaration(parent) || target === null || !/^\w+$/.test(target)) return false;
+  const listenTo = parent.members.find(({ name }) => name?.getText() === 'listenTo');
+  const ownName = decoratorNames(parent).includes('Entity') ? parent.name?.text : undefined;
+  const owner = listenTo === undefined ? ownName : /^[^]*?\{\s*return (\w+);?\s*\}$/.exec(listenTo.getText())?.[1];
+  if (owner === undefined || owner === target || isInSources(code, new RegExp(`\\bextends ${owner}\\b`))) return false;
+  const entities = sourcesWith(code, new RegExp(`\\bclass ${target}\\b`));
+  return entities.length > 0 && entities.every(({ text }) => !/\bcascade\b/.test(text));
+}
+
+/** True for `otherSchema.post(…)`, if that schema only makes a model of another name. */
+function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | null): boolean {
+  const schema = ts.isCallExpression(parent) ? /^(\w+)\.(?:pre|post)\b/.exec(parent.getText())?.[1] : undefined;
+  if (schema === undefined || target === null) return false;
+  const { text } = parent.getSourceFile();
+  const made = new RegExp(`\\bmodel(?:<[^(]*>)?\\(\\s*['"](\\w+)['"],\\s*${schema}\\b`).exec(text)?.[1];
+  // A schema that is embedded in another runs its hooks when that one is saved.
+  const uses = text.match(new RegExp(`\\b${schema}\\b(?!\\s*[.=])`, 'g')) ?? [];
+  const isExported = new RegExp(`\\bexport const ${schema}\\b`).test(text);
+  if (made === undefined || uses.length > 1 || isExported) return false;
+  return (
+    made !== target && isInSources(code, new RegExp(`\\bmodel(?:<[^(]*>)?\\(\\s*['"]${target.replace(/\W/g, '.')}['"]`))
+  );
 }
 
 /** True if a hook is a method of a model class that is neither `target`, the written model, nor a possible base class. */
