@@ -162,6 +162,6 @@ function databaseIn(workspace: Workspace, files: readonly string[]): ComposerDat
 
 const parseJson = oncePerFileText((text) => toObject(parseLooseJson(text)));
 
-function readJson(workspace: Workspace, file: string): Readonly<Record<string, unknown>> {
+export function readJson(workspace: Workspace, file: string): Readonly<Record<string, unknown>> {
   return parseJson(file, workspace.read(file) ?? '');
 }

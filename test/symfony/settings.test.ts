@@ -304,6 +304,85 @@ test('the default connection and entity manager come first', () => {
   expect(settings).toMatchObject({ connections: ['b', 'a'], entityManagers: ['default'] });
 });
 
+describe('what a bundle of the project prepends', () => {
+  const BUNDLE = 'src/MillBundle.php';
+  const route = "['messenger' => ['routing' => ['M' => 'a']]]";
+  const routes = { 'src/routes.yaml': messenger('routing: { M: a }') };
+  const bundle = (body: string): string =>
+    `<?php\nclass MillBundle extends AbstractBundle {\nfunction prependExtension(ContainerConfigurator $c, ContainerBuilder $b) {\n${body}\n} }`;
+  const readWith = (body: string, files = {}): SymfonySettings =>
+    read({ [MESSENGER]: messenger("transports: { a: 'amqp://host' }"), [BUNDLE]: bundle(body), ...files });
+
+  test.each([
+    ['an array', `$b->prependExtensionConfig('framework', ${route});`],
+    ['the configurator', `$c->extension('framework', ${route}, prepend: true);`],
+    ['a guard', `if ($b->hasExtension('framework')) { $b->prependExtensionConfig('framework', ${route}); }`],
+    ['an import', "$c->import('routes.yaml');"],
+  ])('is read: %s', (_, body) => {
+    const settings = readWith(body, routes);
+    expect([settings.problems, settings.messenger.routing.get('M')]).toEqual([[], ['a']]);
+  });
+
+  test.each([
+    ['computed routes', "$b->prependExtensionConfig('framework', ['messenger' => ['routing' => $this->routes()]]);"],
+    ['a condition', `if (getenv('A')) { $b->prependExtensionConfig('framework', ${route}); }`],
+    ['a parsed file', "$b->prependExtensionConfig('framework', Yaml::parseFile('routes.yaml')['framework']);"],
+    ['any section', 'foreach ($this->all() as $name => $config) { $b->prependExtensionConfig($name, $config); }'],
+    ['a loader', "(new YamlFileLoader($b, new FileLocator(__DIR__)))->load('routes.yaml');"],
+  ])('is named with its line: %s', (_, body) => {
+    expect(placesOf(readWith(body, routes))).toEqual([`${BUNDLE}:4`]);
+  });
+
+  test.each([
+    ['another bundle', "$b->prependExtensionConfig('twig', $this->paths());"],
+    ['another section', "if (getenv('A')) { $b->prependExtensionConfig('framework', ['assets' => []]); }"],
+    ['no routing anywhere', "$b->prependExtensionConfig('framework', $this->assets());"],
+    ['another environment', `if ($c->env() === 'dev') { $b->prependExtensionConfig('framework', ${route}); }`],
+  ])('is left out: %s', (_, body) => {
+    const settings = readWith(body);
+    expect([settings.problems, settings.messenger.routing.size]).toEqual([[], 0]);
+  });
+
+  test("is read in a package of the repository, and the application's own route overrides it", () => {
+    const { routing } = read({
+      'composer.json': '{ "require": { "mill/bundle": "*" } }',
+      [MESSENGER]: messenger('routing: { N: b }'),
+      'packages/mill/composer.json': '{ "name": "mill/bundle" }',
+      [`packages/mill/${BUNDLE}`]: bundle(
+        "$b->prependExtensionConfig('framework', ['messenger' => ['routing' => ['M' => 'a', 'N' => 'a']]]);",
+      ),
+    }).messenger;
+    expect(Object.fromEntries(routing)).toEqual({ M: ['a'], N: ['b'] });
+  });
+});
+
+describe("a library's constant", () => {
+  const SERVICES = 'config/services.yaml';
+  test.each([
+    ['a tag', 'S: { tags: [!php/const Acme\\X::TAG] }'],
+    ["a tag's name", 'S: { tags: [{ name: !php/enum Acme\\X::Tag->value, priority: 1 }] }'],
+    ["a tag's key", 'S: { tags: [{ !php/const Acme\\X::TAG: { priority: 1 } }] }'],
+    ["a service's id", '!php/const Acme\\X::ID: { class: S }\n  !php/const Acme\\X::OTHER: { class: T }'],
+    ['a decorated service', 'S: { decorates: !php/const Acme\\X::ID }'],
+  ])('hides nothing as %s', (_, entry) => {
+    const { problems, services } = read({ [SERVICES]: `services:\n  ${entry}\n` });
+    expect([problems, [...services.values()][0]?.className]).toEqual([[], 'S']);
+  });
+
+  test('hides nothing as a tag in PHP', () => {
+    const text = php('ContainerConfigurator $c', "$c->services()->set('S')->tag(\\Acme\\X::TAG);");
+    expect(read({ 'config/services.php': text }).problems).toEqual([]);
+  });
+
+  test("is not mistaken for one that a class of the project inherits, which may be a handler's tag", () => {
+    const settings = read({
+      [SERVICES]: 'services:\n  S: { tags: [!php/const App\\Tags::HANDLER] }\n',
+      'src/Tags.php': '<?php namespace App; class Tags extends Base {}',
+    });
+    expect(placesOf(settings)).toEqual([`${SERVICES}:2`]);
+  });
+});
+
 describe('problems', () => {
   const builder = (body: string): string => php('FrameworkConfig $f', body);
   test.each([

@@ -31,6 +31,7 @@ import { classifyPublishes } from './safe.js';
 import { findJoinedPools } from './joined-pools.js';
 import { isCompoundWrite } from './compound-writes.js';
 import { applyScopes, withOwnPartialCommits } from './scoped.js';
+import { isShortcutIn } from './shortcuts.js';
 import { specialFunctions } from './special-functions.js';
 import { findStoredEvents } from './stored-events.js';
 import { subscribersOf } from './subscribers.js';
@@ -96,7 +97,7 @@ export function analyseProgram({
     isJavaScript,
     slice,
   });
-  const groups = findingGroups(isAboutWriteIn(program));
+  const groups = findingGroups(isAboutWriteIn(program), isShortcutIn(program));
   const entries = runEntries(state, groups, onProgress);
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
   const isObserved = observedEvents(state, { trustsNames: !state.disabledHeuristics.has(OBSERVING_SUBSCRIBER.id) });

@@ -1,15 +1,16 @@
 import type { Span } from '../../core/place.js';
 import type { BindingFact, Expression, Range } from '../../ir/facts.js';
-import { allSteps, visitExpression, visitSteps } from '../../ir/visit.js';
+import { allSteps, expressionsBelow, hasPart, visitExpression, visitSteps } from '../../ir/visit.js';
 import type { Pair } from '../domain/occurrences.js';
 import type { Program } from '../symbols/program.js';
 
-/** Tells whether the call that leads to a pair's publish is about its write, both in the function at that depth. */
-export type IsAboutWrite = (pair: Pair, depth: number) => boolean;
+/** Tells whether the call that leads to a pair's publish is about its write, both in the function at `depth`, down to the helper at `innermost`. */
+export type IsAboutWrite = (pair: Pair, depth: number, innermost: number) => boolean;
 
 /** The call is about the write if it is given the write's result, or the very variable that is saved. */
 export function isAboutWriteIn(program: Program): IsAboutWrite {
-  return ({ write, publish }, depth) => {
+  return ({ write, publish }, depth, innermost) => {
+    if (!publish.stack.slice(depth + 1, innermost).every((call) => handsOn(program, call.span))) return false;
     const helper = publish.stack[depth];
     const written = write.stack[depth]?.span ?? write.effect.span;
     if (helper === undefined || written.file !== helper.span.file) return false;
@@ -36,6 +37,23 @@ export function isAboutWriteIn(program: Program): IsAboutWrite {
     }
     return [...given].some((name) => ofWrite.has(name) && program.lookup(written.file, name) === null);
   };
+}
+
+/** Whether a wrapper's call is given one of the wrapper's parameters, or something made from one. */
+function handsOn(program: Program, call: Span): boolean {
+  const around = program.facts(call.file).functions.filter((fact) => encloses(fact, call));
+  const body = around.flatMap((fact) => fact.body);
+  const received = new Set(around.flatMap(({ parameters }) => parameters.flatMap(({ binding }) => namesOf(binding))));
+  const usesReceived = (root: Expression): boolean => hasPart(root, (e) => e.kind === 'name' && received.has(e.name));
+  for (const step of allSteps(body)) {
+    if (step.kind !== 'declare' && step.kind !== 'loop') continue;
+    const value = step.kind === 'loop' ? step.over : step.value;
+    if (value !== null && usesReceived(value)) namesOf(step.binding).forEach((name) => received.add(name));
+  }
+  // A call that takes a closure, such as a scope, hands on what the closure does.
+  return expressionsBelow(body).some(
+    (e) => e.kind === 'call' && isAt(e, call) && e.args.some((arg) => arg.kind === 'function' || usesReceived(arg)),
+  );
 }
 
 function encloses(outer: Range, inner: Range): boolean {

@@ -34,16 +34,20 @@ export function depthsOf(pairs: readonly Pair[]): { readonly depths: readonly nu
 /** How many calls may lie between a caller and its own write, or the helper's publish. */
 const [OWN_WRITE, NEAR_PUBLISH] = [1, 3];
 
-/** Whether the caller of a helper that writes and publishes has committed a write of its own before that call. */
+/** How many calls that write nothing may lie between a caller and the helper. */
+const WRAPPERS = 3;
+
+/** Whether a caller of a helper that writes and publishes has committed a write of its own before that call. */
 export function isCallersWrite(pair: Pair, innermost: number): boolean {
   const depth = meetingDepth(pair);
   return (
-    depth === innermost - 1 &&
+    depth < innermost &&
+    innermost - 1 - depth <= WRAPPERS &&
     pair.order === 'committed' &&
     pair.publish.effect.transport === 'broker' &&
     !isOfUnitOfWork(pair) &&
     pair.write.stack.length - depth <= OWN_WRITE &&
-    pair.publish.stack.length - depth <= NEAR_PUBLISH &&
+    pair.publish.stack.length - (innermost - 1) <= NEAR_PUBLISH &&
     !isPerhapsWritten(pair, depth)
   );
 }

@@ -23,6 +23,7 @@ import { atDepths, depthsOf, isCallersWrite, meetingDepth } from './depths.js';
 import { whereWritten } from './kept-callbacks.js';
 import type { IsObserved } from './observers.js';
 import { oneOfEach, type Way } from './one-of-several.js';
+import type { IsShortcut } from './shortcuts.js';
 import { isBehindLookup, isIncidental, isOfUnitOfWork } from './units-of-work.js';
 import { witnessOf, type Source } from './witness.js';
 
@@ -47,6 +48,8 @@ interface Group {
   readonly pairs: Pair[];
   /** Places in `pairs`, by what tells them apart. */
   readonly known: Map<WriteEffect, number[]>;
+  /** In every run, only a setting puts the publish in the place of a write to the project's own outbox. */
+  isShortcut: boolean;
 }
 
 /** What all entries are found to do wrong, as far as they were added. */
@@ -58,7 +61,7 @@ export interface FindingGroups {
 }
 
 /** Starts with none. */
-export function findingGroups(isAboutWrite: IsAboutWrite): FindingGroups {
+export function findingGroups(isAboutWrite: IsAboutWrite, isShortcut: IsShortcut): FindingGroups {
   const groups = new Map<string, Group>();
   const settled = new Set<string>();
   /** Callers whose own write is lost with the event of a helper that is a finding itself. */
@@ -69,14 +72,24 @@ export function findingGroups(isAboutWrite: IsAboutWrite): FindingGroups {
       for (const publish of entry.walk.publishes) {
         if (publish.effect.isRequest || !pairsOf.has(publish)) continue;
         for (const met of whereWritten(publish, (pairsOf.get(publish) ?? []).filter(isOneOperation))) {
+          const add = (found: { depth: number; pairs: readonly Pair[] }): Group => {
+            const group = addTo(groups, entry, met.publish, found);
+            group.isShortcut &&= isShortcut(publish, entry.walk.publishes);
+            return group;
+          };
           const { depths, isSettled } = depthsOf(met.pairs);
           const handlerOf = (depth: number): Span => handlerAt(entry, met.publish.stack, depth).span;
           if (isSettled) settled.add(settledKey(met.publish.effect, { span: handlerOf(depths[0] as number) }));
-          for (const each of atDepths(met.pairs, depths, handlerOf)) addTo(groups, entry, met.publish, each);
-          const depth = (depths[0] as number) - 1;
-          const own = met.pairs.filter((pair) => isCallersWrite(pair, depth + 1) && isAboutWrite(pair, depth));
-          if (own.length > 0 && !depths.includes(depth) && !isWithin(handlerOf(depth + 1), handlerOf(depth)))
-            callers.add(addTo(groups, entry, met.publish, { depth, pairs: own }));
+          for (const each of atDepths(met.pairs, depths, handlerOf)) add(each);
+          const innermost = depths[0] as number;
+          // The nearest caller that writes: the functions between it and the helper are wrappers.
+          const depth = met.pairs.map(meetingDepth).reduce((a, b) => (b < innermost ? Math.max(a, b) : a), -1);
+          const own = met.pairs.filter(
+            (pair) =>
+              meetingDepth(pair) === depth && isCallersWrite(pair, innermost) && isAboutWrite(pair, depth, innermost),
+          );
+          if (own.length > 0 && !depths.includes(depth) && !isWithin(handlerOf(innermost), handlerOf(depth)))
+            callers.add(add({ depth, pairs: own }));
         }
       }
     },
@@ -129,7 +142,7 @@ function addTo(
 ): Group {
   const [exact, near] = groupKeys(entry, publish, depth);
   const known = groups.get(exact) ?? groups.get(near);
-  const group = known ?? { entry, publish, effects: new Set(), depth, pairs: [], known: new Map() };
+  const group = known ?? { entry, publish, effects: new Set(), depth, pairs: [], known: new Map(), isShortcut: true };
   if (group.entry === entry && group.depth === depth && publish.stack.length < group.publish.stack.length)
     shorten(group, publish);
   // Another class may publish another event there: a witness tells that of its own write.
@@ -227,7 +240,7 @@ function refAt({ ref }: EntryWalk, stack: readonly CallNode[], depth: number): F
 }
 
 function toFinding(
-  { entry, publish, effects, depth, pairs: all }: Group,
+  { entry, publish, effects, depth, pairs: all, isShortcut }: Group,
   source: Source,
   ordinals: Map<string, number>,
 ): Finding {
@@ -266,6 +279,7 @@ function toFinding(
     severity:
       stage === 'legacy' &&
       !byName &&
+      !isShortcut &&
       (publish.effect.transport === 'broker' || publish.effect.transport === 'same-database')
         ? 'error'
         : 'warning',

@@ -75,8 +75,9 @@ function writeHint(publish: PublishEffect, doubt: DoubtEffect): string {
     : `The publish in ${where} may be a dual write: ${gap.reason}. ${gap.fix}`;
 }
 
-function publishHint({ text, advice = NAME_PUBLISHER }: DoubtEffect): string {
-  return `If '${text}' publishes, this is a dual write. ${advice}`;
+function publishHint({ text, gap, advice = NAME_PUBLISHER }: DoubtEffect): string {
+  const remedy = gap === undefined ? advice : `It is not known because ${gap.reason}. ${gap.fix}`;
+  return `If '${text}' publishes, this is a dual write. ${remedy}`;
 }
 
 /** Returns the entry of an undecided publish, at its own place. */

@@ -54,3 +54,9 @@ export const STATUS_COLUMN = byPattern(
   'status-column',
   /stat(?:us|e)|sen[dt]|publish|emit|dispatch|deliver|notif|process|handle|relay|forward|queue|sync|export|done|complet|finish|clos|attempt|retr|tries|lock|claim|lease|error|fail|remind|alert|announc|expire|archiv|active|enabled|phase|stage|step|flag|version|(?<!(?:updated|modified|changed)_?)_?at\b|\bis_?[a-zA-Z]/i,
 );
+
+/** A name such as `env`, `config` or `skipOutbox` in a condition stands for a setting of the service. */
+export const SETTING_NAME = byPattern(
+  'setting-name',
+  /(?:^|[$_]|get)(?:env|config|settings|test|skip|bypass|disable|enable|use)(?:d|ing|ironment|uration)?(?![a-z])|(?:Env|Config|Settings|Test|Testing|Enabled|Disabled)(?![a-z])|(?:^|_)(?:ENV|TEST|SKIP|BYPASS|DISABLED?|ENABLED?)(?:_|$)/,
+);

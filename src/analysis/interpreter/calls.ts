@@ -41,6 +41,7 @@ import { registersHandlers } from './registrations.js';
 import type { Frame, InterpreterState } from './state.js';
 import { collect, pushChoice } from './steps.js';
 import { withoutPassThroughs } from './transaction-runners.js';
+import { noteUnknownStore } from './unknown-stores.js';
 import { noteComputed, noteLeftOut } from './unresolved-calls.js';
 
 /** A call site with its arguments evaluated. */
@@ -247,7 +248,7 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
     pushDistinct(
       frame,
       functions.map((fn) =>
-        collect(frame, () =>
+        collect(frame, () => {
           values.push(
             invoke(
               state,
@@ -259,8 +260,9 @@ export function callMember(state: InterpreterState, frame: Frame, object: Value,
                 ? { chosen: classKey(object.ref), ...call.among }
                 : undefined,
             ),
-          ),
-        ),
+          );
+          noteUnknownStore(state, frame, { call, object, fn });
+        }),
       ),
     );
     return {

@@ -11,7 +11,7 @@ import type { Problem } from '../../core/problem.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { relayOf } from './publishes.js';
 import { callsOn } from './read.js';
-import { isDelay, isPayload, isState, tableName, type Statement } from './statement.js';
+import { isAttempts, isDelay, isDone, isPayload, isState, isTime, tableName, type Statement } from './statement.js';
 import { modelsInPrisma, tablesIn, tablesInSql, type DeclaredTable } from './shapes.js';
 import { isByShape, isMessageId, joined, recognise, type HandMade } from './tables.js';
 import { sqlIn } from './texts.js';
@@ -188,6 +188,7 @@ function pollsOf(tables: readonly HandMade[], statements: readonly Statement[], 
       statement.verb === 'select' ||
       (statement.verb === 'update' && statement.sql === null && statement.isClaim === true);
     if (!isRead || table?.role !== 'outbox' || isOne(statement) || isReport(statement)) return [];
+    if (isByShape(table) && !readsWaitingRows(statement, statements)) return [];
     const relay = relayOf(statement, units);
     const isPending =
       [...statement.compared.keys()].some((column) => isState(column) || isDelay(column)) &&
@@ -213,6 +214,28 @@ function hasContent({ sql }: Statement): boolean {
 function isOne({ compared }: Statement): boolean {
   return [...compared].some(
     ([column, value]) => value !== '>' && (/^_?(?:id|uuid)$/.test(column) || isMessageId(column)),
+  );
+}
+
+/** What another system calls a message that it has accepted. */
+const FOREIGN_REFERENCE = /(?:^|_)(?:ref|reference|sid)$|^(?:external|remote|provider|carrier|gateway|vendor)_\w*id$/;
+
+/** Whether it reads rows that wait to be sent. In a history, rows are looked up, or read again after a failure. */
+function readsWaitingRows({ table, where, compared }: Statement, statements: readonly Statement[]): boolean {
+  const columns = where ?? [];
+  const tellsProgress = (column: string): boolean =>
+    [isState, isDelay, isAttempts, isTime].some((test) => test(column)) || compared.get(column) === '>';
+  if (columns.length > 0 && !columns.some(tellsProgress)) return false;
+  if (columns.some((column) => FOREIGN_REFERENCE.test(column))) return false;
+  const inserts = statements.filter((each) => each.table === table && each.verb === 'insert');
+  return inserts.length === 0 || !inserts.every(isOfSent);
+}
+
+/** Whether an insert records a message that has been sent already. */
+function isOfSent({ set }: Statement): boolean {
+  return [...set].some(
+    ([column, value]) =>
+      (FOREIGN_REFERENCE.test(column) && value === null) || (value !== null && isDone(column, value)),
   );
 }
 

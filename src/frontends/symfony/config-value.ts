@@ -15,6 +15,10 @@ export interface TaggedValue {
 /** A value that only running the code would tell. It is a problem only where a setting depends on it. */
 export interface UnknownValue {
   readonly unknownAt: Place;
+  /** The constant that it is the value of. */
+  readonly constant?: string;
+  /** Under `UNKNOWN_KEY`, in YAML: the entries that it stands for, each by the constant that is its key. */
+  readonly entries?: readonly (readonly [string, ConfigValue])[];
 }
 
 /** What one file, or one part of a file, says: `imports`, `parameters`, `services` and the bundles' keys. */

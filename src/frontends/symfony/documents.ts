@@ -53,7 +53,7 @@ export function loadConfig(loader: Loader): LoadedConfig & { readonly isComplete
 }
 
 /** `rootFile` is null for a kernel class, whose imports are often conditional: a missing one is not reported. */
-function load(loader: Loader, roots: readonly ConfigDocument[], rootFile: string | null): LoadedConfig {
+export function load(loader: Loader, roots: readonly ConfigDocument[], rootFile: string | null): LoadedConfig {
   const documents: ConfigDocument[] = [];
   const files: string[] = [];
   const add = (document: ConfigDocument, importers: readonly string[]): void => {

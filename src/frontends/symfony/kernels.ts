@@ -1,6 +1,6 @@
 import { isInFolder, isOfTests, joinPath } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import { autoloaded } from '../../workspace/composer.js';
+import { autoloaded, composerPackages, findComposerManifests, readJson } from '../../workspace/composer.js';
 import { findFiles } from './glob.js';
 import { applicationFiles } from '../../workspace/php-sources.js';
 import { findKernelClasses, type KernelClass } from './kernel-classes.js';
@@ -118,6 +118,15 @@ function ownFiles(workspace: Workspace, root: string): readonly string[] {
     .map((file) => joinPath(file, '..'))
     .filter((folder) => folder !== root && !isPackage(folder));
   return files.filter((file) => !projects.some((project) => isInFolder(file, project)));
+}
+
+/** Returns an application's own files, and those of the packages that it requires from its own repository. */
+export function findBundledFiles(workspace: Workspace, root: string): readonly string[] {
+  const required = composerPackages(workspace, root, ['require']);
+  const isRequired = (folder: string): boolean =>
+    required.has(String(readJson(workspace, joinPath(folder, 'composer.json'))['name']));
+  const packages = findComposerManifests(workspace).map((manifest) => manifest.root);
+  return [...new Set([root, ...packages.filter(isRequired)].flatMap((folder) => ownFiles(workspace, folder)))];
 }
 
 /** The services of the project's own bundles, which the application's configuration overrides. */

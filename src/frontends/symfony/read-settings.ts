@@ -8,7 +8,8 @@ import { readMail } from './mail.js';
 import { mergeKernels, type KernelSettings } from './merge-kernels.js';
 import { readMessenger } from './messenger.js';
 import { readParameters, type Parameters } from './parameters.js';
-import { constantReader } from './php/constants.js';
+import { constantReader, isLibraryConstant } from './php/constants.js';
+import { loadPrepended } from './prepended.js';
 import { readServices } from './services.js';
 import type { MessengerSettings, SymfonySettings } from '../../ir/symfony-settings.js';
 import { findEntityManagers } from './entity-managers.js';
@@ -29,10 +30,13 @@ export function readSymfonySettings(workspace: Workspace, root: string): Symfony
 }
 
 function readKernel(loader: Loader, root: string): KernelSettings {
-  const { documents, files } = loadConfig(loader);
+  const loaded = loadConfig(loader);
+  const { files } = loaded;
+  const documents = [...loadPrepended(loader, root, loaded), ...loaded.documents];
   const environment = readEnvironment(loader.workspace, [...new Set([root, loader.kernel.folder])]);
   const parameters = readParameters(documents, environment);
-  const container = readServices(documents, { ...loader, parameters });
+  const isOfLibrary = (constant: string): boolean => isLibraryConstant(loader.workspace, root, constant);
+  const container = readServices(documents, { ...loader, parameters, isOfLibrary });
   const messenger = readMessenger(documents, { ...loader, parameters, services: container.services });
   const builtIn = busAliases(messenger).filter(([alias]) => !container.services.has(alias));
   const handBuilt = findEntityManagers(documents);

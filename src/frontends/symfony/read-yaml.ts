@@ -3,6 +3,7 @@ import {
   isUnknown,
   toList,
   UNKNOWN_KEY,
+  withoutLeadingBackslash,
   type ConfigDocument,
   type ConfigMap,
   type ConfigSource,
@@ -91,16 +92,24 @@ function converter(source: ConfigSource, document: Document, lines: LineCounter)
     const { tag } = node;
     if (tag === undefined || tag === '!' || !tag.startsWith('!')) return value;
     if (tag !== '!php/const' && tag !== '!php/enum') return { tag: tag.slice(1), value };
-    const constant = typeof value === 'string' ? source.constant(value.replace(/->value$/, '')) : undefined;
-    return constant === undefined ? unknownAt(node) : constant;
+    if (typeof value !== 'string') return unknownAt(node);
+    const constant = withoutLeadingBackslash(value.replace(/->value$/, ''));
+    const known = source.constant(constant);
+    return known === undefined ? { ...unknownAt(node), constant } : known;
   }
 
   return convert;
 }
 
 function addEntry(map: ConfigMap, key: ConfigValue, value: ConfigValue): void {
-  if (isUnknown(key)) map.set(UNKNOWN_KEY, key);
-  else if (key === '<<') {
+  if (isUnknown(key)) {
+    const earlier = map.get(UNKNOWN_KEY);
+    const entries = [
+      ...((isUnknown(earlier) ? earlier.entries : undefined) ?? []),
+      [key.constant ?? '', value] as const,
+    ];
+    map.set(UNKNOWN_KEY, { unknownAt: key.unknownAt, entries });
+  } else if (key === '<<') {
     const merged = toList(value).flatMap((each) => (each instanceof Map ? [...each] : []));
     for (const [name, entry] of merged) if (!map.has(name)) map.set(name, entry);
   } else if (typeof key !== 'object') map.set(String(key), value);

@@ -13,6 +13,7 @@ import {
 } from './config-value.js';
 import { resolvePath, type Loader } from './documents.js';
 import { globBase } from './glob.js';
+import { nameLibraryConstants } from './library-constants.js';
 import type { Parameters } from './parameters.js';
 import type { ServiceArgument, ServiceDefinition, ServiceTag, SymfonySettings } from '../../ir/symfony-settings.js';
 
@@ -23,6 +24,7 @@ export type ServiceSettings = Pick<
 
 interface Context extends Loader {
   readonly parameters: Parameters;
+  readonly isOfLibrary: (constant: string) => boolean;
 }
 
 /** A service as one file defines it, before its `parent` is applied. */
@@ -57,7 +59,7 @@ export function readServices(documents: readonly ConfigDocument[], context: Cont
 }
 
 function addSection(container: Container, { file, content }: ConfigDocument, context: Context): void {
-  const section = content.get('services');
+  const section = nameLibraryConstants(content.get('services') ?? null, context.isOfLibrary);
   reportIfUnknown(section, 'services', context.report);
   const defaults = section instanceof Map ? section.get('_defaults') : undefined;
   addBindings(container, defaults, context);

@@ -6,6 +6,7 @@ import { getOrMake } from '../../../core/memo.js';
 import type { Expression } from '../../../ir/facts.js';
 import { specifierOf } from '../../../ir/modules.js';
 import { changesRows, isStatement, tableOf } from '../../../sql/statements.js';
+import { STORE_PORT, STORE_READ_METHOD } from '../../heuristics/stores.js';
 import {
   BUS_OBJECT,
   CACHE_OR_LOGGER,
@@ -149,6 +150,7 @@ function mayWrite({ catalog }: InterpreterState, call: Call, name: string, modul
     !allTexts(call, [0]).some(isStatement)
   )
     return true;
+  if (STORE_PORT.test(lastName(call.receiver)) && !STORE_READ_METHOD.test(name)) return true;
   return WRITE_METHOD.test(name) || (module === null && call.method !== null && PROJECT_WRITE_METHOD.test(name));
 }
 

@@ -2,6 +2,7 @@ import { DEFAULT_STAMPS_PROVIDER } from '../../../ir/php.js';
 import { dotted } from '../../../ir/visit.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
 import { STORE_OBJECT, STORE_METHOD } from '../../heuristics/php.js';
+import { STORE_PORT, STORE_READ_METHOD } from '../../heuristics/stores.js';
 import type { Call } from '../../interpreter/calls.js';
 import { instanceOf } from '../../interpreter/instances.js';
 import { memberValue } from '../../interpreter/members.js';
@@ -23,6 +24,8 @@ import { libraryTypeOf, libraryValue } from './library-types.js';
 import { callNotification, sendMail } from './mails.js';
 import { dispatchMessage, sendToTransport } from './messenger.js';
 import { messageClassesOf, transportsOf } from './routing.js';
+
+const KNOWN_LIBRARY = /^(?:Symfony|Doctrine)\\/;
 
 export const HANDLE_TRAIT = 'Symfony\\Component\\Messenger\\HandleTrait';
 
@@ -138,7 +141,12 @@ export function callUntyped(
     frame.nodes.push(toStaged(state, frame, call.fact, { operation: 'update', entity: null }));
   const name =
     className ?? (call.receiver?.kind === 'member' ? call.receiver.name : dotted(call.receiver ?? { kind: '' }));
-  if (STORE_METHOD.test(method) && STORE_OBJECT.test(name ?? '')) {
+  const isPortCommand =
+    call.fact.discarded &&
+    STORE_PORT.test(name ?? '') &&
+    !STORE_READ_METHOD.test(method) &&
+    !KNOWN_LIBRARY.test(className ?? '');
+  if (isPortCommand || (STORE_METHOD.test(method) && STORE_OBJECT.test(name ?? ''))) {
     const advice = `The code of '${className ?? ''}' is not read. If the method writes, name it under 'writers' in outboxify.json.`;
     frame.nodes.push({ ...toDoubt(frame, call, 'write'), ...(className !== null && { advice }) });
   }

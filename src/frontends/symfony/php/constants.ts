@@ -4,6 +4,13 @@ import { parseClassFile } from '../read-once.js';
 import { withoutLeadingBackslash, type ConfigValue } from '../config-value.js';
 import { constantInFile } from './expressions.js';
 
+/** Whether a constant belongs to no class of the project. */
+export function isLibraryConstant(workspace: Workspace, root: string, name: string): boolean {
+  const [className = ''] = withoutLeadingBackslash(name).split('::');
+  const path = namespaceFolder(workspace, root, className);
+  return path === null || workspace.read(`${path}.php`) === null;
+}
+
 /** Returns a function that finds the value of `App\Queues::MAIL` in the class's own file, by PSR-4. */
 export function constantReader(workspace: Workspace, root: string): (name: string) => ConfigValue | undefined {
   const values = new Map<string, ConfigValue | undefined>();

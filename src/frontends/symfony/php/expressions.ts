@@ -149,7 +149,9 @@ function evaluateConstant(state: Evaluation, node: PhpNode): ConfigValue | undef
   const member = sourceOf(state.tree, name);
   if (scope?.type === 'relative_scope') return constantInFile(state, member);
   if (scope === undefined || !/^(?:qualified_|relative_)?name$/.test(scope.type)) return undefined;
-  return state.constant(`${classNameOf(state.tree, scope)}::${member}`);
+  const constant = `${classNameOf(state.tree, scope)}::${member}`;
+  const value = state.constant(constant);
+  return value === undefined ? { unknownAt: placeOf(state, node), constant } : value;
 }
 
 /** Returns the value of a class constant or an enum case that the file declares once. */

@@ -73,7 +73,8 @@ export function readKernelConfig(
   });
 }
 
-function collect(
+/** Parses a file, and returns the sections that `run` adds. */
+export function collect(
   { file, text, constant, report }: ConfigSource,
   isRelevant: boolean,
   run: (state: Evaluation, add: AddSection) => void,
