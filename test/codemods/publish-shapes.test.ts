@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { closedProject, kafka, nest, nestHead, nestPackages, script } from './publish-kit.js';
+import { closedProject, kafka, nest, nestHead, nestPackages, project, script } from './publish-kit.js';
 
 // What the generated code does at run time is in test/services/publish-shapes.test.ts.
 
@@ -257,4 +257,23 @@ ${other}`;
   const { outcome, patch } = await (await closedProject(files, ['ioredis'])).rewrite('lend');
   expect(outcome).toBe('written');
   expect(/^\+.*\bconnection: '/m.test(patch)).toBe(hasOwnConnection);
+});
+
+test('a flow of BullMQ and an AMQPPubSub are repeated calls', async () => {
+  const files = script("const { flows, feed } = require('./clients');", {
+    lend: "await flows.add({ name: 'lend', queueName: 'loans', data: { id } });",
+    renew: "await feed.publish('renewed', { id });",
+  });
+  const clients = `const { FlowProducer } = require('bullmq');
+const { AMQPPubSub } = require('graphql-amqp-subscriptions');
+exports.flows = new FlowProducer();
+exports.feed = new AMQPPubSub({});
+`;
+  const { agree, stages } = await project({ ...files, 'src/clients.js': clients }, [
+    'bullmq',
+    'graphql-amqp-subscriptions',
+  ]);
+  expect(await agree('lend')).toContain('"outcome":"written"');
+  expect(await agree('renew')).toContain('"outcome":"written"');
+  expect(await stages()).toEqual(['lend dual-publish', 'renew dual-publish']);
 });

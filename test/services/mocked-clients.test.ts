@@ -44,6 +44,7 @@ const argumentsOf = {
   snsV2Bus: [aws],
   eventBridgeV2Bus: [events],
   nestSqsBus: ['p', { id: '1', body }],
+  sqsProducerBus: [{ id: '1', body: '{}' }],
   serviceBusBus: [{ body }],
   pubSubBus: [{ json: body }],
 };
