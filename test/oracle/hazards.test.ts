@@ -25,7 +25,7 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
       },
       { body: [write('s1'), caught({ kind: 'timed-read', id: 's2', cancels: false }), publish] },
       { body: [write('s1'), write('s2', 'timed'), publish] },
-      { body: [write('s1'), { ...publish, shape: 'guarded' }] },
+      { body: [write('s1'), { ...publish, shape: 'guarded' }], breaksConnections: true },
       { body: [write('s1'), { kind: 'loop', body: [call, write('s2', 'unresolved-argument')] }, publish] },
       { body: [write('s1'), write('s2', 'unresolved-helper'), publish] },
       ...hazardContentions.map((name) => contended(0, name)),

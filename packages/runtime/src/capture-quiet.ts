@@ -179,8 +179,9 @@ function sendInPlace(
     const noteBuffered = (): void => void (publisherCall.isBuffered = true);
     promise.then(noteBuffered, noteBuffered);
   }
-  // The callback gets the error.
-  if (callback !== null) promise.catch((): undefined => undefined);
+  // The callback gets the error. A publisher that is not async drops the promise, and the scope throws for a lost write.
+  if (callback !== null || (call.isBlock === true && bus.isSynchronous === true))
+    promise.catch((): undefined => undefined);
   return promise;
 }
 
