@@ -113,7 +113,7 @@ async function measure(copy, repository) {
     const questions = result.asked.map(
       ({ id, text, choices }) => `${choices.length === 1 ? 'Risk' : 'Question'} ${id}: ${text}`,
     );
-    writeFileSync(path.join(values.patches, `${name}.txt`), `${[...questions, ...result.followUps].join('\n')}\n`);
+    writeFileSync(path.join(values.patches, `${name}.txt`), `${[...questions, ...result.followUps.map(({ text }) => text)].join('\n')}\n`);
   }
   return attempts;
 }

@@ -1,3 +1,4 @@
+import type { GivenNote } from './note.js';
 import type { Edit } from './edit.js';
 import type { Span } from './place.js';
 
@@ -52,7 +53,7 @@ export type CodemodResult =
       readonly kind: 'edits';
       readonly edits: readonly Edit[];
       readonly newFiles?: readonly NewFile[];
-      readonly followUps: readonly string[];
+      readonly followUps: readonly GivenNote[];
       /** The file that gets a route whose destination the user has to fill in. */
       readonly unresolvedRouteIn?: string | undefined;
       /** The answers that the edits rest on. */

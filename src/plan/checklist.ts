@@ -73,7 +73,7 @@ const summary: Block = {
     '1. For each service: the outbox table.',
     '2. For each handler, from the top: dual-publish. The legacy publish stays; nothing changes for subscribers.',
     '',
-    `A service with recovery sends the events that it has stored but not sent, so its handlers are now protected. ${SECOND_HALF}`,
+    `A service with recovery sends the events that it has stored but not sent, so its handlers are now protected, except in a gap. ${SECOND_HALF}`,
     '',
     '3. For each event: the inbox of every subscriber.',
     '4. For each service: the relay, after the cut-over if one is listed.',

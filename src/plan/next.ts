@@ -58,7 +58,13 @@ export interface Progress {
 /** Said where no command is next. */
 export const noStep = `No automatic step is left: the rest needs a change by hand or waits for a gate. For both, see: ${invocation} plan`;
 
-export const PROTECTED = `Recovery protects the rewritten handlers, so they need nothing more. ${SECOND_HALF}`;
+/** Said where the rewritten handlers wait for no relay. */
+export function describeRest({ handlers }: ProjectFacts): string {
+  const gaps = handlers.filter(({ protection }) => protection === 'gap').length;
+  if (gaps === 0) return `Recovery protects the rewritten handlers, so they need nothing more. ${SECOND_HALF}`;
+  const those = gaps === 1 ? '1 handler has a gap' : `${gaps} handlers have a gap`;
+  return `Recovery sends what the rewritten handlers have stored. ${those}, in which a crash still loses the event. ${SECOND_HALF}`;
+}
 
 const secondHalf: readonly StepId[] = ['inbox-table', 'inbox', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
 

@@ -64,7 +64,7 @@ export function compareWithBaseline(
     ...problems,
     ...newGaps.map((entry) => newGap(entry, aboutOf(entry))),
     ...[...moved].map(([entry, origin]) => move(entry, origin, aboutOf(entry))),
-    ...stillGone.map(stale),
+    ...stillGone.map((known) => stale(known, today)),
   ];
 }
 
@@ -125,8 +125,11 @@ function move(entry: BaselineEntry, origin: BaselineEntry, { line }: About): Key
   return problem(staleBaseline, entry, { line, message, fix: `${invocation} check --update-baseline` });
 }
 
-function stale(entry: BaselineEntry): KeyedProblem {
-  const message = `The dual write of '${entry.handler}' with '${entry.event}' is gone and the baseline still accepts it.`;
+function stale(entry: BaselineEntry, today: readonly BaselineEntry[]): KeyedProblem {
+  const hasGap = today.some((each) => each.gap === true && isSame(entry, each));
+  const message = hasGap
+    ? `'${entry.handler}' now stores '${entry.event}', but a crash in its gap still loses that event. The baseline lists it as legacy.`
+    : `The dual write of '${entry.handler}' with '${entry.event}' is gone and the baseline still accepts it.`;
   return problem(staleBaseline, entry, { line: 1, message, fix: `${invocation} check --update-baseline` });
 }
 

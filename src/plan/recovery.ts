@@ -4,7 +4,7 @@ import { serviceFacts, type ProjectFacts, type ServiceFacts } from './facts.js';
 import type { HandlerState } from './handlers.js';
 
 export const SECOND_HALF =
-  'Inboxes, a relay and outbox-only are optional. They buy requests that never wait for the broker, order, and no duplicate effects.';
+  'Inboxes, a relay and outbox-only are optional. With them, no request waits for the broker, events can keep their order, and a duplicate has no effect.';
 
 /** Ten times the default grace period. */
 const OVERDUE_SECONDS = 300;
@@ -60,6 +60,8 @@ export function describeDelivery(finding: Finding, facts: ProjectFacts): readonl
   const handler = facts.handlers.find(({ findings }) => findings.includes(finding));
   const service = serviceFacts(facts, handler?.service ?? '');
   if (handler === undefined || service === null || hasSender(service)) return [];
+  if (isProtected(handler, facts) && finding.protection === 'gap')
+    return ['If that publish fails, recovery sends the event. A crash before it is stored still loses it.'];
   if (isProtected(handler, facts))
     return [
       'If that publish fails or the process dies, recovery sends the event. Nothing more is needed.',

@@ -1,3 +1,4 @@
+import { note, toNote, type Note } from '../core/note.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/finding.js';
@@ -22,6 +23,7 @@ import { breakLongLines as breakLongPhpLines } from './php/source/long-lines.js'
 import { PLAIN_TRANSACTION } from './php/planner.js';
 import { GAINS_ID } from './typescript/captured/finish.js';
 import { breakLongLines } from './typescript/captured/long-lines.js';
+import { explainOptions } from './typescript/captured/option-comments.js';
 
 /** A rewrite that is verified, or the reasons why there is none. */
 export interface Prepared {
@@ -37,7 +39,7 @@ export interface Prepared {
   readonly protection?: Protection | undefined;
   readonly protections?: Protections | undefined;
   readonly codemod: string | null;
-  readonly followUps: readonly string[];
+  readonly followUps: readonly Note[];
   /** Whether types could be checked. */
   readonly typesChecked: boolean;
 }
@@ -67,9 +69,9 @@ export async function prepareRewrite(
     ...prepared,
     followUps: [
       ...prepared.followUps,
-      ...(prepared.codemod === 'dual-publish-direct' && hasTests(file, input.workspace) ? [NEEDS_MANAGER] : []),
+      ...(prepared.codemod === 'dual-publish-direct' && hasTests(file, input.workspace) ? [toNote(NEEDS_MANAGER)] : []),
       ...(prepared.codemod === dualPublishScope.id ? [] : [GAINS_ID]),
-      ...(prepared.codemod === dualPublishScope.id && !prepared.followUps.includes(GAINS_ID)
+      ...(prepared.codemod === dualPublishScope.id && !prepared.followUps.some(({ kind }) => kind === 'body-id')
         ? []
         : noteExactAssertions(findings, contextFor(input, file, wishes))),
     ],
@@ -209,7 +211,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     answers: result.answers ?? {},
     protection: result.protection,
     protections: result.protections,
-    followUps: [...result.followUps, ...noteUnresolvedRoute(result.unresolvedRouteIn)],
+    followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn)],
     typesChecked: verification.typesChecked,
   };
 }
@@ -218,13 +220,19 @@ async function format(workspace: Workspace, changes: readonly Change[]): Promise
   const formatted = await formatChanges(workspace, changes);
   // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
   const broken = formatted.map((change) => (changes.includes(change) ? breakLongLines(workspace, change) : change));
-  return formatNewChanges(workspace, broken);
+  return formatNewChanges(
+    workspace,
+    broken.map((change) => explainOptions(workspace, change)),
+  );
 }
 
-function noteUnresolvedRoute(file: string | undefined): readonly string[] {
+function noteUnresolvedRoute(file: string | undefined): readonly Note[] {
   if (file === undefined) return [];
   return [
-    `${file}: write down where the new 'unresolved' route goes, before the relay runs; it publishes nothing that has none.`,
+    note(
+      'task',
+      `${file}: write down where the new 'unresolved' route goes, before the relay runs; it publishes nothing that has none.`,
+    ),
   ];
 }
 

@@ -1,7 +1,7 @@
 import { invocation } from '../core/invocation.js';
 import { gateFor } from '../plan/gates.js';
 import { countMails } from '../plan/mails.js';
-import { PROTECTED, type StepId } from '../plan/next.js';
+import { describeRest, type StepId } from '../plan/next.js';
 import { isAtRest, isSecondHalfOptional, SECOND_HALF } from '../plan/recovery.js';
 import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
@@ -95,7 +95,7 @@ export function showNext({ print, style, flags }: Session, view: ProjectView): v
       ? ['Run the new migrations in production before you deploy a rewritten handler or subscriber.']
       : []),
     ...(inFlight.length === 0 ? [] : [`Review and merge ${listSome(inFlight)}.`]),
-    ...(isSecondHalfOptional(facts) ? [PROTECTED] : []),
+    ...(isSecondHalfOptional(facts) ? [describeRest(facts)] : []),
     ...(step === undefined
       ? [...new Set(waitingFor)].slice(0, MOST_LISTED)
       : [`${step.title}: ${commandLine({ args: [...step.targets[0].args, ...flags] })}`]),

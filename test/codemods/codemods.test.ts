@@ -99,7 +99,7 @@ async function rewrite(fixture: Case, variant: Variant): Promise<void> {
     const prepared = await prepareCase(input, fixture);
     expect(prepared.reasons, 'the rewrite is proved').toEqual([]);
     expect(prepared.codemod).toBe(fixture.codemod);
-    expect(prepared.followUps.join('\n')).toContain(fixture.says ?? '');
+    expect(prepared.followUps.map(({ text }) => text).join('\n')).toContain(fixture.says ?? '');
     expect(prepared.typesChecked).toBe(hasTypes);
     if (planned?.result.kind !== 'edits') throw new Error('no edits');
     for (const file of new Set(planned.result.edits.map((edit) => edit.file))) {

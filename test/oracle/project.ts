@@ -1,3 +1,4 @@
+import { toNote, toSentence } from '../../src/core/note.js';
 import { analyse } from '../../src/analysis/analyse.js';
 import { planMigration } from '../../src/generate/set-up/plan.js';
 import { planJoin } from '../../src/generate/join/plan-join.js';
@@ -164,13 +165,14 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
   if (planned === null) return { refusal: 'no-finding' };
   const { codemod, result } = planned;
   if (result.kind === 'edits') {
-    const overrides = overridesOf(program, result.followUps).filter(([id]) => !(id in answers));
+    const notes = result.followUps.map((each) => toSentence(toNote(each)));
+    const overrides = overridesOf(program, notes).filter(([id]) => !(id in answers));
     if (overrides.length > 0) return plan(input, program, { ...answers, ...Object.fromEntries(overrides) });
     const changes = toChanges(input.workspace, result.edits, result.newFiles);
     return {
       codemod: codemod ?? '',
       answers,
-      notes: result.followUps,
+      notes,
       protection: result.protection,
       changes: Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
     };

@@ -108,8 +108,12 @@ test('a forced outbox-only names the subscribers that would process a duplicate'
 });
 
 test.each([
-  ['quiet: true', /If that fails or the process dies, the service sends/],
-  ['quiet: true, withdraw: true', /If that fails, the event is withdrawn[^]*If the process dies before the send, the/],
+  ['quiet: true', /If that fails or the process dies, recovery sends/],
+  ['quiet: true, sendFirst: true', /after it has begun to send\.[^]*If that fails, recovery sends/],
+  [
+    'quiet: true, withdraw: true',
+    /If that fails, the event is withdrawn[^]*If the process dies before the send, recovery/,
+  ],
 ])('the pull request of a scope with %s says what a failed publish leads to', (options, expected) => {
   const changes = [{ file: 'orders.ts', before: '', after: `withOutbox({ ${options} }, work);` }];
   const sections = handlerSections(

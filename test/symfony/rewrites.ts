@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { analyseState } from '../../src/analysis/recent.js';
 import type { Config } from '../../src/core/config.js';
+import { toSentence } from '../../src/core/note.js';
 import { prepareInbox, prepareRewrite, type Prepared } from '../../src/rewrite/execute.js';
 import { findingsOfHandler } from '../../src/rewrite/planner.js';
 import { recordUndo } from '../../src/rewrite/engine/undo-records.js';
@@ -88,7 +89,7 @@ export class Shop {
     const subject = { name, file, destination: null, stage: to, id: null };
     if (prepared.changes.length > 0)
       this.write([...prepared.changes, recordUndo(workspace, subject, prepared.changes)]);
-    return prepared;
+    return { ...prepared, followUps: prepared.followUps.map(toSentence) };
   }
 
   undo(name: string, stage: Target): Promise<void> {

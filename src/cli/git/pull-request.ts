@@ -1,3 +1,4 @@
+import { note, type Note } from '../../core/note.js';
 import { ToolError } from '../../core/errors.js';
 import { shellWord } from '../../core/invocation.js';
 import { branchPrefix, remoteTip } from '../../workspace/branches.js';
@@ -18,7 +19,7 @@ export interface Branches {
 }
 
 interface Published {
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
   readonly url?: string;
 }
 
@@ -39,21 +40,26 @@ async function pushAndOpen(cwd: string, branches: Branches, description: Descrip
   if (remote === null)
     return {
       notes: [
-        `No pull request was opened: the repository has no remote to push to. Add one, then run: ${pushCommand('origin', head)}`,
+        note(
+          'unsaved',
+          `No pull request was opened: the repository has no remote to push to. Add one, then run: ${pushCommand('origin', head)}`,
+        ),
       ],
     };
-  const notes: string[] = [];
+  const notes: Note[] = [];
   const isStacked = branches.isStacked || start?.startsWith(branchPrefix) === true;
   const tip = start === null ? null : await remoteTip(cwd, start);
   if (start !== null && isStacked && tip === null) {
     await pushBranch(cwd, remote, start);
-    notes.push(`Pushed '${start}' too, because the pull request is against it. Merge it first.`);
+    notes.push(note('unsaved', `Pushed '${start}' too, because the pull request is against it. Merge it first.`));
   }
   const base = isStacked || tip !== null ? start : null;
   // The count fails if the remote's commit has not been fetched.
   const ahead = tip === null ? null : await git(cwd, ['rev-list', '--count', `${tip}..HEAD`]).catch(() => null);
   if (ahead !== null && ahead !== String(branches.commits ?? 1))
-    notes.push(`The pull request also shows the commits of '${base ?? ''}' that you have not pushed yet.`);
+    notes.push(
+      note('unsaved', `The pull request also shows the commits of '${base ?? ''}' that you have not pushed yet.`),
+    );
   const wasPushed = (await remoteTip(cwd, head)) !== null;
   await pushBranch(cwd, remote, head);
   const url = (await remoteUrls(cwd, remote)).fetch;
@@ -64,12 +70,12 @@ async function pushAndOpen(cwd: string, branches: Branches, description: Descrip
   if (opened !== null) {
     if (!opened.isNew && description.comment !== undefined) await addComment(cwd, opened, description.comment);
     const label = opened.isNew ? 'Pull request' : 'Added to the open pull request';
-    return { notes: [...notes, `${label}: ${opened.url}`], url: opened.url };
+    return { notes: [...notes, note('saved', `${label}: ${opened.url}`)], url: opened.url };
   }
   const link = compareLink(url, request);
   const how = link === null ? "by hand: neither 'gh' nor 'glab' is installed." : `at ${link}`;
   return {
-    notes: [...notes, `Pushed '${head}'. Open the pull request ${how}`],
+    notes: [...notes, note('unsaved', `Pushed '${head}'. Open the pull request ${how}`)],
     ...(link === null ? {} : { url: link }),
   };
 }

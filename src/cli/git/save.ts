@@ -1,3 +1,4 @@
+import { note, type Note } from '../../core/note.js';
 import { ToolError } from '../../core/errors.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import {
@@ -29,7 +30,7 @@ export interface SaveOptions extends GitOptions {
 export interface Saved {
   readonly outcome: ChangeOutcome;
   /** What was done in git. */
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
   /** The branch that was created. */
   readonly branch?: string;
   /** The pull request, or the page that opens it. */
@@ -44,7 +45,7 @@ export async function saveChanges(
   description: Description,
 ): Promise<ChangeOutcome> {
   const { outcome, notes } = await applyChanges(cwd, options, changes, description);
-  for (const note of notes) out.note(note);
+  for (const { text } of notes) out.note(text);
   return outcome;
 }
 
@@ -67,14 +68,18 @@ export async function applyChanges(
   }
   const preview = dryRunSink(cwd).apply(changes);
   const files = preview.files.map(({ path }) => path);
-  if (files.length === 0) return { outcome: preview, notes: ['Nothing changed, so nothing was committed.'] };
+  if (files.length === 0)
+    return { outcome: preview, notes: [note('saved', 'Nothing changed, so nothing was committed.')] };
   await assertCanCommit(cwd, options, files);
   const ignored = await ignoredFiles(cwd, files);
   const tracked = files.filter((file) => !ignored.includes(file));
-  const notes = ignored.length === 0 ? [] : [`Not committed, because git ignores them: ${ignored.join(', ')}`];
+  const notes =
+    ignored.length === 0 ? [] : [note('unsaved', `Not committed, because git ignores them: ${ignored.join(', ')}`)];
   const conflicted = changes.find(({ before, after }) => hasMarkers(after) && !hasMarkers(before));
   if (conflicted !== undefined)
-    notes.push(`Nothing was committed: resolve the conflict in '${conflicted.file}', then commit by hand.`);
+    notes.push(
+      note('unsaved', `Nothing was committed: resolve the conflict in '${conflicted.file}', then commit by hand.`),
+    );
   if (conflicted !== undefined || tracked.length === 0) return { outcome: diskSink(cwd).apply(changes), notes };
 
   const start = options.stackedOn ?? (await currentBranch(cwd));
@@ -85,7 +90,9 @@ export async function applyChanges(
     attached: options.attached ?? [],
     message: commitMessage(description),
   });
-  notes.push(`Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`);
+  notes.push(
+    note('saved', `Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`),
+  );
   const saved = { outcome, notes, ...(branch === null ? {} : { branch }) };
   if (options.pr !== true) return saved;
   const branches = { head: branch ?? start ?? 'HEAD', base: branch === null ? null : start };

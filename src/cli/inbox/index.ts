@@ -1,3 +1,4 @@
+import { note, toNote } from '../../core/note.js';
 import { createHash } from 'node:crypto';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -141,7 +142,14 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
         analysis.result.subscribers.filter((each) => isSameFunction(each, subscriber)),
       );
       const earlier = await earlierConsumerNotes(context.cwd, subscriber, prepared.changes);
-      return { ...prepared, followUps: [...earlier, ...prepared.followUps, ...missing.map(describeMissingId)] };
+      return {
+        ...prepared,
+        followUps: [
+          ...earlier.map(toNote),
+          ...prepared.followUps,
+          ...missing.map((each) => note('task', describeMissingId(each))),
+        ],
+      };
     },
     sections(prepared, quote) {
       const table = serviceFacts(projectFacts(context, analysis), service)?.inbox;

@@ -1,18 +1,17 @@
 /** What stands below the table of `--all`: each warning, refusal, question and risk once, however many rows have it. */
+import { textsOf, type Note } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { shellWord } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Question, Reason } from '../../core/outcome.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
 import { isRisk } from '../../rewrite/engine/risks.js';
-import { WARNING } from '../../rewrite/engine/secrets.js';
 import { oneLine } from '../git/description.js';
-import { isWarning } from './notes.js';
 
 interface Source {
   readonly reasons?: readonly Reason[];
   readonly questions?: readonly Question[];
-  readonly notes?: readonly string[];
+  readonly notes?: readonly Note[];
 }
 
 export interface Remark {
@@ -37,9 +36,7 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
     .flatMap((row) => (row.questions ?? []).map((question) => ({ row, text: question.text, question })))
     .toSorted((a, b) => kinds.indexOf(kindOf(a.question.id)) - kinds.indexOf(kindOf(b.question.id)));
   const byChoices = [...groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
-  const warnings = rows.flatMap((row) =>
-    (row.notes ?? []).filter(isWarning).map((note) => ({ row, text: note.slice(WARNING.length) })),
-  );
+  const warnings = rows.flatMap((row) => textsOf(row.notes ?? [], 'warning').map((text) => ({ row, text })));
   const refusals = rows.flatMap((row) => {
     const [first, ...more] = row.reasons ?? [];
     const rest = more.length > 0 ? ` (and ${more.length} more)` : '';

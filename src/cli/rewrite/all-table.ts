@@ -1,6 +1,7 @@
+import { textsOf, toSentence, type Note } from '../../core/note.js';
 import { groupBy } from '../../core/group.js';
 import { invocation } from '../../core/invocation.js';
-import type { Question, Reason, RiskList } from '../../core/outcome.js';
+import type { Protection, Question, Reason, RiskList } from '../../core/outcome.js';
 import { oneLine } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
 import type { ChangeOptions } from '../options.js';
@@ -23,13 +24,14 @@ export interface Row {
   readonly reasons?: readonly Reason[];
   readonly questions?: readonly Question[];
   readonly risks?: RiskList | undefined;
-  readonly notes?: readonly string[];
+  readonly notes?: readonly Note[];
+  readonly protection?: Protection | undefined;
 }
 
-export function toRow(name: string, { outcome, notes, branch, stackedOn, url }: Delivered): Row {
-  if (outcome.outcome === 'dry-run') return { name, status: 'ready', notes };
+export function toRow(name: string, { outcome, notes, branch, stackedOn, url, protection }: Delivered): Row {
+  if (outcome.outcome === 'dry-run') return { name, status: 'ready', notes, protection };
   if (outcome.outcome !== 'refused')
-    return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes };
+    return { name, status: stackedOn === undefined ? 'made' : 'stacked', branch, stackedOn, url, notes, protection };
   const reasons = outcome.reasons.filter(({ code }) => code !== 'unanswered');
   return reasons.length === 0
     ? {
@@ -51,7 +53,8 @@ interface Results {
 
 export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
   if (options.format === 'json') {
-    out.print(JSON.stringify({ results: rows, left }, null, 2));
+    const results = rows.map((row) => ({ ...row, notes: row.notes?.map(toSentence) }));
+    out.print(JSON.stringify({ results, left }, null, 2));
     return;
   }
   if (rows.length === 0) {
@@ -72,19 +75,17 @@ export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Resul
     out.print(`${name.padEnd(width)}  ${status.padEnd(9)}  ${oneLine(more)}`.trimEnd());
   for (const line of remarkLines(remarks)) out.print(line);
   for (const { name, notes = [] } of rows)
-    for (const note of notes) if (note.startsWith('Observed by ')) out.print(`\n${oneLine(name)}: ${note}`);
+    for (const text of textsOf(notes, 'observed')) out.print(`\n${oneLine(name)}: ${text}`);
   if (rows.some(({ status }) => status === 'asks')) out.print(`\n${IF_NONE_FITS}`);
   // Each commit holds what changes in behaviour; these concern the person at the terminal.
-  const notes = rows.flatMap((row) => row.notes ?? []).filter((note) => forTerminal.test(note));
-  if (wantsCommit(options)) for (const note of new Set(notes)) out.note(note);
-  if (rows.some((row) => row.notes?.some((note) => note.startsWith('Next: '))))
+  const notes = rows.flatMap((row) => row.notes ?? []);
+  if (wantsCommit(options)) for (const text of new Set(textsOf(notes, 'unchecked', 'unsaved'))) out.note(text);
+  if (notes.some(({ kind }) => kind === 'next'))
     out.note(`Next, on each branch: ${invocation} prove -- <your test command>`);
   if (left > 0) out.note(`${left} more to go. Run the command again to continue.`);
   if (!wantsCommit(options))
     out.note("Nothing was written. Add '--branch' for one branch each, or '--pr' for one pull request each.");
 }
-
-const forTerminal = /^(?:No pull request|Not committed|Pushed|The pull request|Types were not|The result was parsed)/;
 
 function details(row: Row, remarks: readonly Remark[]): string {
   const { status, branch, stackedOn, url, risks, notes = [] } = row;
@@ -93,13 +94,13 @@ function details(row: Row, remarks: readonly Remark[]): string {
     ([noun, each]) => `${noun}${each.length > 1 ? 's' : ''} ${each.map(({ number }) => number).join(' ')}`,
   );
   const parts = [
-    notes.map((note) => /^Protection: ([\w-]+)/.exec(note)?.[1]).find(Boolean),
+    row.protection,
     branch,
     stackedOn === undefined ? undefined : `on top of ${stackedOn}`,
     url,
     ...numbers,
     risks === undefined ? undefined : `needs --accept ${risks.id}`,
-    ...(status === 'in-flight' ? notes : []),
+    ...(status === 'in-flight' ? notes.map(toSentence) : []),
   ];
   return parts.filter((part) => part !== undefined).join(', ');
 }

@@ -1,3 +1,4 @@
+import { note } from '../../core/note.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { CancelledError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -85,7 +86,7 @@ interface Run {
 async function rowOf({ context, options, open, signal }: Run, job: Job): Promise<Row> {
   const inFlight = branchInFlight(open, job);
   if (inFlight !== undefined) {
-    const notes = (await isPushed(context.cwd, inFlight.name)) ? {} : { notes: ['not pushed'] };
+    const notes = (await isPushed(context.cwd, inFlight.name)) ? {} : { notes: [note('saved', 'not pushed')] };
     return { name: job.name, status: 'in-flight', branch: inFlight.name, ...notes };
   }
   if (!wantsCommit(options)) {

@@ -1,3 +1,4 @@
+import { note } from '../../core/note.js';
 import { applyEdits, modify } from 'jsonc-parser';
 import { UsageError } from '../../core/errors.js';
 import type { Handler } from '../../core/finding.js';
@@ -94,9 +95,11 @@ function noteUnused(given: Answers, prepared: Prepared): Prepared {
   const notes = Object.entries(given)
     .filter(([id]) => prepared.changes.length > 0 && prepared.answers?.[id] === undefined)
     .filter(([id, value]) => kindOf(id) !== 'gap' || value === 'close')
-    .map(
-      ([id, value]) =>
+    .map(([id, value]) =>
+      note(
+        'task',
         `Answer ${id}=${value} was not used: this rewrite has no such id, or does not offer that choice for it. Check it against the defaults taken.`,
+      ),
     );
   return { ...prepared, followUps: [...prepared.followUps, ...notes] };
 }

@@ -1,8 +1,9 @@
+import { note, toNote, toSentence } from '../../core/note.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { shellWord } from '../../core/invocation.js';
-import { refused, type ChangeOutcome } from '../../core/outcome.js';
+import { refused } from '../../core/outcome.js';
 import { prepareUndo, verifyUndo } from '../../rewrite/undo.js';
 import { rememberCheckout } from '../../workspace/branches.js';
 import { currentBranch, isRepository } from '../../workspace/git.js';
@@ -18,7 +19,7 @@ import { draftOf, typeNotes } from './draft.js';
 import { printFiles } from './files.js';
 import type { Job } from './job.js';
 import { noteLines } from './notes.js';
-import { branchInFlight, branchOff, saveDraft, withInterrupt } from './stack.js';
+import { branchInFlight, branchOff, saveDraft, withInterrupt, type Delivered } from './stack.js';
 import { findPendingBranches } from '../git/pending.js';
 import { removedConsumerNotes } from './earlier-consumer.js';
 
@@ -70,21 +71,26 @@ export async function undoChange(
   const notes = typeNotes(verification.typesChecked, changes);
   if (record.stage === 'inbox')
     notes.push(
-      `'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`,
-      ...removedConsumerNotes(plan.changes, record.file),
+      note(
+        'task',
+        `'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`,
+      ),
+      ...removedConsumerNotes(plan.changes, record.file).map(toNote),
     );
   if (plan.kept.length > 0)
     notes.push(
-      `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them, except a route that the relay lists: stored rows may still need it.`,
+      toNote(
+        `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them, except a route that the relay lists: stored rows may still need it.`,
+      ),
     );
-  notes.push(...(plan.notes ?? []), ...gitNotes);
+  notes.push(...(plan.notes ?? []).map(toNote), ...gitNotes);
   return report(context, options, { outcome, notes });
 }
 
 export function report(
   context: CommandContext,
   options: ChangeOptions,
-  { outcome, notes }: { readonly outcome: ChangeOutcome; readonly notes: readonly string[] },
+  { outcome, notes, answers }: Pick<Delivered, 'outcome' | 'notes' | 'answers'>,
 ): ExitCode {
   const { out } = context;
   const code = outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
@@ -99,7 +105,7 @@ export function report(
           snippet: outcome.snippet,
           files: outcome.files,
           patch: outcome.patch,
-          notes: notes.length > 0 ? notes : undefined,
+          notes: notes.length > 0 ? notes.map(toSentence) : undefined,
         },
         null,
         2,
@@ -112,7 +118,7 @@ export function report(
   for (const line of decisionLines(outcome.questions)) out.print(line);
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
   printFiles(context, outcome);
-  for (const line of noteLines(notes)) out.note(line);
+  for (const line of noteLines(notes, answers)) out.note(line);
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");
   return code;
 }

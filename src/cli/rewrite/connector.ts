@@ -1,3 +1,4 @@
+import { note } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
 import { readConnector } from '../../plan/connector.js';
@@ -40,6 +41,8 @@ export function checkAgainstConnector(context: CommandContext, prepared: Prepare
   if (reasons.length > 0 && !rewrite.isForced)
     return { changes: [], reasons, codemod: null, followUps: [], typesChecked: false };
   const open = [...reasons, ...problems.filter(({ code }) => code === 'connector-outdated')];
-  const notes = new Set(open.map(({ message }) => `Before this goes live: ${message}`));
+  const notes = [...new Set(open.map(({ message }) => message))].map((message) =>
+    note('deploy', `Before this goes live: ${message}`),
+  );
   return { ...prepared, followUps: [...notes, ...prepared.followUps] };
 }

@@ -1,3 +1,4 @@
+import { note, toSentence, type Note } from '../../core/note.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { printable } from '../../report/text.js';
 import type { Prepared } from '../../rewrite/execute.js';
@@ -21,7 +22,6 @@ import {
   publishCommand,
   uncommittedProofFiles,
 } from './proof.js';
-import { isWarning } from './notes.js';
 import { ANSWERS_TITLE, BEFORE_MERGE_TITLE } from './sections.js';
 import { observedLines, proveCommand } from '../../plan/proof-text.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
@@ -31,7 +31,9 @@ export interface Draft {
   /** Null: it can be made. */
   readonly refusal: ChangeOutcome | null;
   readonly changes: readonly Change[];
-  readonly notes: readonly string[];
+  readonly notes: readonly Note[];
+  readonly answers?: Prepared['answers'];
+  readonly protection?: Prepared['protection'];
   readonly description: Description;
   /** The files of its proof, which are committed with it. */
   readonly attached?: readonly string[];
@@ -66,7 +68,10 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
     return {
       refusal: forCommit(options, await refusalOf(context, about.file, prepared)),
       changes: [],
-      notes: (prepared.questions ?? []).length > 0 ? observedLines(job.lastProof?.()).map(printable) : [],
+      notes:
+        (prepared.questions ?? []).length > 0
+          ? observedLines(job.lastProof?.()).map((line) => note('observed', printable(line)))
+          : [],
       description,
     };
   const isOnBranch = options.branch !== undefined || options.pr === true;
@@ -78,7 +83,14 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const edited = inReadingOrder([...prepared.changes, ...answers], about.file);
   const changes = await withExemptions(context, [...edited, ...records]);
   const notes = [...prepared.followUps, ...typeNotes(prepared.typesChecked, prepared.changes)];
-  const draft = { refusal: null, changes, notes, description };
+  const draft = {
+    refusal: null,
+    changes,
+    notes,
+    description,
+    answers: prepared.answers,
+    protection: prepared.protection,
+  };
   return job.lastProof !== undefined && isProvable(prepared.changes, about.stage)
     ? withProof(context, options, job, draft)
     : draft;
@@ -105,7 +117,7 @@ async function withProof(context: CommandContext, options: ChangeOptions, job: J
   const isOnBranch = options.pr === true || options.branch !== undefined;
   const prove = `compare it with the legacy code${isOnBranch ? ', on its branch' : ''}: ${proveCommand(name)}`;
   const publish = isOnBranch ? `\n  Then add the result to the pull request: ${publishCommand(name)}` : '';
-  return { ...draft, description, next: `Next: ${prove}${publish}` };
+  return { ...draft, description, next: `${prove}${publish}` };
 }
 
 async function refusalOf(context: CommandContext, file: string, prepared: Prepared): Promise<ChangeOutcome> {
@@ -139,12 +151,12 @@ function inReadingOrder(changes: readonly Change[], handlerFile: string): readon
 
 /** What a reviewer must not miss. */
 function beforeMerge({ followUps, typesChecked, changes }: Prepared, quote: Quote): Section {
-  const notes = [...followUps.filter(isWarning), ...typeNotes(typesChecked, changes)];
-  return { title: BEFORE_MERGE_TITLE, lines: notes.map((note) => quoteMarkup(note, quote)) };
+  const notes = [...followUps.filter(({ kind }) => kind === 'warning'), ...typeNotes(typesChecked, changes)];
+  return { title: BEFORE_MERGE_TITLE, lines: notes.map((each) => quoteMarkup(toSentence(each), quote)) };
 }
 
-export function typeNotes(isChecked: boolean, changes: readonly Change[]): string[] {
+export function typeNotes(isChecked: boolean, changes: readonly Change[]): Note[] {
   if (isChecked) return [];
-  if (changes.some(({ file }) => isPhp(file))) return [unlinted];
-  return [changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped];
+  if (changes.some(({ file }) => isPhp(file))) return [note('unchecked', unlinted)];
+  return [note('unchecked', changes.some(({ file }) => /\.[cm]?tsx?$/.test(file)) ? uncheckedTypes : untyped)];
 }

@@ -1,4 +1,5 @@
 // `rewrite <handler> --commit` or `--pr`, for a handler that is rewritten and has been through `prove` since.
+import { note } from '../../core/note.js';
 import { ToolError } from '../../core/errors.js';
 import { shellWord } from '../../core/invocation.js';
 import { isAt } from '../../core/subject.js';
@@ -80,13 +81,13 @@ async function commitAndPublish(cwd: string, options: RewriteOptions, proof: Pro
   const branch = stays ? null : await newBranchName(cwd, options, description);
   const rewrite = await findRewriteCommit(cwd, proof, branch === null ? start : null);
   if (files.length === 0 && (options.pr !== true || (branch !== null && rewrite === null)))
-    return { outcome, notes: ['The proof is committed already, or git ignores it.'] };
+    return { outcome, notes: [note('saved', 'The proof is committed already, or git ignores it.')] };
   const goBack = await rememberCheckout(cwd);
   if (branch !== null) await createBranch(cwd, branch);
   try {
     const hash = files.length === 0 ? null : await commit(cwd, files, commitMessage(description));
     const place = branch === null ? '' : ` on '${branch}'`;
-    const notes = hash === null ? [] : [`Committed ${hash.slice(0, 9)}${place}: ${description.subject}`];
+    const notes = hash === null ? [] : [note('saved', `Committed ${hash.slice(0, 9)}${place}: ${description.subject}`)];
     if (options.pr !== true) return { outcome, notes };
     const stackedOn = branch === null ? (rewrite?.stackedOn ?? null) : null;
     const base = branch === null ? (stackedOn ?? rewrite?.startedFrom ?? null) : start;

@@ -1,12 +1,12 @@
+import { listSubjects, textsOf, type NoteKind } from '../../core/note.js';
 import { bearsCopies, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
+import { groupBy } from '../../core/group.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
-import { recoveryCommand, SECOND_HALF } from '../../plan/recovery.js';
+import { recoveryCommand } from '../../plan/recovery.js';
 import type { Prepared } from '../../rewrite/execute.js';
-import { OUTAGE_FAILS_NO_REQUEST } from '../../rewrite/engine/questions/protection.js';
 import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
-import { isWarning } from './notes.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 
 // What a reviewer needs to know about a rewrite, for its commit and its pull request.
@@ -35,7 +35,7 @@ const NEEDS_QUEUE =
 
 export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
   const { name, findings, to, service, subscribers, force } = change;
-  const events = [...new Set(findings.map(eventLabel))].map(quote).join(', ');
+  const events = listSubjects([...new Set(findings.map(eventLabel))].map(quote));
   const handler = quote(findings[0]?.handler.name ?? name);
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
   const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
@@ -44,7 +44,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     : to === 'dual-publish'
       ? {
           changes: [
-            `${handler} stores ${events} in the outbox${prepared.protection === 'gap' ? ' before it sends' : ', in the same transaction as its write'}.`,
+            `${handler} stores ${events} in the outbox${describeMoment(prepared)}.`,
             `It still publishes directly. ${describeDelivery(change, prepared, quote)}`,
           ],
           first: [tableLine('outbox', change, quote), ...(change.hasRelay ? [everyInbox] : [])],
@@ -61,17 +61,16 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
           ],
           back: `The handler then publishes directly again, ${describeDuplicates(change, quote)}`,
         };
-  const [outage, changes] = splitOutage(followUps(prepared, quote, 'change'));
+  const changes = followUps(prepared, quote, ...CHANGES);
   return [
-    { title: 'In an outage', lines: outage },
+    { title: 'In an outage', lines: followUps(prepared, quote, 'outage') },
     {
       title: 'What could be lost',
-      lines: [...new Set(findings.map((finding) => risk(finding, quote)))],
-      // The steps describe the code without its scope.
-      block: (to === 'dual-publish' ? findings : []).flatMap(({ witness }, index) => [
-        ...(index === 0 ? [] : ['']),
-        ...witness.map(({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`),
-      ]),
+      lines: describeRisks(findings, quote),
+      // The steps describe the code without its scope. One message shows what goes for all.
+      block: (to === 'dual-publish' ? (findings[0]?.witness ?? []) : []).map(
+        ({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`,
+      ),
     },
     { title: 'What changes', lines: [...texts.changes, ...changes] },
     defaults(prepared, quote),
@@ -81,17 +80,24 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   ];
 }
 
-/** What an outage now does to the request is said first. */
-function splitOutage(lines: readonly string[]): readonly [readonly string[], readonly string[]] {
-  const isOutage = (line: string): boolean => line === OUTAGE_FAILS_NO_REQUEST;
-  return [lines.filter(isOutage), lines.filter((line) => !isOutage(line))];
+const CHANGES: readonly NoteKind[] = ['protection', 'change', 'body-id', 'unrecovered', 'task'];
+
+/** Says when the event is stored, by the options that the patch writes. */
+function describeMoment(prepared: Prepared): string {
+  if (addsOption(prepared, 'sendFirst')) return ', after it has begun to send';
+  if (prepared.protection !== 'gap')
+    return `, in the same transaction as its ${prepared.protection === 'last-write' ? 'last ' : ''}write`;
+  const isMixed = Object.values(prepared.protections ?? {}).some((each) => each !== 'gap');
+  return isMixed
+    ? '. Only those before the gap commit with the write'
+    : ' before it sends, but after its write has committed';
 }
 
 /** For a scope of an earlier release. */
 export function outcomeSections(name: string, prepared: Prepared, quote: Quote): readonly Section[] {
   const before = 'Until now a failed send failed the request, and its event was sent later all the same.';
   return [
-    { title: 'What changes', lines: [...followUps(prepared, quote, 'change'), before] },
+    { title: 'What changes', lines: [...followUps(prepared, quote, 'outage', ...CHANGES), before] },
     rollBack(`rewrite ${shellWord(name)}`, 'The handler then stays at dual-publish.', quote),
   ];
 }
@@ -104,9 +110,7 @@ function describeDelivery(
 ): string {
   if (hasConnector === true)
     return "Debezium's connector sends every stored row too, even if that publish fails, so subscribers get each event twice from the first deployment on.";
-  const withdraws = prepared.changes.some(
-    ({ before, after }) => before !== null && countWithdrawing(after) > countWithdrawing(before),
-  );
+  const withdraws = addsOption(prepared, 'withdraw');
   const withdrawn = withdraws ? 'If that fails, the event is withdrawn and never sent, as today. ' : '';
   if (hasRelay)
     return `${withdrawn}The service has a relay, so subscribers get each event twice once the relay has its route.`;
@@ -114,16 +118,18 @@ function describeDelivery(
   const isPhp = findings[0]?.handler.file.endsWith('.php') === true;
   if (!isPhp && !prepared.changes.some(({ after }) => /\b[wW]ithOutbox\(/.test(after ?? ''))) return byRelay;
   if (recovery == null) return `${byRelay} ${quote(recoveryCommand(service))} has the service send it instead.`;
-  const cause = withdraws ? `${withdrawn}If the process dies before the send` : 'If that fails or the process dies';
-  // The notes of the rewrite name each event that recovery cannot send, or not yet.
-  return prepared.followUps.some((note) => /once a relay runs|add: recoverWith/.test(note))
-    ? `${cause}, recovery sends the stored event, with the exceptions below.`
-    : `${cause}, the service sends the stored event itself, so nothing more is needed. ${SECOND_HALF}`;
+  const limit = textsOf(prepared.followUps, 'unrecovered').length > 0 ? ', with the exceptions below' : '';
+  if (withdraws) return `${withdrawn}If the process dies before the send, recovery sends the stored event${limit}.`;
+  if (addsOption(prepared, 'sendFirst')) return `If that fails, recovery sends the stored event${limit}.`;
+  const death = prepared.protection === 'gap' ? 'the process dies after the event is stored' : 'the process dies';
+  return `If that fails or ${death}, recovery sends the stored event${limit}.`;
 }
 
-/** Counts the scopes that take their message back when its send fails. Comments do not count. */
-function countWithdrawing(source: string | null): number {
-  return source?.match(/^(?!\s*(?:\/?\*|\/\/)).*\bwithdraw: true\b/gm)?.length ?? 0;
+/** Whether the patch sets an option of a scope to `true`. Comments do not count. */
+function addsOption({ changes }: Prepared, name: 'withdraw' | 'sendFirst'): boolean {
+  const option = new RegExp(String.raw`^(?!\s*(?:/?\*|//)).*\b${name}: true\b`, 'gm');
+  const countIn = (source: string | null): number => source?.match(option)?.length ?? 0;
+  return changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before));
 }
 
 function describeDuplicates({ subscribers, force }: HandlerChange, quote: Quote): string {
@@ -142,7 +148,7 @@ export function integrationSections(
 ): readonly Section[] {
   const first = followUps(prepared, quote, 'deploy');
   return [
-    { title: 'What changes', lines: followUps(prepared, quote, 'change') },
+    { title: 'What changes', lines: followUps(prepared, quote, 'outage', ...CHANGES) },
     defaults(prepared, quote),
     decisions(prepared, quote, undefined),
     { title: 'Deploy first', lines: first.length > 0 ? first : ['Nothing.'] },
@@ -154,15 +160,24 @@ export function integrationSections(
   ];
 }
 
-function risk(finding: Finding, quote: Quote): string {
-  const [handler, event] = [quote(finding.handler.name), quote(eventLabel(finding))];
+/** Says each risk once, for all events that share it. */
+function describeRisks(findings: readonly Finding[], quote: Quote): readonly string[] {
+  const alike = groupBy(findings, (finding) => risk(finding, '', quote));
+  return [...alike.values()].flatMap((group) => {
+    const events = listSubjects([...new Set(group.map(eventLabel))].map(quote));
+    return group.slice(0, 1).map((finding) => risk(finding, events, quote));
+  });
+}
+
+function risk(finding: Finding, events: string, quote: Quote): string {
+  const handler = quote(finding.handler.name);
   if (finding.kind === 'phantom-event')
-    return `${handler} publishes ${event} before its write is committed. If the write fails, subscribers act on something that never happened.`;
+    return `Without this change, ${handler} publishes ${events} before its write is committed. If the write fails, subscribers act on something that never happened.`;
   if (finding.protection === 'gap')
-    return `${handler} commits its write before it stores ${event}. A crash in between loses the event, before and after this change.`;
+    return `${handler} commits its write before it stores ${events}. A crash in between loses the event, before and after this change.`;
   return finding.stage === 'legacy'
-    ? `${handler} commits its write and then publishes ${event}. A crash or a broker failure in between loses the event.`
-    : `A crash after the commit loses the direct publish of ${event} in ${handler}. The outbox already holds the event.`;
+    ? `Without this change, ${handler} commits its write and then publishes ${events}. A crash or a broker failure in between loses the event.`
+    : `A crash after the commit loses the direct publish of ${events} in ${handler}. The outbox already holds the event.`;
 }
 
 export interface SubscriberChange {
@@ -203,7 +218,7 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
       title: 'What changes',
       lines: [
         `${name} records the id of each message in the inbox, and skips a message that it has already processed.`,
-        ...followUps(prepared, quote, 'change'),
+        ...followUps(prepared, quote, 'outage', ...CHANGES),
       ],
     },
     defaults(prepared, quote),
@@ -225,27 +240,13 @@ function tableLine(role: string, { service, table }: Pick<HandlerChange, 'servic
   return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, this code fails.`;
 }
 
-const DEFAULT = 'Default: ';
-
-type Topic = 'change' | 'default' | 'answer' | 'deploy';
-
-function topicOf(note: string): Topic {
-  if (note.startsWith(DEFAULT)) return 'default';
-  return note.startsWith('Answer ')
-    ? 'answer'
-    : /^(?:Before this goes live|Rebuild ')/.test(note)
-      ? 'deploy'
-      : 'change';
-}
-
-function followUps({ followUps: notes }: Prepared, quote: Quote, topic: Topic): readonly string[] {
-  return notes.filter((note) => !isWarning(note) && topicOf(note) === topic).map((note) => quoteMarkup(note, quote));
+function followUps({ followUps: notes }: Prepared, quote: Quote, ...kinds: readonly NoteKind[]): readonly string[] {
+  return textsOf(notes, ...kinds).map((text) => quoteMarkup(text, quote));
 }
 
 /** What the rewrite has decided without a question. */
 function defaults(prepared: Prepared, quote: Quote): Section {
-  const lines = followUps(prepared, quote, 'default').map((note) => note.slice(DEFAULT.length));
-  return { title: 'Defaults taken', lines };
+  return { title: 'Defaults taken', lines: followUps(prepared, quote, 'default') };
 }
 
 export const ANSWERS_TITLE = 'Answers given';

@@ -1,3 +1,4 @@
+import { note } from '../../core/note.js';
 import { CancelledError } from '../../core/errors.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import {
@@ -25,6 +26,9 @@ import { findPendingBranches, type PendingBranch } from '../git/pending.js';
 export interface Delivered extends Saved {
   /** The branch that the new one is built on, if that is not where the command started. */
   readonly stackedOn?: string;
+  /** The answers that the rewrite rests on. */
+  readonly answers?: Draft['answers'];
+  readonly protection?: Draft['protection'];
 }
 
 /** An unmerged branch that a rewrite has to follow. */
@@ -53,11 +57,16 @@ export async function saveDraft(
   cwd: string,
   options: Parameters<typeof applyChanges>[1],
   draft: Draft,
-): Promise<Saved> {
+): Promise<Delivered> {
   if (draft.refusal !== null) return { outcome: draft.refusal, notes: draft.changes.length === 0 ? draft.notes : [] };
   const saved = await applyChanges(cwd, { ...options, attached: draft.attached }, draft.changes, draft.description);
-  const next = saved.outcome.outcome === 'written' && draft.next !== undefined ? [draft.next] : [];
-  return { ...saved, notes: [...draft.notes, ...saved.notes, ...next] };
+  const next = saved.outcome.outcome === 'written' && draft.next !== undefined ? [note('next', draft.next)] : [];
+  return {
+    ...saved,
+    answers: draft.answers,
+    protection: draft.protection,
+    notes: [...draft.notes, ...saved.notes, ...next],
+  };
 }
 
 /** Commits a rewrite on a new branch. If it conflicts with another branch or needs its table, it is redone on top of that one. */
@@ -110,7 +119,9 @@ async function stackOn(dependency: Dependency, stacking: Stacking): Promise<Deli
   if (draft.refusal !== null) {
     // A question is better than a branch that conflicts, and any answer is better than "the table is missing".
     const isFinal = dependency.files.length === 0 || draft.refusal.reasons.every(({ code }) => code === 'unanswered');
-    const notes = [`This change has to be made on top of '${name}', so the result above is for that branch.`];
+    const notes = [
+      note('saved', `This change has to be made on top of '${name}', so the result above is for that branch.`),
+    ];
     return isFinal ? { outcome: draft.refusal, notes, stackedOn: name } : null;
   }
   const why = (quote: Quote): string =>
@@ -196,18 +207,24 @@ async function withStart(cwd: string, draft: Draft): Promise<Draft> {
 }
 
 /** Says the same on the terminal, in the commit and in the pull request. */
-function withMergeNote(draft: Draft, note: (quote: Quote) => string): Draft {
+function withMergeNote(draft: Draft, say: (quote: Quote) => string): Draft {
   const { description } = draft;
   return {
     ...draft,
-    notes: [...draft.notes, note((text) => `'${text}'`)],
+    notes: [
+      ...draft.notes,
+      note(
+        'task',
+        say((text) => `'${text}'`),
+      ),
+    ],
     description: {
       ...description,
       sections(quote) {
         const sections = description.sections(quote);
         const others = sections.filter(({ title }) => title !== BEFORE_MERGE_TITLE);
         const earlier = sections.flatMap(({ title, lines }) => (title === BEFORE_MERGE_TITLE ? lines : []));
-        return [{ title: BEFORE_MERGE_TITLE, lines: [note(quote), ...earlier] }, ...others];
+        return [{ title: BEFORE_MERGE_TITLE, lines: [say(quote), ...earlier] }, ...others];
       },
     },
   };

@@ -16,7 +16,7 @@ import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { countMails, MAIL_ADVICE } from '../../plan/mails.js';
 import { describeMissingId } from '../../plan/missing-ids.js';
-import { noStep, nextLine, nextSteps, PROTECTED, unmetAfterRecording, type Progress } from '../../plan/next.js';
+import { noStep, nextLine, nextSteps, describeRest, unmetAfterRecording, type Progress } from '../../plan/next.js';
 import { proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
 import {
@@ -50,7 +50,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
     ...subscriberCounts(facts),
     [counts(facts.handlers), ...countMails(facts.mails)].join(' '),
     ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
-    ...(isSecondHalfOptional(facts) && !hasProblem ? [PROTECTED] : []),
+    ...(isSecondHalfOptional(facts) && !hasProblem ? [describeRest(facts)] : []),
     nextLine(progress) ?? lastLine(facts),
   ].join('\n');
 }

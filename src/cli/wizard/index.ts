@@ -1,7 +1,8 @@
 import { CancelledError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation } from '../../core/invocation.js';
-import { noStep, PROTECTED, eachStep, type Step } from '../../plan/next.js';
+import type { ProjectFacts } from '../../plan/facts.js';
+import { noStep, describeRest, eachStep, type Step } from '../../plan/next.js';
 import { commandLine } from '../../wizard/question.js';
 import type { Session } from '../../wizard/session.js';
 import { runSession } from '../../wizard/wizard.js';
@@ -23,8 +24,8 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
   const context = await openContext(options);
   const { out } = context;
   if (!out.isTerminal || options.format === 'json') {
-    const steps = eachStep(await readProgress(context, await readProject(context)));
-    sayNext(options, { out, steps, flags });
+    const progress = await readProgress(context, await readProject(context));
+    sayNext(options, { out, steps: eachStep(progress), flags, facts: progress.facts });
     return exitCode.ok;
   }
   const [
@@ -69,9 +70,10 @@ interface Next {
   readonly out: Ui;
   readonly steps: Iterable<Step>;
   readonly flags: readonly string[];
+  readonly facts: ProjectFacts;
 }
 
-function sayNext({ format }: WizardOptions, { out, steps, flags }: Next): void {
+function sayNext({ format }: WizardOptions, { out, steps, flags, facts }: Next): void {
   const commands = (step: Step): readonly string[] =>
     step.targets.map(({ args }) => commandLine({ args: [...args, ...flags] }));
   if (format === 'json') {
@@ -80,7 +82,7 @@ function sayNext({ format }: WizardOptions, { out, steps, flags }: Next): void {
     return;
   }
   const [next] = steps;
-  if (next?.targets[0].isOptional === true) out.print(PROTECTED);
+  if (next?.targets[0].isOptional === true) out.print(describeRest(facts));
   out.print(next === undefined ? noStep : `Next: ${next.title}.\n  ${commands(next).join('\n  ')}`);
   out.note(`Nothing is asked without a terminal. Commands: ${invocation} --help`);
 }

@@ -1,3 +1,4 @@
+import { toSentence } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
 import type { ProjectFacts } from '../../plan/facts.js';
@@ -172,7 +173,7 @@ async function toProposal(context: CommandContext, file: string, prepared: Prepa
     patch: toPatch(edits.toSorted((a, b) => Number(b.file === file) - Number(a.file === file))),
     newFiles: changes.filter(({ before }) => before === null).map((change) => change.file),
     reasons: await Promise.all(reasons.map((reason) => withMigrationFlags(context, file, reason))),
-    notes: prepared.followUps,
+    notes: prepared.followUps.map(toSentence),
     questions,
     snippet,
   };

@@ -1,9 +1,8 @@
 /** What the owner is told about a stored payload. A broker forgets a message soon; the outbox and its backups keep it. */
+import { note, type Note } from '../../core/note.js';
 
 const SECRET =
   /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset(?:_password)?|verify|verification|magic|invite|invitation|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
-
-export const WARNING = 'Warning: ';
 
 export function isIdName(name: string): boolean {
   return /(?:^id|Id|_id)s?$/.test(name);
@@ -19,11 +18,14 @@ export function isSecretName(name: string): boolean {
 }
 
 /** Returns null if no field is named like a secret. `model` is that of a row which the message holds whole. */
-export function describeSecrets(message: string, fields: readonly string[], model?: string): string | null {
+export function describeSecrets(message: string, fields: readonly string[], model?: string): Note | null {
   const names = [...new Set(fields)].filter(isSecretName);
   if (names.length === 0) return null;
   const whole = model === undefined ? '' : `a whole ${model}, and with it `;
-  return `${WARNING}${message} appears to hold ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). The outbox table and its backups keep that unencrypted. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.`;
+  return note(
+    'warning',
+    `${message} appears to hold ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). The outbox table and its backups keep that unencrypted. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.`,
+  );
 }
 
 export function describeUnseenFields(values: string): string {

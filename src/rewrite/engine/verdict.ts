@@ -1,17 +1,28 @@
+import { listSubjects, note, toNote, type GivenNote, type Note } from '../../core/note.js';
+import { getOrMake } from '../../core/memo.js';
 import type { Choice, Question, Reason } from '../../core/outcome.js';
 import type { RefusalCode } from './reasons.js';
 
 /** What the owner is told about a rewrite, each text once. */
 class Notes {
-  private readonly entries = new Set<string | (() => string | null)>();
+  private readonly entries: (() => GivenNote | null)[] = [];
+  private readonly subjects = new Map<string, Set<string>>();
 
   /** A function is called only when the notes are read, which those of a blocked plan never are. */
-  add(note: string | (() => string | null)): void {
-    this.entries.add(note);
+  add(given: GivenNote | (() => GivenNote | null)): void {
+    this.entries.push(typeof given === 'function' ? given : () => given);
   }
 
-  [Symbol.iterator](): Iterator<string> {
-    return new Set([...this.entries].flatMap((note) => (typeof note === 'string' ? note : (note() ?? [])))).values();
+  /** Adds one note for all subjects of which the same is said. `say` is given their list. */
+  addAbout(subject: string, say: (subjects: string) => GivenNote): void {
+    const subjects = getOrMake(this.subjects, toNote(say('')).text, () => new Set<string>());
+    if (subjects.size === 0) this.add(() => say(listSubjects([...subjects])));
+    subjects.add(subject);
+  }
+
+  [Symbol.iterator](): Iterator<Note> {
+    const notes = this.entries.flatMap((entry) => entry() ?? []).map(toNote);
+    return new Map(notes.map((each) => [each.text, each])).values();
   }
 }
 
@@ -29,6 +40,7 @@ export class Verdict {
   readonly questions: Question[] = [];
   readonly answered: Record<string, string> = {};
   readonly notes = new Notes();
+  private readonly hidden = new Set<Reason>();
 
   /** A form that shows no notes must not take defaults: its owner would never hear of them. */
   constructor(
@@ -38,6 +50,16 @@ export class Verdict {
 
   refuse(code: RefusalCode, message: string): void {
     if (!this.reasons.some((reason) => reason.message === message)) this.reasons.push({ code, message });
+  }
+
+  /** Refuses for work that may run at any time, or never. Unlike other obstacles, this also stops a scope that holds no write. */
+  refuseHiddenWork(code: RefusalCode, message: string): void {
+    this.refuse(code, message);
+    for (const reason of this.reasons) if (reason.message === message) this.hidden.add(reason);
+  }
+
+  hidesWork(reason: Reason): boolean {
+    return this.hidden.has(reason);
   }
 
   answerTo(id: string): string | undefined {
@@ -55,25 +77,25 @@ export class Verdict {
     const given = choices.find(({ value }) => value === this.answers[id]);
     if (given !== undefined) {
       this.answered[id] = given.value;
-      this.notes.add(`Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`);
+      this.notes.add(note('answer', `Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`));
     } else if (!this.questions.some((each) => each.id === id)) this.questions.push(question);
     return given?.value ?? question.recommended?.value ?? choices[0].value;
   }
 
   /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
-  assume(question: Decision, value: string, note: string | null): string {
+  assume(question: Decision, value: string, effect: string | null): string {
     const { id, choices } = question;
     if (this.answers[id] !== undefined || !this.options.takesDefaults) return this.decide(question);
     const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
-    if (note !== null)
-      this.notes.add(`Default: ${note}${others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`}`);
+    const change = others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`;
+    if (effect !== null) this.notes.add(note('default', `${effect}${change}`));
     return value;
   }
 
   /** Takes a fact about the deployed service for granted, and lists it among what has to be in place first. */
   require(question: Decision, condition: string): void {
     if (this.answers[question.id] !== undefined || !this.options.takesDefaults) this.decide(question);
-    else this.notes.add(`Before this goes live, ${condition}`);
+    else this.notes.add(note('deploy', `Before this goes live, ${condition}`));
   }
 }
 

@@ -1,4 +1,5 @@
 /** Hands the routes of the scopes that an earlier release wrote to recovery. */
+import { note, toSentence } from '../../core/note.js';
 import type { Edit } from '../../core/edit.js';
 import type { NewFile } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
@@ -47,7 +48,10 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
     const publishes = steps.filter(isPublish).filter((step) => step.isCaptured);
     for (const step of publishes.filter((each) => !isNoted(each)))
       verdict.notes.add(
-        `${describe(step.call)} does not note its send, so recovery never sends its events. Undo that rewrite and run it again.`,
+        note(
+          'task',
+          `${describe(step.call)} does not note its send, so recovery never sends its events. Undo that rewrite and run it again.`,
+        ),
       );
     for (const route of listed) {
       const own = publishes.filter((step) => routesOf(code, step, listed).includes(route));
@@ -64,7 +68,7 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   return {
     edits: [...edits.finish(), ...ofRoutes],
     newFiles: edits.supportFiles(),
-    notes: [...verdict.notes],
+    notes: [...verdict.notes].map(toSentence),
     reasons: verdict.reasons,
   };
 }

@@ -1,3 +1,4 @@
+import { toNote } from '../../../src/core/note.js';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
@@ -197,7 +198,9 @@ function plan(step: Step, answers: Readonly<Record<string, string>>): Files | st
     if (
       result.followUps
         .slice(1)
-        .some((note) => /still leaves that write without its event|leaves the (?:first|earlier) writes/.test(note))
+        .some((note) =>
+          /still leaves that write without its event|leaves the (?:first|earlier) writes/.test(toNote(note).text),
+        )
     )
       rewrite.questions.push('in-parts');
     return Object.fromEntries(changes);

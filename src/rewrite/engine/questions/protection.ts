@@ -1,4 +1,5 @@
 /** What the owner is asked and told about the protection of a handler, in both languages. */
+import { note, type Note } from '../../../core/note.js';
 import type { Choice, Protection } from '../../../core/outcome.js';
 import { questionId, type Decision } from '../verdict.js';
 
@@ -63,19 +64,23 @@ export function describeUseless(gap: string, withdrawal: string, move: string): 
 }
 
 /** `place` describes the first protected write of `last-write`, or the first call in a `gap`. */
-export function describeProtection(protection: Protection, place: string): string {
-  if (protection === 'all-writes')
-    return 'Protection: all-writes. A crash leaves all writes with their event, or none.';
-  if (protection === 'last-write')
-    return `Protection: last-write. The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`;
-  return `Protection: gap. A crash during ${place} loses the event, as today.`;
+export function describeProtection(protection: Protection, place: string): Note {
+  const meanings = {
+    'all-writes': 'A crash leaves all writes with their event, or none.',
+    'last-write': `The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`,
+    gap: `A crash during ${place} loses the event, as today.`,
+  };
+  return note('protection', `Protection: ${protection}. ${meanings[protection]}`);
 }
 
 /** For a gap that no outside call of the scope makes. `cause` names what does. */
-export function describeOtherGap(cause: string | null): string {
-  return `Protection: gap. A crash between the write and its publish loses the event, as today. ${cause ?? ''}`.trim();
+export function describeOtherGap(cause: string | null): Note {
+  const loss = 'Protection: gap. A crash between the write and its publish loses the event, as today.';
+  return note('protection', cause === null ? loss : `${loss} ${cause}`);
 }
 
 /** The first thing to know about a scope with `recover`. */
-export const OUTAGE_FAILS_NO_REQUEST =
-  'An outage of the broker no longer fails this request: the error is logged, and recovery sends the event later. A recovered event can be late, and comes twice if the failed send arrives after all.';
+export const OUTAGE_FAILS_NO_REQUEST = note(
+  'outage',
+  'An outage of the broker no longer fails this request: the error is logged, and recovery sends the event later. A recovered event can be late, and comes twice if the failed send arrives after all.',
+);

@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
@@ -58,7 +59,10 @@ function extend(plan: Plan, findings: HandlerFindings, result: CodemodResult): C
     followUps: [
       ...(base?.followUps ?? []),
       `The relay now sends each stored '${messages.map(shortName).join("', '")}' as its integration event, whichever handler stores it. The service's subscribers get it as before; 'outboxify inbox' moves them to the new class.`,
-      `Before this goes live, deploy '${joinPath(service.outbox, 'Events')}' to every worker, also those of other applications, and restart them before the relay: Messenger rejects a message whose class is missing, and it is lost.`,
+      note(
+        'deploy',
+        `Before this goes live, deploy '${joinPath(service.outbox, 'Events')}' to every worker, also those of other applications, and restart them before the relay: Messenger rejects a message whose class is missing, and it is lost.`,
+      ),
       ...verdict.notes,
     ],
     answers: { ...base?.answers, ...verdict.answered },

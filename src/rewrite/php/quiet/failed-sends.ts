@@ -1,4 +1,5 @@
 /** Chooses the one outcome of a failed send: recovery sends the event, or the code gets the error and the row is withdrawn. */
+import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findSendReaction } from '../rules/reactions.js';
 import { sendsStoredMessages } from '../rules/run-time.js';
@@ -11,14 +12,16 @@ export interface SendOutcome {
   readonly option: 'recover' | 'withdraw';
   /** Of `withdraw`, why the code has to get the error. */
   readonly cause?: string;
-  readonly note: string;
+  readonly note: Note;
 }
 
 /** The calls from a handler down to a send. */
 type Way = readonly Located[];
 
-const NEEDS_RECOVERY =
-  "A failed send still fails this request, and its event is withdrawn, since this service has no recovery. Run 'outboxify recovery --write' to change that.";
+const NEEDS_RECOVERY = note(
+  'unrecovered',
+  "A failed send still fails this request, and its event is withdrawn, since this service has no recovery. Run 'outboxify recovery --write' to change that.",
+);
 
 /** `ways` lead to the sends whose error would reach the handler. */
 export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome {
@@ -27,7 +30,10 @@ export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome 
     return {
       option: 'withdraw',
       cause,
-      note: `${cause.replace(/^the/, 'The')}. So a failed send throws as before, and the scope withdraws the message's row.`,
+      note: note(
+        'outage',
+        `${cause.replace(/^the/, 'The')}. So a failed send throws as before, and the scope withdraws the message's row.`,
+      ),
     };
   return { option: 'recover', note: sendsStoredMessages(code.context) ? OUTAGE_FAILS_NO_REQUEST : NEEDS_RECOVERY };
 }

@@ -38,7 +38,7 @@ export function planReleased(plan: Plan, findings: HandlerFindings): CodemodResu
   return {
     kind: 'edits',
     edits: planned.map(({ scope, option }) => addOption(scope, `${option}: true`)),
-    followUps: [...new Set(planned.map(({ note }) => note))],
+    followUps: [...new Map(planned.map(({ note }) => [note.text, note])).values()],
   };
 }
 

@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import { isStorable, type Finding, type Subscriber } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
@@ -38,8 +39,10 @@ import {
   sharedMethodQuestion,
 } from '../../engine/questions/subscribers.js';
 
-const ONCE =
-  "The work and its inbox record now commit together, and a duplicate skips the work. An error in the work rolls all of its writes back. Run the inbox's migration before the workers restart.";
+const ONCE = note(
+  'task',
+  "The work and its inbox record now commit together, and a duplicate skips the work. An error in the work rolls all of its writes back. Run the inbox's migration before the workers restart.",
+);
 const ALSO_STORED = 'What the handler publishes is stored in the same transaction, and sent after the commit.';
 
 const SNIPPET = `// Inject the generated Inbox.

@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
@@ -144,7 +145,10 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
       [BEAR_DUPLICATES],
     );
   verdict.notes.add(
-    `The relay calls '${shortName(call.port)}::${nameOf(call.file, call.node)}' and marks the message as sent when that returns. Let it wait for the broker's confirmation.`,
+    note(
+      'task',
+      `The relay calls '${shortName(call.port)}::${nameOf(call.file, call.node)}' and marks the message as sent when that returns. Let it wait for the broker's confirmation.`,
+    ),
   );
 }
 

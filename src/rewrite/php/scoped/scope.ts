@@ -1,3 +1,4 @@
+import type { GivenNote } from '../../../core/note.js';
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
@@ -171,7 +172,7 @@ export function toResult(
   { code, verdict }: Plan,
   edits: readonly Edit[],
   scopes: readonly Pick<Scope, 'messages' | 'portCalls' | 'clientCalls'>[],
-  followUps: readonly string[],
+  followUps: readonly GivenNote[],
 ): CodemodResult {
   const whitelist = symfonyRuntimeChanges(code.context.workspace, code.context.service, {
     messages: scopes.flatMap(({ messages }) => messages),

@@ -1,4 +1,5 @@
 /** Turns the planned scopes of a handler into the result of its rewrite. */
+import { note, type GivenNote, type Note } from '../../../core/note.js';
 import type { CodemodResult, NewFile, Protection } from '../../../core/outcome.js';
 import { codeFile, findCodeFile } from '../../../scaffold/common/language.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
@@ -45,7 +46,7 @@ export function refuseSpan([{ handler }]: HandlerFindings, verdict: Verdict): vo
 export function finishScopes(
   { code, findings, verdict, edits }: Rewrite,
   scopes: readonly FinishedScope[],
-  summary: string,
+  summary: GivenNote,
   protection: Protection,
 ): CodemodResult {
   const { context } = code;
@@ -66,7 +67,7 @@ export function finishScopes(
   );
   if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
-    verdict.notes.add("Run 'outboxify relay --write' to add the new route to the relay's whitelist.");
+    verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
   for (const { span, renderOptions, onError, isDecorated, bluebird } of placed) {
     const options = renderOptions(isDecorated);
     const toCall = (work: string): string => {
@@ -105,18 +106,22 @@ function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, New
   writeOffers(offers);
 }
 
-export const GAINS_ID =
-  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.";
+export const GAINS_ID = note(
+  'body-id',
+  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.",
+);
 
 /** Returns what the owner has to know about messages whose id goes into their body. */
-export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly string[] {
+export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
   if (findings.length === 0) return [];
   const bare = findings.flatMap(({ publish }) => (hasOnlyBody(publish) && findBareBody(code.project, publish)) || []);
   return [
     GAINS_ID,
-    ...bare.map(
-      (body) =>
+    ...bare.map((body) =>
+      note(
+        'task',
         `The message ${describe(body)} is not a JSON object, so it carries no event id, and no inbox can drop the relay's copy. Send an object before the relay runs: until then, its gate stays shut for each subscriber that is not marked as idempotent.`,
+      ),
     ),
   ];
 }

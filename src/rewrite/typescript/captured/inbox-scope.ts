@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
@@ -57,8 +58,10 @@ const ALL_OR_NOTHING = `${ONCE} An error in the work rolls all of its writes bac
 const LAST_PART =
   "What follows the last 'commitSoFar' now commits together with the inbox record, and a later duplicate skips the work.";
 
-const ASK_FOR_ATTRIBUTES =
-  'A rewritten publisher sends the id as an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".';
+const ASK_FOR_ATTRIBUTES = note(
+  'task',
+  'A rewritten publisher sends the id as an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
+);
 
 const NO_DATABASE = 'It cannot get at the database. Export the connection from a module of its own.';
 const NO_WORK = 'No effect was found in it.';

@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -171,8 +172,11 @@ export function checkCapturable(state: ScopeState, step: PublishStep, block: Sen
     block !== null &&
     [...block.moved, ...block.statements].some((each) => /\.assert(?:Exchange|Queue)\(/.test(each.getText()))
   )
-    verdict.notes.add(
-      `The relay does not declare the exchange or queue of ${describe(call)}. Before outbox-only, make it durable or have its subscribers declare it.`,
+    verdict.notes.addAbout(describe(call), (calls) =>
+      note(
+        'task',
+        `The relay does not declare the exchange or queue of ${calls}. Before outbox-only, make it durable or have its subscribers declare it.`,
+      ),
     );
   if (bus.isFleeting === true)
     verdict.notes.add(

@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import { groupBy } from '../../../core/group.js';
 import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { getOrMake, oncePerObject } from '../../../core/memo.js';
@@ -106,13 +107,18 @@ function placeRoute(
       continue;
     }
     if (attempt > 0)
-      verdict.notes.add(
-        `'${address.type}' has another route, so these rows get the type '${route.type}'. The messages keep their names.`,
+      verdict.notes.addAbout(
+        `'${route.type}'`,
+        (types) =>
+          `Where an event's name has another route, its rows get a longer type: ${types}. The messages keep their names.`,
       );
     if (present !== null) return { route, file: null };
     if (route.destinations.includes('*'))
-      verdict.notes.add(
-        `${file.file}: the destination is computed at run time, so the route allows any. Narrow 'destinations' if you can.`,
+      verdict.notes.addAbout(file.file, (files) =>
+        note(
+          'task',
+          `${files}: the destination is computed at run time, so the route allows any. Narrow 'destinations' if you can.`,
+        ),
       );
     plannedFiles(verdict).set(file.file, file.content);
     return { route, file };

@@ -1,3 +1,4 @@
+import { note } from '../../../core/note.js';
 import path from 'node:path';
 import type { ServiceConfig } from '../../../core/config.js';
 import type { Edit } from '../../../core/edit.js';
@@ -384,7 +385,10 @@ export class ScopeEdits implements SpanEdits {
     }
     if (packageRootOf(this.code, file) !== packageRootOf(this.code, service.root))
       this.verdict.notes.add(
-        `Rebuild '${library.root}', and reinstall it if '${service.name}' has a copy of it. An old build would write and send outside the transaction.`,
+        note(
+          'deploy',
+          `Rebuild '${library.root}', and reinstall it if '${service.name}' has a copy of it. An old build would write and send outside the transaction.`,
+        ),
       );
     return library;
   }

@@ -245,12 +245,16 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
     `args: [${given}]`,
     ...(notesSend ? ['notesSend: true'] : []),
     ...(isGuarded ? ['isGuarded: true'] : []),
-  ].join(', ');
+  ];
+  // Arguments of several lines move one level in, together with their option.
+  const options = given.includes('\n')
+    ? toBlock(`${fields.join(`,${style.eol}${indent}`)}${style.trailingComma}`, indent, style)
+    : `{ ${fields.join(', ')} }`;
   const isAwaited = isAsync(frame.fn) && (!isReturned || isInTry(statements[0]));
   const head = `${isReturned ? 'return ' : ''}${isAwaited ? 'await ' : ''}`;
   const callback = `${isAsync(frame.fn) ? 'async ' : ''}(...${args}) => ${toBlock(body, indent, style)}`;
   for (const each of moved) edits.set.replace(file, linesOf(text, withComments(each)), '');
-  edits.set.replace(file, range, `${head}captureCall(${bus.name}, { ${fields} }, ${callback})${style.semicolon}`);
+  edits.set.replace(file, range, `${head}captureCall(${bus.name}, ${options}, ${callback})${style.semicolon}`);
   edits.needFunction(call, 'captureCall');
   if (notesSend) edits.needFunction(call, 'noteSend');
 }

@@ -11,8 +11,10 @@ import { skipQuestion } from '../../engine/questions/sends.js';
 export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
   const { call, method } = step;
   if (ts.isOptionalChain(call))
-    verdict.notes.add(
-      `While the client of ${describe(call)} is missing, the write commits without its event, as it does today${step.bus.needsClient === true ? '' : ", unless the scope has 'recover'"}.`,
+    verdict.notes.addAbout(
+      describe(call),
+      (calls) =>
+        `While the client of ${calls} is missing, the write commits without its event, as it does today${step.bus.needsClient === true ? '' : ", unless the scope has 'recover'"}.`,
     );
   const guard = clientGuard(step);
   if (guard === undefined) return;

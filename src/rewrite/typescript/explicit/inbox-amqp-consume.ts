@@ -1,3 +1,4 @@
+import type { GivenNote } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf, unwrap } from '../../../editing/ast.js';
 import type { SubscriberCodemod } from '../../engine/codemod.js';
@@ -60,7 +61,7 @@ function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery,
 }
 
 /** With `noAck` the broker forgets a message when it hands it out: the inbox keeps out copies, and can not bring one back. */
-function noAckNote(code: SubscriberCode, consume: ts.CallExpression | null): readonly string[] {
+function noAckNote(code: SubscriberCode, consume: ts.CallExpression | null): readonly GivenNote[] {
   const options = consume?.arguments[2];
   if (options === undefined || !/\bnoAck\s*:\s*true\b/.test(options.getText())) return [];
   return [

@@ -1,3 +1,4 @@
+import { note, type Note } from '../../../core/note.js';
 import { findEventName } from '../../../core/finding.js';
 import type { NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
@@ -26,7 +27,7 @@ interface Clues {
 export function helpWithTests(
   findings: HandlerFindings,
   context: CodemodContext,
-): { readonly followUps: readonly string[]; readonly newFiles: readonly NewFile[] } {
+): { readonly followUps: readonly Note[]; readonly newFiles: readonly NewFile[] } {
   const { workspace, service, tables } = context;
   const [{ handler }] = findings;
   const places = findAssertions(findings, context).map(placeOf);
@@ -37,21 +38,27 @@ export function helpWithTests(
     : 'Check the row in the outbox instead.';
   return {
     followUps: [
-      `These tests assert the publish that '${handler.name}' no longer makes: ${places.join(', ')}. ${advice}`,
+      note(
+        'task',
+        `These tests assert the publish that '${handler.name}' no longer makes: ${places.join(', ')}. ${advice}`,
+      ),
     ],
     newFiles: hasDatabase ? renderSupportFiles(workspace, service, tables, 'stored-events.ts') : [],
   };
 }
 
 /** Names the tests that compare all arguments of a handler's publish, which now has an id. */
-export function noteExactAssertions(findings: HandlerFindings, context: CodemodContext): readonly string[] {
+export function noteExactAssertions(findings: HandlerFindings, context: CodemodContext): readonly Note[] {
   const isExact = (node: ts.Node): boolean =>
     /called\w*With(?!Match)|(?:to|strict|deep\.?)Equal|\.eql\(/i.test(node.getText());
   const places = findAssertions(findings, context).filter(isExact).map(placeOf);
   return places.length === 0
     ? []
     : [
-        `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that, unless they mock both the client and the database of a 'withOutbox'.`,
+        note(
+          'task',
+          `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that, unless they mock both the client and the database of a 'withOutbox'.`,
+        ),
       ];
 }
 

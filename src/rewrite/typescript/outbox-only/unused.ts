@@ -1,3 +1,4 @@
+import { note, type GivenNote } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import {
   decoratorsOf,
@@ -27,7 +28,7 @@ export interface Removed {
  * parameters of the class, and imports.
  * Returns what is left to the user: tests that construct the class by hand.
  */
-export function removeUnused(edits: EditSet, removed: Removed, context: CodemodContext): readonly string[] {
+export function removeUnused(edits: EditSet, removed: Removed, context: CodemodContext): readonly GivenNote[] {
   const owner = enclosingClass(removed.fn);
   const { source, text } = edits.open(removed.file);
   const own = declarationsOnlyFor(
@@ -67,7 +68,7 @@ export function removeUnused(edits: EditSet, removed: Removed, context: CodemodC
 }
 
 /** A variable that only the publish read loses its name, and keeps its effect. A parameter keeps its place. */
-function removeLocals(edits: EditSet, { file, fn, statements }: Removed): readonly string[] {
+function removeLocals(edits: EditSet, { file, fn, statements }: Removed): readonly GivenNote[] {
   const used = identifiers(fn.body ?? fn, statements, isReference);
   const freed = new Set(statements.flatMap((each) => [...referencedNames(each)]).filter((name) => !used.has(name)));
   const isEdited = (node: ts.Node): boolean =>
@@ -83,7 +84,10 @@ function removeLocals(edits: EditSet, { file, fn, statements }: Removed): readon
     const name = parameter.name.getText();
     if (!freed.has(name) || others.has(name) || name.startsWith('_') || ts.isConstructorDeclaration(fn)) return [];
     markUnused(edits, file, parameter);
-    return `${file}:${lineOf(parameter)}: the parameter '${name}' is no longer used, and is now '_${name}'. Remove it together with its arguments.`;
+    return note(
+      'task',
+      `${file}:${lineOf(parameter)}: the parameter '${name}' is no longer used, and is now '_${name}'. Remove it together with its arguments.`,
+    );
   });
 }
 

@@ -126,8 +126,10 @@ function checkSend(state: ScopeState, send: Send): void {
   if (!send.isInTransaction) return checkCatch(state, send);
   checkCallback(state, step);
   askAboutCompensation(state, step);
-  verdict.notes.add(
-    `${describe(step.call)} is inside a transaction, and its message now follows the commit. A failed send no longer rolls that transaction back: it is logged, and the message stays in the outbox.`,
+  verdict.notes.addAbout(
+    describe(step.call),
+    (calls) =>
+      `A message that was sent inside a transaction now follows the commit: ${calls}. A failed send no longer rolls that transaction back: it is logged, and the message stays in the outbox.`,
   );
 }
 

@@ -1,4 +1,5 @@
 /** Gives the failed sends of a scope one outcome: recovery takes them over, or the code gets the error and no event follows. */
+import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, lineOf, statementOf } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -20,8 +21,10 @@ import type { Send } from './sends.js';
 export type FailedSend =
   { readonly option: 'recover: true' } | { readonly option: 'withdraw: true'; readonly cause: string };
 
-const WITHOUT_RECOVERY =
-  "Until the service has recovery, a failed send is withdrawn from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.";
+const WITHOUT_RECOVERY = note(
+  'unrecovered',
+  "Until the service has recovery, a failed send is withdrawn from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.",
+);
 
 /** Wraps the calls of publishers that have to see the error, and tells the owner the outcome. */
 export function planFailedSends(state: ScopeState, sends: readonly Send[]): FailedSend {
@@ -29,7 +32,9 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
   const stops = new Map(sends.map((send) => [send, findStop(state, send)]));
   const cause = findCause(state, stops);
   if (cause !== null) {
-    verdict.notes.add(`A failed send is withdrawn from the outbox, and your code gets its error, as today: ${cause}`);
+    verdict.notes.add(
+      note('outage', `A failed send is withdrawn from the outbox, and your code gets its error, as today: ${cause}`),
+    );
     return { option: 'withdraw: true', cause };
   }
   for (const node of stops.values()) {

@@ -69,8 +69,8 @@ function adviceFor({ isJoined }: Code): string {
   return `This scope is one transaction, which an error rolls back${isJoined ? '' : ', and only a relay sends its event after a crash'}. For one that changes nothing unless the process dies, run 'outboxify update ${isJoined ? '' : '--join '}--write' first.`;
 }
 
-function withNote(result: CodemodResult, note: string): CodemodResult {
-  return result.kind === 'edits' ? { ...result, followUps: [...result.followUps, note] } : result;
+function withNote(result: CodemodResult, text: string): CodemodResult {
+  return result.kind === 'edits' ? { ...result, followUps: [...result.followUps, text] } : result;
 }
 
 function withAnswer(result: CodemodResult, id: string, value: string): CodemodResult {
@@ -182,10 +182,5 @@ function refuseUseless(
 function checkPart({ draft: { span, traced } }: Part, verdict: Verdict): void {
   if ('list' in span && span.callbacks !== undefined) noteLateError(span, verdict);
   if ('list' in span) checkMovable(span, verdict);
-  verdict.reasons.push(
-    ...traced.reasons.filter(
-      ({ code, message }) =>
-        code === 'generator' || (code === 'write-in-closure' && message.includes('is passed a callback')),
-    ),
-  );
+  verdict.reasons.push(...traced.reasons.filter((reason) => traced.hidesWork(reason)));
 }

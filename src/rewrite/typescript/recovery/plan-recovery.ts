@@ -1,4 +1,5 @@
 /** Hands the routes of a rewrite to recovery, and offers it their clients. */
+import { note } from '../../../core/note.js';
 import type { CodemodResult, NewFile } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
@@ -32,22 +33,34 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   if (first === undefined) return file.content;
   const mute = publishes.find((step) => !reportsSend(step));
   if (mute !== undefined)
-    verdict.notes.add(
-      `${describe(mute.call)} does not report whether its send succeeded, so recovery never sends its events. They are protected once a relay runs.`,
+    verdict.notes.addAbout(describe(mute.call), (calls) =>
+      note(
+        'unrecovered',
+        `Nothing reports whether the send of ${calls} succeeded, so recovery never sends its events. They are protected once a relay runs.`,
+      ),
     );
   const unacknowledged = findUnacknowledgedSend(code.context, route.transport);
   if (unacknowledged !== null)
     verdict.notes.add(
-      `With 'acks: 0' (${unacknowledged}), Kafka confirms nothing. A message that the broker drops after it was written to the socket is still lost, and its row says that it was sent. Remove that option to protect it.`,
+      note(
+        'unrecovered',
+        `With 'acks: 0' (${unacknowledged}), Kafka confirms nothing. A message that the broker drops after it was written to the socket is still lost, and its row says that it was sent. Remove that option to protect it.`,
+      ),
     );
   if (first.bus.file === 'amqplib' && !isInSources(code, /\bcreateConfirmChannel\b/))
     verdict.notes.add(
-      "The channel has no confirms, so a row closes once RabbitMQ has read its message. If RabbitMQ is killed before it has stored that, the event is still lost. With 'createConfirmChannel' it is not.",
+      note(
+        'unrecovered',
+        "The channel has no confirms, so a row closes once RabbitMQ has read its message. If RabbitMQ is killed before it has stored that, the event is still lost. With 'createConfirmChannel' it is not.",
+      ),
     );
   if (code.context.recovery === 'none') {
     if (!isRecovered(file.content))
-      verdict.notes.add(
-        `The code for recovery does not pass the checks here, so '${route.type}' is protected only once a relay runs.`,
+      verdict.notes.addAbout(`'${route.type}'`, (types) =>
+        note(
+          'unrecovered',
+          `The code for recovery does not pass the checks here, so only a relay can protect ${types}.`,
+        ),
       );
     return file.content;
   }
@@ -113,7 +126,10 @@ function offerClients(
     offered.push({ edits, name: clientName(route), recipe, home });
     if (mayBeMadeLate(code, home))
       verdict.notes.add(
-        `Recovery gets its client from a ${home.name?.text ?? ''}, which the code makes only when it needs one. After a restart, events wait until then, unless you make one at start-up.`,
+        note(
+          'unrecovered',
+          `Recovery gets its client from a ${home.name?.text ?? ''}, which the code makes only when it needs one. After a restart, events wait until then, unless you make one at start-up.`,
+        ),
       );
   }
   return way;
@@ -125,16 +141,25 @@ function fallBack(state: State, route: RouteToRecover['route'], step: PublishSte
   const publisher = throughPublisher(code, route);
   if (publisher !== null) {
     const needs = publisher.variables.length === 0 ? "the SDK's usual settings" : publisher.variables.join(' and ');
-    verdict.notes.add(
-      `${unreached}, so it opens a connection of its own, which needs ${needs} in the service's environment. Add other settings of your client in '${file}'.`,
+    verdict.notes.addAbout(`'${file}'`, (files) =>
+      note(
+        'deploy',
+        `${unreached}, so it opens a connection of its own, which needs ${needs} in the service's environment. Add other settings of your client in ${files}.`,
+      ),
     );
     return publisher;
   }
   const way = throughClient(route, step.bus);
-  verdict.notes.add(
-    way === null
-      ? `${unreached}, so '${route.type}' is protected only once a relay runs.`
-      : `${unreached}. Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)). Until then, events of '${route.type}' that were not sent wait in the outbox.`,
-  );
+  if (way === null)
+    verdict.notes.addAbout(`'${route.type}'`, (types) =>
+      note('unrecovered', `${unreached}, so only a relay can protect ${types}.`),
+    );
+  else
+    verdict.notes.addAbout(`'${route.type}'`, (types) =>
+      note(
+        'unrecovered',
+        `${unreached}. Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)). Until then, events of ${types} that were not sent wait in the outbox.`,
+      ),
+    );
   return way;
 }

@@ -1,3 +1,4 @@
+import { note, type Note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -6,7 +7,7 @@ import { findReachableNodes } from '../../../editing/reachable.js';
 import { isTestFile, projectOf, type Project } from '../../../editing/project.js';
 
 /** Warns if a Nest RabbitMQ server lacks `noAck: false`. The broker then drops a message on delivery, which no inbox can undo. */
-export function noAckNote(subscriber: FunctionNode, { workspace, service }: CodemodContext): readonly string[] {
+export function noAckNote(subscriber: FunctionNode, { workspace, service }: CodemodContext): readonly Note[] {
   const project = projectOf(workspace);
   const isServiceFile = (file: string): boolean => !isTestFile(file) && isInFolder(file, service.root);
   const servers = project
@@ -19,7 +20,10 @@ export function noAckNote(subscriber: FunctionNode, { workspace, service }: Code
       : guessServer(subscriber, project, project.filesMentioning('Transport.RMQ', service.root).filter(isServiceFile));
   if (file === undefined) return [];
   return [
-    `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge behind the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
+    note(
+      'task',
+      `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge behind the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
+    ),
   ];
 }
 

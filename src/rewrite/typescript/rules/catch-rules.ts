@@ -1,4 +1,5 @@
 /** Rules for `catch` blocks in the span, the statements that the rewrite wraps in a scope (a transaction followed by the sends). */
+import { note } from '../../../core/note.js';
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isInTry } from '../../../editing/ast.js';
@@ -161,7 +162,10 @@ function noteStaleCounters({ span: { statements }, verdict }: PlanState): void {
   const [count] = statements.flatMap((each) => findIn(each, isAccumulation) ?? []);
   if (count !== undefined)
     verdict.notes.add(
-      `A rollback does not undo ${describe(count)}, so after a caught error it can count a write that is gone. Move it after the scope.`,
+      note(
+        'task',
+        `A rollback does not undo ${describe(count)}, so after a caught error it can count a write that is gone. Move it after the scope.`,
+      ),
     );
 }
 

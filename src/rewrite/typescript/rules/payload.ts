@@ -1,4 +1,5 @@
 /** Builds warnings about storing a message: secrets in the rows that it contains, and hashes that depend on its exact bytes. */
+import { listSubjects, note, type GivenNote, type Note } from '../../../core/note.js';
 import { findEventName, type Finding, type Publish } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../editing/ast.js';
@@ -11,7 +12,7 @@ import { findModelOf, type Model } from './model-fields.js';
 
 const MAX_DEPTH = 12;
 
-export function payloadNotes(code: Code, findings: readonly Finding[]): readonly string[] {
+export function payloadNotes(code: Code, findings: readonly Finding[]): readonly GivenNote[] {
   const records = findings.flatMap(({ publish }) =>
     partsOf(code, publish).flatMap((part) => findRecords(code, part, 0)),
   );
@@ -21,8 +22,8 @@ export function payloadNotes(code: Code, findings: readonly Finding[]): readonly
   );
   const withoutModel = new Set(records.flatMap(({ node, model }) => (model === null ? describe(node) : [])));
   return [
-    ...new Set(warnings),
-    ...(withoutModel.size === 0 ? [] : [describeUnseenFields([...withoutModel].join(' and '))]),
+    ...new Map(warnings.map((each) => [each.text, each])).values(),
+    ...(withoutModel.size === 0 ? [] : [describeUnseenFields(listSubjects([...withoutModel]))]),
     ...hashingNotes(code, findings),
   ];
 }
@@ -112,7 +113,7 @@ function isRecord(node: ts.Node): boolean {
 }
 
 /** Warns if a sender or subscriber hashes or signs data, since the database preserves JSON values but not their bytes. */
-function hashingNotes(code: Code, findings: readonly Finding[]): readonly string[] {
+function hashingNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
   const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);
   const senders = findings
     .flatMap(({ publish }) => [...publish.path, publish])
@@ -127,6 +128,9 @@ function hashingNotes(code: Code, findings: readonly Finding[]): readonly string
   return digest === undefined
     ? []
     : [
-        `A stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
+        note(
+          'task',
+          `A stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
+        ),
       ];
 }

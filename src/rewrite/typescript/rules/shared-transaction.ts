@@ -1,4 +1,5 @@
 /** Finds the concurrency hazards, such as deadlocks, of moving separately committed statements into one transaction, in any rewrite form. */
+import { note } from '../../../core/note.js';
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
@@ -153,8 +154,10 @@ function isBatchLoop(node: ts.Node): boolean {
   return ts.isWhileStatement(node) || ts.isDoStatement(node) || ts.isForStatement(node);
 }
 
-const RETRY =
-  "Calls at once can now deadlock or conflict, so the scope has 'retry: true' and runs its work again then, for up to two minutes. Keep that work free of effects other than queries and messages.";
+const RETRY = note(
+  'task',
+  "Calls at once can now deadlock or conflict, so the scope has 'retry: true' and runs its work again then, for up to two minutes. Keep that work free of effects other than queries and messages.",
+);
 
 const SLOW_DEADLOCK =
   'PostgreSQL takes a second to notice each deadlock, and the calls hold their connections meanwhile, so many of them on the same rows slow down the whole service. Taking the rows in one order prevents that.';

@@ -147,7 +147,7 @@ export class Tracer {
     if (ts.isThrowStatement(node)) this.steps.push({ kind: 'throw', node, frame });
     if (ts.isAwaitExpression(node)) this.visitAwait(node, frame);
     if (ts.isYieldExpression(node) && frame.parent === null)
-      this.verdict.refuse('generator', `${describe(node)} would pause the transaction.`);
+      this.verdict.refuseHiddenWork('generator', `${describe(node)} would pause the transaction.`);
     if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && this.waitsForOthers(node.expression, frame))
       this.steps.push({ kind: 'external', role: 'other', node: node.expression, frame });
   }
@@ -399,7 +399,7 @@ export class Tracer {
     if (fn.asteriskToken === undefined && decorator === undefined) return;
     const inner = this.steps.slice(before);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
-      this.verdict.refuse(
+      this.verdict.refuseHiddenWork(
         'generator',
         `${describe(site)} runs a generator that yields its promises. Make it async, and await them.`,
       );
@@ -520,7 +520,7 @@ export class Tracer {
   }
 
   private refuseCallback(node: ts.CallExpression): void {
-    this.verdict.refuse(
+    this.verdict.refuseHiddenWork(
       'write-in-closure',
       `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
     );

@@ -1,3 +1,4 @@
+import { note } from '../../../../core/note.js';
 import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { noAckNote } from '../../rules/automatic-ack.js';
@@ -55,7 +56,10 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
   const use = via === null ? null : useOf(via);
   if (via !== null && use?.kind === 'discarded')
     verdict.notes.add(
-      `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,
+      note(
+        'task',
+        `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,
+      ),
     );
   if (subscriber.bus === 'nest-clientproxy')
     for (const note of noAckNote(state.host, code.context)) verdict.notes.add(note);

@@ -1,3 +1,4 @@
+import { note } from '../../../../core/note.js';
 import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../../editing/ast.js';
@@ -176,7 +177,9 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: keyof typeof NEST_P
     if (isPassedOn && isDecorated && !isRejected) whole = undefined;
     else addEventId(edits, stripped);
     if (isPassedOn && whole !== undefined)
-      verdict.notes.add(`${describe(parameter)} now has 'eventId'. Check that no query gets that object as it is.`);
+      verdict.notes.add(
+        note('task', `${describe(parameter)} now has 'eventId'. Check that no query gets that object as it is.`),
+      );
   }
   return nameParts(tools, fn, decorator, whole);
 }

@@ -1,3 +1,4 @@
+import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames } from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -53,7 +54,7 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
 }
 
 /** Returns the delivery of a method of Nest. Its other parameters are what it may acknowledge by. */
-export function readNestDelivery(code: SubscriberCode, decorator: string, followUps: readonly string[]): Delivery {
+export function readNestDelivery(code: SubscriberCode, decorator: string, followUps: readonly GivenNote[]): Delivery {
   const { fn } = code;
   if (decoratorNames(fn).some((name) => name === 'MessagePattern' || name === 'RabbitRPC'))
     refuse(

@@ -1,3 +1,4 @@
+import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Subscriber } from '../../../../core/finding.js';
 import { callsOf, type LocatedCall } from '../calls.js';
@@ -36,7 +37,7 @@ export interface Delivery {
   /** Variables through which the message is acknowledged: the context, the raw message, the channel. */
   readonly handles: ReadonlySet<string>;
   /** What the user has to know. */
-  readonly followUps: readonly string[];
+  readonly followUps: readonly GivenNote[];
 }
 
 /** Refuses a subscriber that no form of inbox can take. */

@@ -1,0 +1,71 @@
+/** What the owner is told about a change. The kind decides where a note is shown. No code reads its text. */
+export interface Note {
+  readonly kind: NoteKind;
+  readonly text: string;
+}
+
+export type NoteKind =
+  /** What a crash can still lose. */
+  | 'protection'
+  /** What an outage of the broker now does to a request. */
+  | 'outage'
+  /** An event that recovery does not send, or not always. */
+  | 'unrecovered'
+  /** Any other difference in behaviour. */
+  | 'change'
+  /** The messages gain the field `eventId`. */
+  | 'body-id'
+  /** A decision that was taken without a question. */
+  | 'default'
+  /** A question with the answer that it got. */
+  | 'answer'
+  /** What has to be in place before the change goes live. */
+  | 'deploy'
+  /** Anything else that the owner has to do. */
+  | 'task'
+  | 'warning'
+  /** A check that could not be run. */
+  | 'unchecked'
+  /** What `prove` has seen. */
+  | 'observed'
+  /** What git has done. */
+  | 'saved'
+  /** What git or the forge has left to the person at the terminal. */
+  | 'unsaved'
+  /** The command to run next. */
+  | 'next';
+
+/** A rule may give a note of the kind `change` as its text alone. */
+export type GivenNote = Note | string;
+
+export function toNote(given: GivenNote): Note {
+  return typeof given === 'string' ? { kind: 'change', text: given } : given;
+}
+
+export function note(kind: NoteKind, text: string): Note {
+  return { kind, text };
+}
+
+export function textsOf(notes: readonly Note[], ...kinds: readonly NoteKind[]): readonly string[] {
+  return notes.filter(({ kind }) => kinds.includes(kind)).map(({ text }) => text);
+}
+
+const LABELS: Readonly<Partial<Record<NoteKind, string>>> = {
+  default: 'Default: ',
+  warning: 'Warning: ',
+  next: 'Next: ',
+};
+
+/** Returns a note as it stands by itself, in JSON or on the terminal. */
+export function toSentence({ kind, text }: Note): string {
+  return `${LABELS[kind] ?? ''}${text}`;
+}
+
+const MAX_LISTED = 3;
+
+/** Joins the things that one note is about. */
+export function listSubjects(subjects: readonly string[]): string {
+  const named = subjects.length > MAX_LISTED + 1 ? subjects.slice(0, MAX_LISTED) : subjects.slice(0, -1);
+  const last = subjects.length > MAX_LISTED + 1 ? `${subjects.length - MAX_LISTED} more` : (subjects.at(-1) ?? '');
+  return named.length === 0 ? last : `${named.join(', ')} and ${last}`;
+}
