@@ -199,6 +199,32 @@ it('leaves the write and the call in the way outside a scope with a gap', async 
   expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await withOutbox\(/);
 });
 
+it('explains the options of a scope in its patch, once, and takes the comments back with it', async () => {
+  const files = script(head, { lend: `${add}\n  await mail.add('lent', { id });`, renew: add });
+  const { run, rewrite, read } = await project(files, packages);
+  const before = read('src/loans.js');
+  await rewrite('lend');
+  await rewrite('renew');
+  expect(read('src/loans.js').match(/\/\/ .*\n +\w+/g)).toEqual([expect.stringMatching(/sends wait.*\n +defer/)]);
+  for (const name of ['lend', 'renew']) await run('rewrite', name, '--undo', '--write');
+  expect(read('src/loans.js')).toBe(before);
+});
+
+it('says once what holds for several messages', async () => {
+  const sends = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => `await redis.publish(flag.${name} + '.${name}', id);`);
+  const guarded = sends.map((send) => send.replace('redis.', 'redis?.'));
+  const { rewrite } = await project(script(head, { lend: guarded.join('\n  ') }), packages);
+  const { notes } = await rewrite('lend');
+  expect(notes.filter((text) => text.includes('While the client'))).toEqual([expect.stringContaining('and 3 more')]);
+});
+
+it('does not call a dual write with a gap gone', async () => {
+  const { run, rewrite } = await project(script(head, { lend: `await fetch('/hook');\n  ${add}` }), packages);
+  await run('check', '--update-baseline');
+  await rewrite('lend', '--answer', 'gap=as-is');
+  expect((await run('check')).problems).toMatchObject([{ message: expect.stringContaining('still loses that event') }]);
+});
+
 it('refuses a scope that saves the event neither in a crash nor in an outage, and names the call to move', async () => {
   const undone = `try {\n    ${add}\n  } catch (error) {\n    await db('loans').del();\n    throw error;\n  }`;
   const { rewrite } = await project(script(head, { lend: `await fetch('/pay');\n  ${undone}` }), packages);

@@ -62,7 +62,7 @@ export function missingProofSection(subject: string, earlier: ProofState | undef
     title: PROOF_TITLE,
     lines: [
       ...observedLines(earlier && { ...earlier, isOutdated: true }, quote),
-      'This change had no proof when it was made. On its branch, compare the handler with and without the outbox, and add the result to the pull request:',
+      'This change had no proof when it was made. To add one, on its branch:',
     ],
     block: [proveCommand(subject), publishCommand(subject)],
   };

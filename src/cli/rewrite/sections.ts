@@ -47,7 +47,10 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
             `${handler} stores ${events} in the outbox${describeMoment(prepared)}.`,
             `It still publishes directly. ${describeDelivery(change, prepared, quote)}`,
           ],
-          first: [tableLine('outbox', change, quote), ...(change.hasRelay ? [everyInbox] : [])],
+          first: [
+            tableLine('outbox', change, quote, isQuiet(prepared) ? NOTHING_STORED : FAILS),
+            ...(change.hasRelay ? [everyInbox] : []),
+          ],
           back: 'The outbox table and its rows can stay.',
         }
       : {
@@ -67,10 +70,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     {
       title: 'What could be lost',
       lines: describeRisks(findings, quote),
-      // The steps describe the code without its scope. One message shows what goes for all.
-      block: (to === 'dual-publish' ? (findings[0]?.witness ?? []) : []).map(
-        ({ step, file, line, text }) => `${step}. ${file}:${line}  ${text}`,
-      ),
+      block: to === 'dual-publish' ? listSteps(findings) : [],
     },
     { title: 'What changes', lines: [...texts.changes, ...changes] },
     defaults(prepared, quote),
@@ -78,6 +78,15 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
   ];
+}
+
+/** Returns the last write, the crash and the publish of the first message, as they are without the scope. */
+function listSteps([first]: readonly Finding[]): readonly string[] {
+  const witness = first?.witness ?? [];
+  const shown = (['write', 'crash', 'publish'] as const).map((wanted) =>
+    witness.findLast(({ role }) => role === wanted),
+  );
+  return witness.filter((step) => shown.includes(step)).map(({ file, line, text }) => `${file}:${line}  ${text}`);
 }
 
 const CHANGES: readonly NoteKind[] = ['protection', 'change', 'body-id', 'unrecovered', 'task'];
@@ -126,7 +135,7 @@ function describeDelivery(
 }
 
 /** Whether the patch sets an option of a scope to `true`. Comments do not count. */
-function addsOption({ changes }: Prepared, name: 'withdraw' | 'sendFirst'): boolean {
+function addsOption({ changes }: Prepared, name: 'quiet' | 'withdraw' | 'sendFirst'): boolean {
   const option = new RegExp(String.raw`^(?!\s*(?:/?\*|//)).*\b${name}: true\b`, 'gm');
   const countIn = (source: string | null): number => source?.match(option)?.length ?? 0;
   return changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before));
@@ -226,7 +235,7 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
     {
       title: 'Deploy first',
       lines: [
-        tableLine('inbox', change, quote),
+        tableLine('inbox', change, quote, FAILS),
         'Deploy this change before a relay delivers to this subscriber.',
         ...followUps(prepared, quote, 'deploy'),
       ],
@@ -235,9 +244,21 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
   ];
 }
 
-function tableLine(role: string, { service, table }: Pick<HandlerChange, 'service' | 'table'>, quote: Quote): string {
+const FAILS = 'this code fails';
+const NOTHING_STORED = 'each send logs an error and is not protected';
+
+function isQuiet(prepared: Prepared): boolean {
+  return addsOption(prepared, 'quiet') || prepared.changes.some(({ after }) => after?.includes('->quiet(') === true);
+}
+
+function tableLine(
+  role: string,
+  { service, table }: Pick<HandlerChange, 'service' | 'table'>,
+  quote: Quote,
+  without: string,
+): string {
   const migration = table?.migration ?? null;
-  return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, this code fails.`;
+  return `The ${role} table of ${quote(service)}${migration === null ? '' : `: run the migration ${quote(migration)}`}. Without the table, ${without}.`;
 }
 
 function followUps({ followUps: notes }: Prepared, quote: Quote, ...kinds: readonly NoteKind[]): readonly string[] {

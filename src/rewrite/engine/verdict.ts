@@ -1,6 +1,7 @@
 import { listSubjects, note, toNote, type GivenNote, type Note } from '../../core/note.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Choice, Question, Reason } from '../../core/outcome.js';
+import { kindOf } from './questions/kinds.js';
 import type { RefusalCode } from './reasons.js';
 
 /** What the owner is told about a rewrite, each text once. */
@@ -77,7 +78,9 @@ export class Verdict {
     const given = choices.find(({ value }) => value === this.answers[id]);
     if (given !== undefined) {
       this.answered[id] = given.value;
-      this.notes.add(note('answer', `Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`));
+      // The stated protection says what the answer about a gap means.
+      if (kindOf(id) !== 'gap')
+        this.notes.add(note('answer', `Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`));
     } else if (!this.questions.some((each) => each.id === id)) this.questions.push(question);
     return given?.value ?? question.recommended?.value ?? choices[0].value;
   }
