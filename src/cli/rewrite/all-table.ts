@@ -25,6 +25,7 @@ export interface Row {
   readonly questions?: readonly Question[];
   readonly risks?: RiskList | undefined;
   readonly notes?: readonly Note[];
+  /** Only for the table. */
   readonly protection?: Protection | undefined;
 }
 
@@ -53,7 +54,7 @@ interface Results {
 
 export function printRows(out: Ui, options: ChangeOptions, { rows, left }: Results): void {
   if (options.format === 'json') {
-    const results = rows.map((row) => ({ ...row, notes: row.notes?.map(toSentence) }));
+    const results = rows.map((row) => ({ ...row, notes: row.notes?.map(toSentence), protection: undefined }));
     out.print(JSON.stringify({ results, left }, null, 2));
     return;
   }
