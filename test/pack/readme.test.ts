@@ -147,7 +147,9 @@ describe.each(['README.md', 'CHANGELOG.md', ...manual])('%s', (file) => {
   });
 });
 
-const besideCode = globSync(['{codemods,packages,src}/**/README.md'], { ignore: ['**/dist', '**/node_modules'] });
+const besideCode = globSync(['{codemods,packages,src}/**/README.md', '{packages/*,test}/*.md', 'SECURITY.md'], {
+  ignore: ['**/dist', '**/node_modules'],
+});
 
 test.each(['README.md', 'CHANGELOG.md', ...manual, ...besideCode])(
   '%s links to files and headings that exist',
