@@ -11,15 +11,15 @@ import type { ProjectView, Session } from './session.js';
 const PHASES: readonly { readonly title: string; readonly about: string; readonly steps: readonly StepId[] }[] = [
   {
     title: 'Set-up',
-    about: 'configuration, tables, baseline and CI job, once',
-    steps: ['init', 'baseline', 'outbox-table', 'inbox-table'],
+    about: 'configuration, outbox, baseline and CI job, once',
+    steps: ['init', 'baseline', 'outbox-table'],
   },
   {
     title: 'Dual-publish',
     about: 'each handler stores its event, and the service resends a lost one',
     steps: ['dual-publish', 'recovery'],
   },
-  { title: 'Inboxes', about: 'each subscriber drops duplicates', steps: ['inbox'] },
+  { title: 'Inboxes', about: 'each subscriber drops duplicates', steps: ['inbox-table', 'inbox'] },
   {
     title: 'Relay',
     about: 'every stored event is published from the outbox',

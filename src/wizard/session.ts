@@ -59,6 +59,8 @@ export interface ProjectView {
   readonly refused: readonly Rewrite[];
   /** `ask`: the project shows no CI provider, or both. */
   readonly ci: 'present' | 'github' | 'gitlab' | 'ask';
+  /** Whether a service can have the run time as a package. */
+  canTakePackage(): boolean;
   /** Why the CI job that is present would fail. */
   readonly ciWarnings: readonly string[];
   /** Branches that hold a rewrite and are not merged yet. */

@@ -4,11 +4,12 @@ import { chooseSaving, placeOf } from './saving.js';
 import type { ProjectView, Session } from './session.js';
 
 /** The baseline comes last, so that it is taken of the code as the set-up leaves it. */
-const SET_UP: readonly StepId[] = ['init', 'outbox-table', 'inbox-table', 'baseline'];
+const SET_UP: readonly StepId[] = ['init', 'outbox-table', 'baseline'];
 
 interface Task {
   /** Missing for a task of the whole project. */
   readonly service?: string;
+  readonly id: StepId | 'ci';
   readonly title: string;
   readonly args: readonly string[];
 }
@@ -17,31 +18,34 @@ export function isSetUp({ id }: Step): boolean {
   return SET_UP.includes(id);
 }
 
-function tasksOf({ steps }: ProjectView): readonly Task[] {
-  return SET_UP.flatMap((id) => steps.filter((step) => step.id === id)).flatMap(({ title, targets }) =>
-    targets.map(({ name, args }) =>
-      name === '' ? { title, args } : { service: name, title: `${title} (${name})`, args },
-    ),
-  );
+function tasksOf(view: ProjectView): readonly Task[] {
+  return SET_UP.flatMap((id) => view.steps.filter((step) => step.id === id)).flatMap(({ id, title, targets }) => {
+    const flags = id === 'init' && view.canTakePackage() ? ['--runtime', 'package'] : [];
+    return targets.map(({ name, args }) =>
+      name === '' ? { id, title, args: [...args, ...flags] } : { id, service: name, title: `${title} (${name})`, args },
+    );
+  });
 }
 
-/** Runs the one-time set-up, as one commit for each service. */
+/** Runs the one-time set-up, as one commit for each service and one for the check. */
 export async function setUp(session: Session, view: ProjectView): Promise<void> {
   const { print, style, git, done, flags } = session;
   const pending = (await git?.pendingSetUp()) ?? null;
   if (pending !== null && (await resumeOnBranch(session, pending))) return;
   const all = [...tasksOf(view), ...(await ciTask(session, view))];
   print(['The set-up changes no handler and no database:', ...all.map(({ title }) => `  - ${title}`)].join('\n'));
+  if (all.some(({ args }) => args.includes('--runtime')))
+    print(
+      'The run time comes as a package. If there is a lock file, your package manager installs it, and runs no scripts.',
+    );
   const saving = await chooseSaving(session, { message: 'Set it up?', offered: ['commit', 'pr', 'branch', 'write'] });
   if (saving === null) return;
   const complete: Task[] = [];
   for (const task of all) complete.push({ ...task, args: [...(await withDatabase(session, task.args)), ...flags] });
-  const groups = byService(complete);
   // Services share the configuration and perhaps the run time, so each branch stays checked out and the next starts from it.
-  for (const { service, tasks } of groups) {
+  for (const { service, branch, tasks } of toCommits(complete)) {
     const title = `Set-up of ${service ?? 'the project'}`;
     print(`\n${style.bold(title)}`);
-    const branch = groups.length === 1 ? 'set-up' : `set-up-${service ?? ''}`;
     const kept = await session.runSetUp({ service, tasks, saving, branch });
     const failed = tasks.filter((task) => !kept.includes(task.title));
     const except = failed.length === 0 ? '' : `. Failed: ${failed.map((task) => task.title).join('; ')}`;
@@ -50,18 +54,33 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   }
 }
 
-function isInit({ args }: Task): boolean {
-  return args[0] === 'init';
+function isInit({ id }: Task): boolean {
+  return id === 'init';
 }
 
-/** The configuration goes with the first service, and the baseline and the CI job with the last. */
-function byService(
-  tasks: readonly Task[],
-): readonly { readonly service: string | null; readonly tasks: readonly Task[] }[] {
+interface Commit {
+  readonly service: string | null;
+  readonly branch: string;
+  readonly tasks: readonly Task[];
+}
+
+/**
+ * The configuration goes with the first service. The baseline and the CI job follow apart: the baseline grows with the
+ * project, and the job fails until the baseline is merged.
+ */
+function toCommits(tasks: readonly Task[]): readonly Commit[] {
   const services = [...new Set(tasks.flatMap(({ service }) => service ?? []))];
-  if (services.length === 0) return [{ service: null, tasks }];
-  const ownerOf = (task: Task): string | undefined => task.service ?? services.at(isInit(task) ? 0 : -1);
-  return services.map((service) => ({ service, tasks: tasks.filter((task) => ownerOf(task) === service) }));
+  if (services.length === 0) return [{ service: null, branch: 'set-up', tasks }];
+  const ownerOf = (task: Task): string | undefined => (isInit(task) ? services[0] : task.service);
+  const ofCheck = tasks.filter((task) => ownerOf(task) === undefined);
+  return [
+    ...services.map((service) => ({
+      service,
+      branch: services.length === 1 ? 'set-up' : `set-up-${service}`,
+      tasks: tasks.filter((task) => ownerOf(task) === service),
+    })),
+    ...(ofCheck.length === 0 ? [] : [{ service: null, branch: 'set-up-check', tasks: ofCheck }]),
+  ];
 }
 
 async function resumeOnBranch({ asker, git, done }: Session, branch: string): Promise<boolean> {
@@ -84,13 +103,15 @@ async function ciTask({ asker }: Session, { ci }: ProjectView): Promise<readonly
   ];
   const provider =
     ci === 'ask' ? await asker.choose({ message: 'Which CI should fail on a new dual write?', choices }) : ci;
-  return provider === 'none' ? [] : [{ title: 'Add the CI job', args: ['ci', '--provider', provider, '--write'] }];
+  return provider === 'none'
+    ? []
+    : [{ id: 'ci', title: 'Add the CI job', args: ['ci', '--provider', provider, '--write'] }];
 }
 
 const chosenDatabases = new WeakMap<Session, Map<string, string>>();
 
 /** A `--database` in a suggested command is only a guess, so the person is asked, once for each service. */
-async function withDatabase(session: Session, args: readonly string[]): Promise<readonly string[]> {
+export async function withDatabase(session: Session, args: readonly string[]): Promise<readonly string[]> {
   const at = args.indexOf('--database');
   if (at < 0) return args;
   const service = args[args.indexOf('--service') + 1] ?? '';

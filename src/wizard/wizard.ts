@@ -7,7 +7,7 @@ import { proposeRewrite } from './rewrite.js';
 import { chooseSaving, runAndSave, runShown } from './saving.js';
 import { listSome, showChanges, showNext, showOpening, showPosition } from './screens.js';
 import type { ProjectView, Session } from './session.js';
-import { isSetUp, setUp } from './set-up.js';
+import { isSetUp, setUp, withDatabase } from './set-up.js';
 
 interface Action extends Choice {
   run(): Promise<unknown>;
@@ -72,7 +72,7 @@ function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<strin
           {
             value: 'set-up',
             label: 'Set up the project',
-            about: 'Configuration, tables, baseline and CI job.',
+            about: 'Configuration, outbox, baseline and CI job.',
             run: () => setUp(session, view),
           },
         ]),
@@ -179,10 +179,12 @@ async function runStep(
   }
   const saving = await chooseSaving(session, {
     message: `${step.title}?`,
-    offered: step.id === 'relay' || step.id === 'recovery' ? ['pr', 'branch', 'commit', 'write'] : ['commit', 'write'],
+    offered: ['relay', 'recovery', 'inbox-table'].includes(step.id)
+      ? ['pr', 'branch', 'commit', 'write']
+      : ['commit', 'write'],
   });
   if (saving === null) return;
-  const run = { title: `${step.title} (${target.name})`, args: target.args, saving, url };
+  const run = { title: `${step.title} (${target.name})`, args: await withDatabase(session, target.args), saving, url };
   if (!(await runAndSave(session, run)) || step.id !== 'cut-over') return;
   const unnoted = countUnnoted((await session.read()).facts, target.database ?? target.name);
   if (unnoted === 0) return;

@@ -26,7 +26,7 @@ export function findDockerfile(workspace: Pick<Workspace, 'read'>, root: string)
   return null;
 }
 
-function parseStages(text: string): Dockerfile['stages'] {
+export function parseStages(text: string): Dockerfile['stages'] {
   const stages: Instruction[][] = [];
   const defaults = new Map<string, string>();
   for (const match of text.matchAll(/^[ \t\uFEFF]*([a-z]+)[ \t]+((?:.*\\[ \t]*\r?\n)*.*)/gim)) {

@@ -1,6 +1,7 @@
-import { cpSync, existsSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { tarball, unusedTarball } from '../cli/tarball.js';
 import { commitAll, git } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { run, runOk } from '../release/command-line.js';
@@ -12,6 +13,7 @@ const manifest = (name: string, dependencies: object): string =>
 function example(name: string): string {
   const root = temporaryProject({});
   cpSync(`fixtures/apps/${name}`, root, { recursive: true });
+  writeFileSync(path.join(root, tarball), unusedTarball[tarball] ?? '');
   git(root, 'init', '--quiet');
   commitAll(root);
   return root;
@@ -48,6 +50,7 @@ it('gives every service the tarball that one of them has', async () => {
     'apps/b/main.js': '',
   });
   await runOk(root, init);
+  await runOk(root, ['migration', 'outbox', '--service', 'b', '--tool', 'sql', '--write']);
   expect(readFileSync(path.join(root, 'apps/b/package.json'), 'utf8')).toContain('"file:../../vendor/runtime.tgz"');
 });
 

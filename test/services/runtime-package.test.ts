@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
 import mongoose from 'mongoose';
@@ -283,6 +283,7 @@ for (const stack of stacks) {
         'src/main.ts': application(stack, name),
         ...stack.files,
       });
+      cpSync(packed, root, { recursive: true });
       const tool = dialect === 'mongodb' ? '' : ` --tool sql --database ${dialect}`;
       for (const command of [
         'init --runtime package',

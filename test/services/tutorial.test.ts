@@ -1,7 +1,9 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { onTestFinished, test } from 'vitest';
 import { requireKept } from '../../scripts/services/npm-packages.mjs';
+import { tarball } from '../cli/tarball.js';
 import { linkPackages } from './example-app.js';
 import { service } from './service.js';
 import { TutorialReader } from './tutorial-reader.js';
@@ -19,9 +21,17 @@ async function installPackages(root: string): Promise<void> {
   symlinkSync('../typescript/bin/tsc', path.join(bin, 'tsc'));
 }
 
+/** The linked packages have no lock file, so `migration` leaves the install of its tarball to the test. */
+async function setUp(reader: TutorialReader): Promise<void> {
+  await reader.type('outboxify migration outbox --write');
+  const folder = path.join(reader.cwd, 'node_modules/@outboxify/runtime');
+  mkdirSync(folder, { recursive: true });
+  execFileSync('tar', ['-xzf', tarball, '--strip-components=1', '-C', folder], { cwd: reader.cwd });
+}
+
 test.skipIf(!prisma.available)('the tutorial prints what its page shows', { timeout: 600_000 }, async () => {
   // This is the PostgreSQL of a reader who has none installed.
   const reader = new TutorialReader({ OUTBOXIFY_TEST_POSTGRES: 'embedded', npm_config_update_notifier: 'false' });
   onTestFinished(async () => void (await reader.type('./lab stop')));
-  await reader.follow('docs/tutorial.md', { 'npm install': () => installPackages(reader.cwd) });
+  await reader.follow('docs/tutorial.md', { 'npm install': () => installPackages(reader.cwd), 'outboxify migration outbox --write': () => setUp(reader) });
 });

@@ -4,8 +4,9 @@ import path from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { createRepository, valueOf } from '../cli/repository.js';
 import { outboxify } from '../cli/in-process.js';
-import { orderProject, safeProject } from '../cli/project.js';
+import { orderProject as plainProject, safeProject } from '../cli/project.js';
 import { withoutOrigin } from '../cli/run.js';
+import { unusedTarball } from '../cli/tarball.js';
 import { temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
 import { createDatabase } from '../drivers/server.js';
@@ -19,6 +20,7 @@ const proofDatabase = await freshDatabase();
 if (!hasTerminal && process.env['CI'] === 'true') throw new Error("the wizard's tests need 'script' of util-linux");
 if (!hasTerminal) console.warn("\nSKIPPED: the wizard on a terminal; these tests need 'script' of util-linux.\n");
 
+const orderProject = { ...plainProject, ...unusedTarball };
 const SERVICE = 'src/order.service.ts';
 const git = (cwd, ...args) => execFileSync('git', args, { cwd, encoding: 'utf8' }).trim();
 const read = (root, file) => readFileSync(path.join(root, file), 'utf8');
@@ -131,7 +133,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await again.choose('Keep this change?', 'Open a pull request');
     expect(await again.done).toBe(0);
     const opened = calls().filter((call) => call.includes('create'));
-    expect(opened.map((call) => valueOf(call, '--base'))).toEqual(['main', 'outboxify/set-up']);
+    expect(opened.map((call) => valueOf(call, '--base'))).toEqual(['main', 'outboxify/set-up', 'outboxify/set-up-check']);
     expect(git('rev-list', '--count', 'main')).toBe('1');
   }, 180_000);
 
@@ -156,16 +158,20 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(terminal.shown().match(/\S+(?= has its commit, but no pull)/g)).toEqual(['outboxify/set-up-billing']);
     expect(terminal.shown()).not.toMatch(/Next: |runtime\/\w/);
     expect([git('log', '--format=%s', 'main..'), git('status', '--porcelain')]).toEqual([
-      'outbox: set up orders\noutbox: set up billing',
+      'outbox: set up outboxify\noutbox: set up orders\noutbox: set up billing',
       '',
     ]);
-    expect(valueOf(calls().at(-1), '--base')).toBe('outboxify/set-up-billing');
-    const [own, generated] = valueOf(calls().at(-1), '--body').split('## Generated');
-    const changed = git('diff', '--name-only', 'HEAD~').split('\n');
+    const [ofOrders, ofCheck] = calls()
+      .filter((call) => call.includes('create'))
+      .slice(-2);
+    expect(valueOf(ofOrders, '--base')).toBe('outboxify/set-up-billing');
+    const [own, generated] = valueOf(ofOrders, '--body').split('## Generated');
+    const changed = git('diff', '--name-only', 'HEAD~2', 'HEAD~').split('\n');
     expect(changed.filter((file) => own.includes(`\`${file}\``))).toEqual(
-      changed.filter((file) => !/\/runtime\/|\.generated|baseline/.test(file)),
+      changed.filter((file) => !file.includes('.generated')),
     );
-    expect(generated).toMatch(/orders\/src\/outbox\/runtime\/[^]*migration:run[^]*\.gitlab-ci\.yml/);
+    expect(generated).toMatch(/orders\/outboxify-runtime-[^]*migration:run/);
+    expect(valueOf(ofCheck, '--body')).toContain('.gitlab-ci.yml');
   }, 180_000);
 
   test('leaves no set-up behind if its commit would hold an uncommitted edit', async () => {
@@ -374,7 +380,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('outside git it only writes, and goes on after a command that fails', async () => {
-    const root = temporaryProject({ ...orderProject, 'src/outbox/store.ts': '// mine\n' });
+    const root = temporaryProject({ ...orderProject, 'src/outbox/routes.ts': '// mine\n' });
     const terminal = onTerminal(['--cwd', '.'], root);
     await terminal.until('This is not a git repository');
     await terminal.choose('What next?', 'Set up the project');
@@ -384,7 +390,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await terminal.until('file-exists');
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
-    expect(read(root, 'src/outbox/store.ts')).toBe('// mine\n');
+    expect(read(root, 'src/outbox/routes.ts')).toBe('// mine\n');
     expect(terminal.shown()).toContain('not committed. Failed: Add the outbox table (orders)');
   });
 

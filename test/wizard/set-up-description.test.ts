@@ -5,9 +5,11 @@ import { describeSetUp } from '../../src/cli/wizard/set-up-description.js';
 
 it('describes the join, the warnings of the job and the notes in prose', () => {
   const { toDo = [] } = ciSummary('ci.yml', 'github', ['The job will fail.']);
-  const notes = [...toDo, "register-entity  Add 'A b' to @team <b>."];
+  const notes = { toDo: [...toDo, "Add 'A b' to @team <b>."], notices: [], attachments: [] };
   const changes = [{ file: 'db.ts', before: 'pool', after: 'joinPool(pool)' }];
-  const body = pullRequestBody(describeSetUp({ service: null, services: [], titles: [], changes, notes }, 'b', null));
+  const body = pullRequestBody(
+    describeSetUp({ service: null, services: [], titles: [], changes, ...notes }, 'b', null),
+  );
   expect(body).toContain('`db.ts` now passes');
   expect(body).toContain('- The job will fail.\n- Add `A b` to `@team` `<b>`.');
 });

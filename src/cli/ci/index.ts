@@ -27,6 +27,12 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
       : [templateFile, templateText(templateStyle(workspace.read('.gitlab-ci.yml') ?? ''), input)];
   const before = workspace.read(file);
   const isForeign = before !== null && !before.startsWith(mark);
+  const access =
+    checkout === null
+      ? []
+      : [
+          `The job builds outboxify ${checkout.commit.slice(0, 8)} from ${checkout.url}. If that repository is private, give git on the runner access to it.`,
+        ];
   const outcome: ChangeOutcome = isForeign
     ? {
         outcome: 'refused',
@@ -43,21 +49,13 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
         { cwd, out },
         options,
         before === after ? [] : [{ file, before, after }],
-        ciSummary(
-          file,
-          provider,
-          warnings.map(({ message }) => message),
-          { proves: prove !== null },
-        ),
+        ciSummary(file, provider, [...warnings.map(({ message }) => message), ...access], { proves: prove !== null }),
       );
   if (options.format === 'json')
     out.print(JSON.stringify({ ...outcome, reasons: [...outcome.reasons, ...warnings] }, null, 2));
   else print(outcome, out.print);
   for (const { message } of warnings) out.error(`Warning: ${message}`);
-  if (checkout !== null && !isForeign)
-    out.note(
-      `The job builds outboxify ${checkout.commit.slice(0, 8)} from ${checkout.url}. If that repository is private, give git on the runner access to it.`,
-    );
+  for (const note of isForeign ? [] : access) out.note(note);
   if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to create this file.");
   if (outcome.outcome === 'written' && provider === 'gitlab')
     out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);

@@ -1,6 +1,7 @@
 import type { Reason } from '../../core/outcome.js';
 import { readBytes } from '../../workspace/folder.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { findPackageManager, yarnMajor, type PackageManager } from '../../workspace/package-manager.js';
 import { readCheckout, type Checkout } from './checkout.js';
 
 /** How a CI job gets outboxify and the project's dependencies. */
@@ -14,19 +15,6 @@ export interface Installation {
   /** What the user has to change before the job can pass. */
   readonly warnings: readonly Reason[];
 }
-
-interface PackageManager {
-  readonly name: 'npm' | 'pnpm' | 'yarn';
-  readonly lockfile: string;
-}
-
-const npm: PackageManager = { name: 'npm', lockfile: 'package-lock.json' };
-const managers: readonly PackageManager[] = [
-  { name: 'pnpm', lockfile: 'pnpm-lock.yaml' },
-  { name: 'yarn', lockfile: 'yarn.lock' },
-  npm,
-  { name: 'npm', lockfile: 'npm-shrinkwrap.json' },
-];
 
 /** The jobs run the installed file itself, so that no package manager can look the name up. */
 export function toolCommand(checkout: Checkout | null, folder: string): string {
@@ -47,12 +35,7 @@ export function readInstallation(root: string): Installation {
   const read = (file: string): string | null => readBytes(root, file)?.toString() ?? null;
   const manifestText = read('package.json');
   const manifest = toObject(parseLooseJson(manifestText ?? '{}'));
-  const [, declared, version] = /^(npm|pnpm|yarn)@(\d+\.\d+\.\d+)/.exec(String(manifest['packageManager'])) ?? [];
-  const candidates = managers.filter(({ name }) => declared === undefined || name === declared);
-  const manager =
-    candidates.find(({ lockfile }) => read(lockfile) !== null) ??
-    candidates.find(({ name }) => name === declared) ??
-    npm;
+  const manager = findPackageManager(read);
   const lock = read(manager.lockfile);
   const source = ['devDependencies', 'dependencies', 'optionalDependencies']
     .map((field) => toObject(manifest[field])['outboxify'])
@@ -62,7 +45,7 @@ export function readInstallation(root: string): Installation {
   const checkout = source === undefined ? readCheckout() : null;
   const install = (runsScripts: boolean): string | null => {
     if (checkout === null || lock !== null)
-      return installCommand(manager, { version, lock: lock ?? '', needsBuild: runsScripts });
+      return installCommand(manager, { version: manager.version, lock: lock ?? '', needsBuild: runsScripts });
     return manifestText === null
       ? null
       : `npm install --include=dev --no-package-lock${runsScripts ? '' : ' --ignore-scripts'}`;
@@ -116,14 +99,6 @@ function pnpmMajor(lock: string): string {
   const format = /^lockfileVersion: ['"]?(\d+)/m.exec(lock)?.[1];
   if (format === '5') return '7';
   return format === '6' ? '8' : '10';
-}
-
-/** Returns the major version of Yarn that writes this lockfile format. */
-function yarnMajor(lock: string): string {
-  const format = /^__metadata:\s+version: (\d+)/m.exec(lock)?.[1];
-  if (format === undefined) return '1';
-  if (Number(format) <= 4) return '2';
-  return Number(format) <= 6 ? '3' : '4';
 }
 
 function findWarnings(

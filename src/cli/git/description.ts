@@ -18,6 +18,8 @@ export interface Description {
   readonly branch: string;
   /** What is left to do by hand, for a description that sums up several commands. */
   readonly toDo?: readonly string[];
+  /** What subscribers can notice, likewise. */
+  readonly notices?: readonly string[];
   /** Markdown that is posted if the branch has an open pull request already. */
   readonly comment?: string;
   sections(quote: Quote): readonly Section[];

@@ -8,13 +8,17 @@ function summary(subject: string, branch: string, lines: (quote: Quote) => reado
   return { subject, branch, sections: (quote) => [{ title: 'What changes', lines: lines(quote) }] };
 }
 
+function describeConfig(file: string, quote: Quote): string {
+  return `${quote(file)} lists the detected services. The application does not read it.`;
+}
+
 export function initSummary(file: string, notes: readonly string[] = []): Description {
   const description = summary('outbox: add the outboxify configuration', 'init', (quote) => [
-    `${quote(file)} lists the detected services. The application does not read it.`,
+    describeConfig(file, quote),
   ]);
   return {
     ...description,
-    toDo: [`Check the services, databases and folders in ${file}: they were detected, and may be guesses.`, ...notes],
+    toDo: [`Check ${file}: its values were detected, and may be guesses.`, ...notes],
   };
 }
 
@@ -49,9 +53,13 @@ export function ciSummary(
   };
 }
 
-export function updateSummary({ moveRuntime = false, join = false }): Description {
+export function updateSummary(
+  { moveRuntime = false, join = false },
+  packed: readonly { readonly tarball: string | null }[] = [],
+): Description {
   const subject = moveRuntime ? 'move the run time' : `update generated code to outboxify ${version()}`;
-  return summary(`outbox: ${subject}`, 'update', () => [
+  return summary(`outbox: ${subject}`, 'update', (quote) => [
+    ...packed.flatMap(({ tarball }) => (tarball === null ? [] : `The run time's package is now ${quote(tarball)}.`)),
     ...(moveRuntime ? ["The run time moves apart from the team's files, and the imports follow it."] : []),
     ...(join ? ['Where the pool could be joined, every query below a scope now takes part in its transaction.'] : []),
     'A run time in a folder of its own is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
@@ -67,7 +75,10 @@ export function migrationSummary(
     howToMigrate,
     edits = () => [],
     runtime,
+    configFile,
   }: {
+    /** Set if the commit adds it. */
+    readonly configFile?: string | undefined;
     readonly runtime?: string | undefined;
     readonly isNew: boolean;
     readonly howToMigrate?: string;
@@ -80,6 +91,7 @@ export function migrationSummary(
   const description = summary(subject, `${table}-table-${service}`, (quote) => [
     `${isNew ? 'Adds' : 'Updates'} the ${table} table of ${quote(service)} and the code that goes with it.`,
     ...edits(quote),
+    ...(configFile === undefined ? [] : [describeConfig(configFile, quote)]),
     ...(runtime === undefined
       ? []
       : [

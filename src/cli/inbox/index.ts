@@ -26,6 +26,10 @@ import { phaseCounter } from '../../core/progress.js';
 import { wantsCommit } from '../git/flags.js';
 import { earlierConsumerNotes } from '../rewrite/earlier-consumer.js';
 import { didYouMean, lookUp } from '../../core/look-up.js';
+import { adviseNext } from '../embedding.js';
+
+const NEXT =
+  "Next: deploy the subscriber, before any relay that sends to it. Then run 'outboxify status' to see what is left.";
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
 export async function runInbox(given: InboxOptions): Promise<ExitCode> {
@@ -71,9 +75,7 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
   const subscriber = findSubscriber(analysis.result.subscribers, name);
   const code = await runJob(context, options, subscriberJob({ context, analysis }, subscriber, { options, answers }));
   if (code === exitCode.ok && options.format !== 'json' && (options.write === true || wantsCommit(options)))
-    context.out.note(
-      "Next: deploy the subscriber, before any relay that sends to it. Then run 'outboxify status' to see what is left.",
-    );
+    for (const line of adviseNext(NEXT)) context.out.note(line);
   return code;
 }
 

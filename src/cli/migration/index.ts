@@ -6,15 +6,14 @@ import { withConnection } from '../../check/schema/connection.js';
 import { introspect } from '../../check/schema/introspect.js';
 import { codeStyleOf } from '../../scaffold/node/code-style.js';
 import { withFileNames } from '../../scaffold/node/javascript/convert.js';
-import { packRuntime, removeTarball } from '../../workspace/pack-runtime.js';
 import { resolveServices } from '../../workspace/services.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
-import type { Description } from '../git/description.js';
-import { assertCanSave, saveChanges } from '../git/save.js';
-import type { Change } from '../../workspace/sink.js';
+import { wantsCommit } from '../git/flags.js';
 import { migrationSummary } from '../git/summaries.js';
 import type { MigrationOptions } from '../options.js';
+import { saveWithPackage } from '../package/save.js';
+import { findUncommittedInit } from '../package/uncommitted-init.js';
 import { findOnlyService, nameOne, serviceNamed } from '../service.js';
 import { withDeploySteps } from '../update/deploy-steps.js';
 import { assertForCollections, flaggedTables } from './flags.js';
@@ -70,38 +69,24 @@ export async function runMigration(options: MigrationOptions, clock: () => numbe
 }
 
 async function save(context: CommandContext, options: MigrationOptions, setUp: SetUp): Promise<ChangeOutcome> {
-  const { service, plan, changes, compilerNotes, followUps, otherNotes } = setUp;
+  const { service, plan, changes, dependency, packageNotes, compilerNotes, followUps, otherNotes } = setUp;
+  const earlier = wantsCommit(options) && changes.length > 0 ? await findUncommittedInit(context) : [];
   const summary = migrationSummary(options.table, service.name, {
     isNew: !plan.isThere,
     howToMigrate: plan.howToMigrate,
     edits: (quote) => describeEdits(plan, service, quote),
-    notes: compilerNotes.map(({ message }) => message),
+    notes: [...packageNotes, ...compilerNotes].map(({ message }) => message),
+    configFile: earlier.length === 0 ? undefined : context.configFile,
     runtime: plan.code.length > 0 && !usesPackage(service) ? service.runtime : undefined,
   });
-  const all = await withExemptions(context, changes);
-  const saved = await saveWithTarball(context, options, setUp.tarball, [all, withDeploySteps(summary, followUps)]);
-  return { ...saved, reasons: [...compilerNotes, ...followUps, ...otherNotes] };
-}
-
-/** Packs the run time before the changes are saved, and takes that back if they are not. */
-async function saveWithTarball(
-  context: CommandContext,
-  options: MigrationOptions,
-  tarball: string | null,
-  [changes, description]: readonly [readonly Change[], Description],
-): Promise<ChangeOutcome> {
-  if (tarball === null || options.write !== true) return saveChanges(context, options, changes, description);
-  const { cwd, out } = context;
-  const files = changes.map(({ file }) => file);
-  await assertCanSave(cwd, options, files);
-  out.note(`Packing the run time as '${tarball}'.`);
-  const isNew = await packRuntime(cwd, tarball);
-  try {
-    return await saveChanges(context, { ...options, allowDirty: true, attached: [tarball] }, changes, description);
-  } catch (error) {
-    if (isNew) removeTarball(cwd, tarball);
-    throw error;
-  }
+  const toDo = [...(summary.toDo ?? []), ...[...compilerNotes, ...otherNotes].map(({ message }) => message)];
+  const saved = await saveWithPackage(context, options, {
+    changes: await withExemptions(context, changes),
+    description: withDeploySteps({ ...summary, toDo }, followUps),
+    packings: dependency === null ? [] : [dependency],
+    earlier,
+  });
+  return { ...saved, reasons: [...packageNotes, ...saved.reasons, ...compilerNotes, ...followUps, ...otherNotes] };
 }
 
 function checkedName(name: string | undefined): string | null {

@@ -9,6 +9,7 @@ import { isRuntimeFile } from '../../workspace/layout.js';
 import type { CommandContext } from '../context.js';
 import type { MigrationOptions } from '../options.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { adviseNext } from '../embedding.js';
 
 interface Result {
   readonly options: MigrationOptions;
@@ -35,7 +36,7 @@ export function report({ out }: CommandContext, { options, service, outcome, edi
   if (outcome.outcome === 'written') {
     for (const line of [...edits, ...fileLines(service, outcome.files)]) out.print(line);
     printReasons(out.note);
-    return out.note(next);
+    return adviseNext(next).forEach((line) => out.note(line));
   }
   for (const line of edits) out.note(line);
   // In a pipe or a file, the patch has to be whole for `git apply`.

@@ -19,6 +19,7 @@ import { planSummary } from '../git/summaries.js';
 import type { PlanOptions } from '../options.js';
 import { previewsOf } from '../previews.js';
 import { readProgress } from '../progress.js';
+import { adviseNext } from '../embedding.js';
 
 export const planFile = 'OUTBOX-MIGRATION.md';
 
@@ -93,6 +94,6 @@ function report(
   const what = outcome.outcome === 'nothing-to-do' ? `${file} is up to date` : `Wrote ${file}`;
   out.print(`${what}: ${done} of ${all} steps are done.`);
   if (isRestOptional) out.print(SECOND_HALF);
-  if (next !== null) out.print(next);
+  for (const line of adviseNext(next)) out.print(line);
   if (notRead !== null) out.print(printable(notRead));
 }

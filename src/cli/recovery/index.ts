@@ -27,6 +27,7 @@ import type { RecoveryOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
 import { planNodeRecovery, refusedPlan, type RecoveryPlan } from './node.js';
 import { countOldRows, describeOldRows, type OldRows } from './old-rows.js';
+import { adviseNext } from '../embedding.js';
 
 type Outcome = ChangeOutcome & { readonly oldRows: OldRows | null };
 
@@ -129,9 +130,8 @@ function report({ out }: CommandContext, { format }: RecoveryOptions, outcome: O
   if (outcome.outcome === 'dry-run') out.print(outcome.patch.replace(/\n$/, ''));
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   for (const message of messages) out.note(message);
-  out.note(
-    outcome.outcome === 'dry-run'
-      ? 'Run it again with --write to create these files.'
-      : "Next: deploy the service. Then run 'outboxify status --db <url>' to count the events that recovery has sent.",
-  );
+  if (outcome.outcome === 'dry-run') return out.note('Run it again with --write to create these files.');
+  const next =
+    "Next: deploy the service. Then run 'outboxify status --db <url>' to count the events that recovery has sent.";
+  for (const line of adviseNext(next)) out.note(line);
 }

@@ -5,6 +5,7 @@ import type { Prepared } from '../../rewrite/execute.js';
 import { recordUndo } from '../../rewrite/engine/undo-records.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
+import { adviseNext } from '../embedding.js';
 import { withExemptions } from '../exemptions.js';
 import { quoteMarkup, type Description, type Quote, type Section } from '../git/description.js';
 import { wantsCommit } from '../git/flags.js';
@@ -117,7 +118,7 @@ async function withProof(context: CommandContext, options: ChangeOptions, job: J
   const isOnBranch = options.pr === true || options.branch !== undefined;
   const prove = `compare it with the legacy code${isOnBranch ? ', on its branch' : ''}: ${proveCommand(name)}`;
   const publish = isOnBranch ? `\n  Then add the result to the pull request: ${publishCommand(name)}` : '';
-  return { ...draft, description, next: `${prove}${publish}` };
+  return { ...draft, description, next: adviseNext(`${prove}${publish}`)[0] };
 }
 
 async function refusalOf(context: CommandContext, file: string, prepared: Prepared): Promise<ChangeOutcome> {

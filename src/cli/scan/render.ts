@@ -5,6 +5,7 @@ import { configFileName } from '../../workspace/config.js';
 import { version } from '../../workspace/package.js';
 import type { CommandContext } from '../context.js';
 import type { Scan } from './run.js';
+import { adviseNext } from '../embedding.js';
 
 export interface RenderOptions {
   readonly format: Exclude<Format, 'json'>;
@@ -28,7 +29,7 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
         read: (file) => context.workspace.read(file),
         hasCodemod,
         busName: (bus) => busName(context.workspace, bus),
-        next: await nextFirstStep(context, result.findings, { hasConfig }),
+        next: adviseNext(await nextFirstStep(context, result.findings, { hasConfig }))[0] ?? null,
         urlOf: hasLinks ? urlOf : undefined,
         width: process.stdout.columns || undefined,
       });

@@ -34,6 +34,7 @@ import { version } from '../../workspace/package.js';
 import { commandLine } from '../../wizard/question.js';
 import { countText, durationText } from '../ops/lag.js';
 import { placedName } from '../../scaffold/common/php-layout.js';
+import { adviseNext } from '../embedding.js';
 
 /** The status for people. */
 export function statusText(progress: Progress, style: TextStyle): string {
@@ -51,7 +52,7 @@ export function statusText(progress: Progress, style: TextStyle): string {
     [counts(facts.handlers), ...countMails(facts.mails)].join(' '),
     ...unmetAfterRecording(progress).map((reason) => `Waiting: ${printable(reason)}`),
     ...(isSecondHalfOptional(facts) && !hasProblem ? [describeRest(facts)] : []),
-    nextLine(progress) ?? lastLine(facts),
+    ...adviseNext(nextLine(progress) ?? lastLine(facts)),
   ].join('\n');
 }
 

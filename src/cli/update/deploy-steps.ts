@@ -22,10 +22,14 @@ export function withDeploySteps(description: Description, steps: readonly Reason
   // The messages have the project's names in single quotes.
   const quoted = (message: string, quote: Quote): string =>
     message.replace(/'([^']+)'/g, (_, name: string) => quote(name));
+  const messagesOf = (isRecovery: boolean): readonly string[] =>
+    steps.filter(({ code }) => (code === 'recovery') === isRecovery).map(({ message }) => message);
   const linesOf = (isRecovery: boolean, quote: Quote): readonly string[] =>
-    steps.filter(({ code }) => (code === 'recovery') === isRecovery).map(({ message }) => quoted(message, quote));
+    messagesOf(isRecovery).map((message) => quoted(message, quote));
   return {
     ...description,
+    toDo: [...(description.toDo ?? []), ...messagesOf(false)],
+    notices: messagesOf(true),
     sections: (quote) => [
       ...description.sections(quote),
       { title: 'What subscribers can notice', lines: linesOf(true, quote) },

@@ -10,9 +10,11 @@ import { resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
 import { assertServices, openContext, type CommandContext } from '../context.js';
 import { withExemptions } from '../exemptions.js';
-import { saveChanges } from '../git/save.js';
 import { updateSummary } from '../git/summaries.js';
 import type { UpdateOptions } from '../options.js';
+import { saveWithPackage } from '../package/save.js';
+import { planTarballUpgrade } from '../../generate/sharing/tarball-upgrade.js';
+import type { Dependency } from '../../generate/sharing/runtime-dependency.js';
 import { serviceNamed } from '../service.js';
 import { findDeploySteps, withDeploySteps } from './deploy-steps.js';
 import { withJoin } from './join.js';
@@ -53,8 +55,20 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
     plans.push({ service, ...plan });
     planned = chain(planned, plan.changes);
   }
+  const upgrades: Dependency[] = [];
+  const upgraded = plans.filter(({ service }) => planTarballUpgrade(workspace, service) !== null);
+  for (const { service } of upgraded) {
+    // An earlier service may have had the same tarball.
+    const upgrade = planTarballUpgrade(withChanges(workspace, planned), service);
+    if (upgrade === null) continue;
+    upgrades.push(upgrade);
+    planned = chain(planned, upgrade.changes);
+  }
+  const planReasons = plans.flatMap((plan) =>
+    plan.reasons.filter(({ code }) => !upgraded.includes(plan) || code !== 'runtime-outdated'),
+  );
   // Each service that shares a run time reports on its files.
-  const reasons = [...new Map(plans.flatMap((plan) => plan.reasons).map((each) => [each.message, each])).values()];
+  const reasons = [...new Map(planReasons.map((each) => [each.message, each])).values()];
   const refusals = [
     ...reasons.filter(({ code }) => REFUSALS.includes(code)),
     ...plans.flatMap(({ service, generated }) =>
@@ -79,22 +93,23 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
       ? plans.map(({ service, generated }): Change => writeGenerated(workspace, service, generated))
       : [];
   const all = await withExemptions({ ...context, config }, chain(planned, records));
-  const steps = plans.flatMap(({ service, changes }) => [
-    ...findDeploySteps(workspace, service, changes),
-    ...findPackageUpgrade(changes),
+  const steps = plans.flatMap((plan) => [
+    ...findDeploySteps(workspace, plan.service, plan.changes),
+    ...(upgraded.includes(plan) ? [] : findPackageUpgrade(plan.changes)),
   ]);
+  const saved = await saveWithPackage(context, options, {
+    changes: all,
+    description: withDeploySteps(updateSummary(options, upgrades), [
+      ...steps,
+      ...reasons.filter(({ code }) => code === 'runtime-overwritten'),
+    ]),
+    packings: upgrades,
+  });
   const outcome = {
-    ...(await saveChanges(
-      context,
-      options,
-      all,
-      withDeploySteps(updateSummary(options), [
-        ...steps,
-        ...reasons.filter(({ code }) => code === 'runtime-overwritten'),
-      ]),
-    )),
+    ...saved,
     reasons: [
       ...reasons,
+      ...saved.reasons,
       ...moved,
       ...steps,
       ...offers.map(({ rule, message, fix }) => ({ code: rule, message: `${message} ${fix}` })),

@@ -5,41 +5,41 @@ import type { SetUpRequest } from '../../wizard/session.js';
 import { branchPrefix } from '../../workspace/branches.js';
 import { currentBranch } from '../../workspace/git.js';
 import { resolveServices } from '../../workspace/services.js';
-import { listNewTarballs } from '../../generate/sharing/tarball.js';
 import { diskSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
-import { withEmbedding, type Embedding } from '../embedding.js';
+import { withEmbedding, type Attachment, type Embedding } from '../embedding.js';
 import { reportError } from '../errors.js';
-import { saveChanges } from '../git/save.js';
 import { runCommandLine } from '../main.js';
+import { saveWithAttachments, takeBackAttachments } from '../package/attachments.js';
+import { reverse } from '../package/lock-file.js';
 import { withInterrupt } from '../rewrite/stack.js';
 import { describeSetUp, summariseSetUp, type SetUp } from './set-up-description.js';
 
 /** Runs a command line, and returns whether it succeeded. */
-export async function runCommand(
-  args: readonly string[],
-  embedding: Embedding = { filter: withoutNext },
-): Promise<boolean> {
-  const code = await withEmbedding(embedding, () => runCommandLine(['node', 'outboxify', ...args]));
+export async function runCommand(args: readonly string[], embedding: Embedding = {}): Promise<boolean> {
+  const code = await withEmbedding({ ...embedding, hasMenu: true }, () =>
+    runCommandLine(['node', 'outboxify', ...args]),
+  );
   if (code === exitCode.cancelled) throw new CancelledError();
   return code === exitCode.ok;
-}
-
-/** The wizard's menu says what is next. */
-function withoutNext(text: string): string | null {
-  return text.startsWith('Next: ') ? null : text.replace(/\nNext: .*/g, '');
 }
 
 interface Written {
   readonly titles: string[];
   readonly changes: Map<string, Change>;
-  readonly notes: Set<string>;
+  readonly attachments: Attachment[];
+  readonly toDo: Set<string>;
+  readonly notices: Set<string>;
+}
+
+function startWritten(): Written {
+  return { titles: [], changes: new Map(), attachments: [], toDo: new Set(), notices: new Set() };
 }
 
 /** Runs the commands of a set-up, and saves what they write as one change. Returns the titles of those that are kept. */
 export async function runSetUp(open: () => Promise<CommandContext>, request: SetUpRequest): Promise<readonly string[]> {
   const context = await open();
-  const written: Written = { titles: [], changes: new Map(), notes: new Set() };
+  const written = startWritten();
   let setUp: SetUp;
   try {
     for (const task of request.tasks) await runTask(context, task, written);
@@ -49,8 +49,13 @@ export async function runSetUp(open: () => Promise<CommandContext>, request: Set
       services: resolveServices(workspace, config),
       titles: written.titles,
       changes: [...written.changes.values()],
-      notes: [...written.notes],
+      attachments: written.attachments,
+      toDo: [...written.toDo],
+      notices: [...written.notices],
     };
+  } catch (error) {
+    if (request.saving !== 'write') takeBackAttachments(written.attachments);
+    throw error;
   } finally {
     // Each command needs the files of the one before. The commit starts afresh, to see which files the user had changed.
     if (request.saving !== 'write') takeBack(context.cwd, written);
@@ -66,7 +71,7 @@ export function runOnTrial(
   change: readonly string[],
   args: readonly string[],
 ): Promise<boolean> {
-  const written: Written = { titles: [], changes: new Map(), notes: new Set() };
+  const written = startWritten();
   return withInterrupt(async (signal) => {
     try {
       await runTask(context, { title: 'change', args: change }, written);
@@ -81,34 +86,32 @@ export function runOnTrial(
 }
 
 function takeBack(cwd: string, { changes }: Written): void {
-  diskSink(cwd).apply([...changes.values()].map(({ file, before, after }) => ({ file, before: after, after: before })));
+  diskSink(cwd).apply(reverse([...changes.values()]));
 }
 
 /** A command's own output is shown only if it fails. */
 async function runTask(
   { out }: CommandContext,
   { title, args }: SetUpRequest['tasks'][number],
-  { titles, changes, notes }: Written,
+  { titles, changes, attachments, toDo, notices }: Written,
 ): Promise<void> {
   out.print(out.style.dim(`$ ${commandLine({ args })}`));
-  const held: { readonly text: string; readonly kind: string }[] = [];
+  const held: string[] = [];
   const isDone = await runCommand(args, {
-    filter(given, kind) {
-      const text = withoutNext(given);
-      if (text !== null) held.push({ text, kind });
+    filter(text) {
+      held.push(text);
       return null;
     },
-    onWrite(written, { toDo = [] }) {
+    onAttach: (attached) => void attachments.push(...attached),
+    onWrite(written, description) {
       for (const change of written.filter(({ before, after }) => before !== after))
         changes.set(change.file, { ...(changes.get(change.file) ?? change), after: change.after });
-      for (const each of toDo) notes.add(each);
+      for (const each of description.toDo ?? []) toDo.add(each);
+      for (const each of description.notices ?? []) notices.add(each);
     },
   });
   if (isDone) titles.push(title);
-  for (const { text, kind } of held) {
-    if (!isDone) out.print(text);
-    else if (kind === 'note') notes.add(text.trim());
-  }
+  else for (const text of held) out.print(text);
 }
 
 async function commitSetUp(context: CommandContext, { saving, branch }: SetUpRequest, setUp: SetUp): Promise<boolean> {
@@ -116,13 +119,7 @@ async function commitSetUp(context: CommandContext, { saving, branch }: SetUpReq
   const base = saving !== 'commit' && start?.startsWith(branchPrefix) === true ? start : null;
   const flags = saving === 'commit' ? { commit: true } : { branch: true as const, pr: saving === 'pr' };
   try {
-    const attached = listNewTarballs(setUp.changes);
-    await saveChanges(
-      context,
-      { ...flags, allowDirty: true, attached },
-      setUp.changes,
-      describeSetUp(setUp, branch, base),
-    );
+    await saveWithAttachments(context, flags, { ...setUp, description: describeSetUp(setUp, branch, base) });
     return true;
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;

@@ -1,6 +1,7 @@
 import { toSentence } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
+import { findPackageObstacle } from '../../generate/sharing/runtime-dependency.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { handlerTarget, nextSteps, subscriberTarget, type Progress, type Step, type Target } from '../../plan/next.js';
@@ -9,6 +10,7 @@ import { renderWitnesses } from '../../report/pretty.js';
 import { printable } from '../../report/text.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
+import { hasCodeFor } from '../../scaffold/node/variants.js';
 import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
 import { toPatch } from '../../workspace/patch.js';
@@ -56,6 +58,10 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
       return findRefused(progress);
     },
     ci: ciOf(context),
+    canTakePackage() {
+      const all = facts.services.map(({ config }) => config);
+      return all.some((service) => hasCodeFor(service) && findPackageObstacle(workspace, service, all) === null);
+    },
     ciWarnings: jobWarnings(context.cwd, context.workspace.read(workflowFile) ?? context.workspace.read(templateFile)),
     inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),

@@ -8,7 +8,13 @@ import { checkNewFiles } from '../../editing/types-check.js';
 import { renderCheck } from '../../scaffold/node/checks.js';
 import { codeStyleOf } from '../../scaffold/node/code-style.js';
 import { findOldLibraries, findOpenNodeRange } from '../../scaffold/node/floor.js';
-import { readGenerated, tablesOf, writeGenerated, type GeneratedCode } from '../../workspace/generated.js';
+import {
+  hasGeneratedCode,
+  readGenerated,
+  tablesOf,
+  writeGenerated,
+  type GeneratedCode,
+} from '../../workspace/generated.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { serviceOf, resolveServices } from '../../workspace/services.js';
 import type { Change } from '../../workspace/sink.js';
@@ -23,7 +29,7 @@ import { withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
 import { planDependency, type Dependency } from '../sharing/runtime-dependency.js';
-import { packagePlace } from '../../workspace/runtime-package.js';
+import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
 import { withSlots } from './route-slots.js';
@@ -67,8 +73,10 @@ export interface SetUp {
   /** If there are any, there are no changes. */
   readonly refusals: readonly Reason[];
   readonly changes: readonly Change[];
-  /** The tarball of the run time's package, if the changes need a new one. */
-  readonly tarball: string | null;
+  /** Set if the service gets the run time's package with these changes. */
+  readonly dependency: Dependency | null;
+  /** Says so. */
+  readonly packageNotes: readonly Reason[];
   /** Problems with the project's compiler. */
   readonly compilerNotes: readonly Reason[];
   /** Notes that may bear on the deployment. */
@@ -134,8 +142,8 @@ async function planFor(
   );
   const writesCode = plan.code.length > 0 && plan.changes.length > 0;
   const isForNode = writesCode && service.orm !== 'doctrine';
-  const dependency =
-    taken !== null && writesCode ? planDependency(withChanges(workspace, code.changes), service) : null;
+  const getsPackage = writesCode && usesPackage(service) && !hasGeneratedCode(workspace, service);
+  const dependency = getsPackage ? planDependency(withChanges(workspace, code.changes), service) : null;
   const toKeep = Object.keys(flagged).length === 0 ? {} : differing(tables, config.tables);
   const mysql = checkMysqlVersion(workspace, { ...service, database: plan.database ?? service.database });
   const refusals = [
@@ -156,7 +164,7 @@ async function planFor(
   // By default the join says which form a service has, so that several can be set up at once without a change of the configuration.
   const fields = {
     ...(service.orm === chosen.orm ? {} : { orm: service.orm }),
-    ...(dependency === null ? {} : packagePlace),
+    ...(taken === null || dependency === null ? {} : packagePlace),
     ...(database === undefined || database === service.database ? {} : { database }),
     ...(form === undefined || form === chosen.form ? {} : { form }),
   };
@@ -168,10 +176,11 @@ async function planFor(
     tables: toKeep,
     service: isKnown && Object.keys(fields).length === 0 ? null : { name: service.name, fields, among },
   });
-  const result = { service, isOnlyService: among.length === 1, plan, refusals, tarball: dependency?.tarball ?? null };
+  const packageNotes = dependency === null ? [] : [describePackage(service, dependency, taken)];
+  const result = { service, isOnlyService: among.length === 1, plan, refusals, dependency, packageNotes };
   if (refusals.length > 0) return { ...result, changes: [], compilerNotes: [], followUps: [], otherNotes: [] };
   const records = isWritten && code.generated !== null ? [writeGenerated(workspace, service, code.generated)] : [];
-  const typeErrors = dependency === null ? findTypeErrors(project, service, code.changes) : [];
+  const typeErrors = taken === null || dependency === null ? findTypeErrors(project, service, code.changes) : [];
   return {
     ...result,
     changes: [
@@ -181,7 +190,7 @@ async function planFor(
     ],
     compilerNotes: typeErrors,
     followUps: [
-      ...(taken === null || dependency === null ? [] : [describePackage(taken, dependency)]),
+      ...(dependency?.advice === undefined ? [] : [{ code: 'dependency-added', message: dependency.advice }]),
       ...plan.followUps,
       ...tenants.followUps,
       ...symfony.followUps,
@@ -197,9 +206,9 @@ async function planFor(
   };
 }
 
-function describePackage({ service, cause }: TakenPackage, { tarball }: Dependency): Reason {
+function describePackage({ name }: ServiceConfig, { tarball }: Dependency, taken: TakenPackage | null): Reason {
   const source = tarball === null ? '' : `, packed as '${tarball}'`;
-  const message = `'${service.name}' gets the run time as a package${source}, because ${cause}. Install the dependencies, and commit the lock file.`;
+  const message = `'${name}' gets the run time as a package${source}${taken === null ? '' : `, because ${taken.cause}`}.`;
   return { code: 'dependency-added', message };
 }
 

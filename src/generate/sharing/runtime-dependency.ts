@@ -2,19 +2,20 @@ import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
-import { editJson, parseLooseJson, toObject } from '../../workspace/json.js';
+import { editJson, manifestIn, parseLooseJson, toObject } from '../../workspace/json.js';
 import { version } from '../../workspace/package.js';
+import { findManifests } from '../../workspace/manifests.js';
+import { findInstallFolder } from '../../workspace/package-manager.js';
 import { foldersUp, joinPath } from '../../workspace/paths.js';
-import { findRange } from '../../workspace/ranges.js';
-import { packageName, packagePlace, packCommand, usesPackage } from '../../workspace/runtime-package.js';
+import { packageName, packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { recordedRuntime } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isLoadedByOthers, withPlace, type Sharing } from './shared-runtime.js';
-import { admitTarball } from './tarball.js';
+import { admitTarball, isBuiltAlone } from './tarball.js';
 import { hasGeneratedCode } from '../../workspace/generated.js';
 
-/** `init --runtime package`. The dependency is what a package.json of the project has for it, or else a tarball in the root. */
+/** `init --runtime package`. The dependency itself comes with the code that imports it. */
 export function dependOnRuntime(workspace: Workspace, given: readonly ServiceConfig[]): Sharing {
   const obstacles = new Map(
     given.filter(hasCodeFor).map((each) => [each, findPackageObstacle(workspace, each, given)]),
@@ -26,54 +27,77 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
       code: 'option-not-possible',
       hint: "Leave out '--runtime package' to have a copy of the run time.",
     });
-  const homes = [...new Set(users.map(({ root }) => findHome(workspace, root)))];
-  const declared = findDeclared(workspace, homes);
-  const range = declared ?? `file:${tarballName()}`;
   return {
     services: given.map((each) => (users.includes(each) ? withPlace(each, packagePlace) : each)),
-    changes: homes.flatMap((home) => addDependency(workspace, home, rebase(range, '.', home))),
+    changes: [],
     notes: [
       ...reasons.map((reason) => `${reason} It stays with a copy of the run time.`),
-      ...(declared === undefined
-        ? [`Make the run time's tarball in this folder, and commit it: ${packCommand()}`]
-        : []),
-      `Install the dependencies, and commit the lock file. ${describeImage(range)}`,
       ...(users.length > 1 ? ['The package serves one service in a process, so run each in its own.'] : []),
     ],
   };
 }
 
-/** What set-up changes for a service that it gives the package. */
-export interface Dependency {
-  readonly changes: readonly Change[];
-  /** The file that has to be packed. Null if the project has a source for the package. */
+/** What has to be packed and installed for a change of the dependency. */
+export interface Packing {
+  /** The folders of the packages that depend on the run time. */
+  readonly homes: readonly string[];
+  /** Null if the project has its own source for the package. */
   readonly tarball: string | null;
+  /** The tarball of an earlier release. */
+  readonly replaced?: string;
 }
 
-/** A new tarball lies beside the service's package.json, where its image can reach it. */
+export interface Dependency extends Packing {
+  readonly changes: readonly Change[];
+  /** What an image needs, where outboxify cannot provide it. */
+  readonly advice?: string;
+}
+
+/** The dependency is what a package.json of the project has for it, or else a tarball of this release. */
 export function planDependency(workspace: Workspace, { root }: ServiceConfig): Dependency {
   const home = findHome(workspace, root);
-  const declared = findDeclared(workspace, [home]);
-  if (declared !== undefined)
-    return { changes: addDependency(workspace, home, rebase(declared, '.', home)), tarball: null };
-  const tarball = joinPath(home, tarballName());
-  const changes = [...addDependency(workspace, home, `file:${tarballName()}`), ...admitTarball(workspace, tarball)];
-  return { changes, tarball };
+  const isPackedHere = (folder: string): boolean =>
+    path.posix.basename(findOwnTarball(workspace, folder) ?? '') === tarballName();
+  const [declared] = [home, ...findManifests(workspace).map((each) => each.root)]
+    .filter((folder) => findOwnTarball(workspace, folder) === null || (folder === home && !isPackedHere(home)))
+    .flatMap((folder) => readDeclared(workspace, folder) ?? []);
+  if (declared !== undefined && !isPackedHere(home)) {
+    const changes = addDependency(workspace, home, rebase(declared, '.', home));
+    return { changes, homes: [home], tarball: null, advice: describeImage(declared) };
+  }
+  const tarball = findOwnTarball(workspace, home) ?? joinPath(findTarballFolder(workspace, home), tarballName());
+  const changes = [
+    ...addDependency(workspace, home, rebase(`file:${tarball}`, '.', home)),
+    ...(tarball.startsWith('../') ? [] : admitTarball(workspace, tarball)),
+  ];
+  return { changes, homes: [home], tarball };
 }
 
-function tarballName(): string {
+/** The members of a workspace share one tarball in its root, if their images can reach it there. */
+function findTarballFolder(workspace: Workspace, home: string): string {
+  const folder = findInstallFolder(workspace.root, home);
+  return folder === home || folder.startsWith('..') || isBuiltAlone(workspace, home) ? home : folder;
+}
+
+export function tarballName(): string {
   return `outboxify-runtime-${version()}.tgz`;
 }
 
-function findHome(workspace: Workspace, root: string): string {
+export function findHome(workspace: Workspace, root: string): string {
   return foldersUp(root).find((folder) => workspace.read(joinPath(folder, 'package.json')) !== null) ?? '.';
 }
 
-function findDeclared(workspace: Workspace, homes: readonly string[]): string | undefined {
-  return ['.', ...homes].flatMap((home) => {
-    const range = findRange(workspace, home, packageName)?.range;
-    return range === undefined ? [] : rebase(range, home, '.');
-  })[0];
+/** Returns the file that a package depends on, if it has the name that some release packs. */
+export function findOwnTarball(workspace: Workspace, home: string): string | null {
+  return (
+    /^file:((?![/~])(?:.*\/)?outboxify-runtime-[\d.]+\.tgz)$/.exec(readDeclared(workspace, home) ?? '')?.[1] ?? null
+  );
+}
+
+/** A path in the result is relative to the project's root. */
+function readDeclared(workspace: Workspace, home: string): string | null {
+  const range = toObject(manifestIn(workspace, home)['dependencies'])[packageName];
+  return typeof range === 'string' ? rebase(range, home, '.') : null;
 }
 
 /** Returns why a service cannot have the run time as a package, as a sentence. Returns null if it can. */

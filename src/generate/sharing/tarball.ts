@@ -1,34 +1,60 @@
 // What a project needs so that git and its image have the tarball of the run time's package.
 import path from 'node:path';
+import ignore from 'ignore';
 import { usualLineEnd } from '../../core/line-ends.js';
-import { findDockerfile, type Instruction } from '../../workspace/dockerfile.js';
-import { foldersUp, joinPath } from '../../workspace/paths.js';
+import { parseStages, type Instruction } from '../../workspace/dockerfile.js';
+import { findManifests } from '../../workspace/manifests.js';
+import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
 /** Returns the edits of the Dockerfile and of the ignore files. The tarball lies beside a package.json. */
 export function admitTarball(workspace: Workspace, tarball: string): Change[] {
   const [home, name] = [path.posix.dirname(tarball), path.posix.basename(tarball)];
-  const ignoreFiles = foldersUp(home).flatMap((folder) => [
-    ...unignore(workspace, joinPath(folder, '.gitignore'), name),
-    ...unignore(workspace, joinPath(folder, '.dockerignore'), path.posix.relative(folder, tarball)),
-  ]);
-  return [...copyIntoImage(workspace, home, name), ...ignoreFiles];
+  const dockerfiles = listDockerfiles(workspace, home);
+  const ignoreFiles = [
+    ...foldersUp(home).flatMap((folder) => [
+      ...unignore(workspace, joinPath(folder, '.gitignore'), path.posix.relative(folder, tarball)),
+      ...unignore(workspace, joinPath(folder, '.dockerignore'), path.posix.relative(folder, tarball)),
+    ]),
+    ...dockerfiles.flatMap((file) => unignore(workspace, `${file}.dockerignore`, tarball)),
+  ];
+  return [...dockerfiles.flatMap((file) => copyIntoImage(workspace, file, home, name)), ...ignoreFiles];
 }
 
-/** Returns the tarballs that these changes make a package.json depend on, as `migration` packs them. */
-export function listNewTarballs(changes: readonly Change[]): string[] {
-  const find = (text: string | null): string | undefined =>
-    /"file:(outboxify-runtime-[^"/]+\.tgz)"/.exec(text ?? '')?.[1];
-  return changes.flatMap(({ file, before, after }) => {
-    const name = path.posix.basename(file) === 'package.json' && find(before) === undefined ? find(after) : undefined;
-    return name === undefined ? [] : [joinPath(file, '..', name)];
-  });
+const dockerfileName = /(?:^|[/.])(?:Docker|Container)file(?:[.-](?!dockerignore$|md$)[\w-]+)?$/i;
+
+/** Returns the Dockerfiles whose build context may have this package's folder. */
+export function listDockerfiles(workspace: Workspace, home: string): string[] {
+  const packages = findManifests(workspace).map(({ root }) => root);
+  return workspace
+    .files()
+    .filter((file) => dockerfileName.test(file))
+    .filter((file) => {
+      const owner = foldersUp(path.posix.dirname(file)).find((folder) => packages.includes(folder)) ?? '.';
+      if (owner === home) return true;
+      if (isInFolder(home, owner)) return namesFolder(workspace, file, path.posix.relative(owner, home));
+      return isInFolder(owner, home) && namesFolder(workspace, file, path.posix.relative(home, owner));
+    });
+}
+
+/** True if a workspace's member has an image with its own folder as the build context. Another would name that folder. */
+export function isBuiltAlone(workspace: Workspace, member: string): boolean {
+  return listDockerfiles(workspace, member).some(
+    (file) => isInFolder(file, member) && !namesFolder(workspace, file, member),
+  );
+}
+
+function namesFolder(workspace: Workspace, dockerfile: string, folder: string): boolean {
+  return parseStages(workspace.read(dockerfile) ?? '')
+    .flat()
+    .flatMap(({ rest }) => rest.split(/[\s"=,]+/))
+    .some((word) => !word.startsWith('/') && `/${word}/`.includes(`/${folder}/`));
 }
 
 function unignore(workspace: Workspace, file: string, pattern: string): Change[] {
   const before = workspace.read(file) ?? '';
-  if (!/^\uFEFF?(?:\*\*\/|\/)?\*+(?:\.tgz)?\s*$/m.test(before) || before.includes(`!${pattern}`)) return [];
+  if (!ignore().add(before).ignores(pattern) || before.includes(`!${pattern}`)) return [];
   const end = usualLineEnd(before);
   return [{ file, before, after: `${before}${before.endsWith('\n') ? '' : end}!${pattern}${end}` }];
 }
@@ -36,16 +62,16 @@ function unignore(workspace: Workspace, file: string, pattern: string): Change[]
 const install = /\b(?:p?npm (?:\S+ )*?(?:ci|i|install)|yarn)\b/;
 
 /** Most images install from package.json alone, before they copy the rest. */
-function copyIntoImage(workspace: Workspace, home: string, name: string): Change[] {
-  const dockerfile = findDockerfile(workspace, home);
-  if (dockerfile === null || dockerfile.text.includes(name)) return [];
-  const { file, text: before, stages } = dockerfile;
+function copyIntoImage(workspace: Workspace, file: string, home: string, name: string): Change[] {
+  const before = workspace.read(file) ?? '';
+  const stages = parseStages(before);
   const folders = [home, path.posix.relative(path.posix.dirname(file), home) || '.'];
   const installs = ({ keyword, rest }: Instruction): boolean => keyword === 'RUN' && install.test(rest);
   const lines = stages.flatMap((stage) =>
     stage.slice(0, stage.findLastIndex(installs) + 1).flatMap((instruction) => {
       const line = toCopyOfTarball(instruction, folders, name);
-      return line === null ? [] : [{ at: instruction.start, line }];
+      const isCopied = stage.some(({ rest }) => rest.includes(line?.source ?? name));
+      return line === null || isCopied ? [] : [{ at: instruction.start, line: line.text }];
     }),
   );
   const end = usualLineEnd(before);
@@ -54,7 +80,11 @@ function copyIntoImage(workspace: Workspace, home: string, name: string): Change
 }
 
 /** For an instruction that copies the package.json of one of these folders, returns one that puts the tarball beside it. */
-function toCopyOfTarball({ keyword, rest }: Instruction, folders: readonly string[], name: string): string | null {
+function toCopyOfTarball(
+  { keyword, rest }: Instruction,
+  folders: readonly string[],
+  name: string,
+): { readonly source: string; readonly text: string } | null {
   if (keyword !== 'COPY' && keyword !== 'ADD') return null;
   const flags = rest.match(/(?<=^|\s)--\S+/g) ?? [];
   const words = rest.replace(/(?<=^|\s)--\S+/g, '').match(/[^\s"[\],]+/g) ?? [];
@@ -67,6 +97,7 @@ function toCopyOfTarball({ keyword, rest }: Instruction, folders: readonly strin
   if (source === undefined) return null;
   const folder =
     target.replace(/(?<=^|\/)package\.json$/, '').replace(/\/$/, '') || (target.startsWith('/') ? '' : '.');
+  const tarball = joinPath(path.posix.dirname(source), name);
   // ADD would unpack it.
-  return ['COPY', ...flags, joinPath(path.posix.dirname(source), name), `${folder}/`].join(' ');
+  return { source: tarball, text: ['COPY', ...flags, tarball, `${folder}/`].join(' ') };
 }

@@ -16,7 +16,8 @@ export const notices: Readonly<Record<string, string>> = {
   'connector-stopped': 'The connector does not run. Check its status in Kafka Connect.',
   'custom-serializer':
     'A Messenger transport has its own serializer. Check that it keeps the EventIdStamp, by which the inbox recognises a copy.',
-  'dependency-added': 'A package that the generated code needs was added to package.json. Install it.',
+  'dependency-added':
+    'A package that the generated code needs was added to package.json. Install it, unless outboxify has.',
   'deploy-stamp-first':
     'Messages now carry the EventIdStamp. Deploy that class to the applications that consume them first.',
   'drizzle-config-computed':

@@ -1,0 +1,106 @@
+import path from 'node:path';
+import type { ChangeOutcome, Reason } from '../../core/outcome.js';
+import type { Packing } from '../../generate/sharing/runtime-dependency.js';
+import { queryGit } from '../../workspace/git.js';
+import { findManifests } from '../../workspace/manifests.js';
+import { packRuntime, removeTarball } from '../../workspace/pack-runtime.js';
+import { joinPath } from '../../workspace/paths.js';
+import type { Change } from '../../workspace/sink.js';
+import type { CommandContext } from '../context.js';
+import type { Attachment } from '../embedding.js';
+import { quoteProse, type Description } from '../git/description.js';
+import { assertCanSave, saveChanges } from '../git/save.js';
+import type { WriteOptions } from '../options.js';
+import { saveWithAttachments, takeBackAttachments } from './attachments.js';
+import { findLocks, updateLock, type Lock, type LockUpdate } from './lock-file.js';
+import { withoutOnDisk } from './uncommitted-init.js';
+
+interface Request {
+  readonly changes: readonly Change[];
+  readonly description: Description;
+  readonly packings: readonly Packing[];
+  /** Changes that are on disk already, and belong in the commit. */
+  readonly earlier?: readonly Change[];
+}
+
+/** Saves changes together with the run time's tarballs and the lock files. The outcome's reasons say what is left to do. */
+export async function saveWithPackage(
+  context: CommandContext,
+  options: WriteOptions,
+  { changes, description, packings, earlier = [] }: Request,
+): Promise<ChangeOutcome> {
+  const { cwd } = context;
+  if (packings.length === 0 || options.write !== true)
+    return withoutOnDisk(cwd, { earlier, changes }, (all) => saveChanges(context, options, all, description));
+  const locks = findLocks(
+    cwd,
+    packings.flatMap(({ homes }) => homes),
+  );
+  const lockFiles = locks.filter(({ text }) => text !== null).map(({ file }) => file);
+  await withoutOnDisk(cwd, { earlier, changes }, (all) =>
+    assertCanSave(cwd, options, [...all.map(({ file }) => file), ...lockFiles]),
+  );
+  const manifests = changes.filter(({ file }) => path.posix.basename(file) === 'package.json');
+  const attachments: Attachment[] = [];
+  const updates: LockUpdate[] = [];
+  try {
+    for (const packing of packings) attachments.push(...(await pack(context, packing, locks)));
+    for (const lock of locks) updates.push(await updateLock(context, lock, manifests));
+  } catch (error) {
+    takeBackAttachments(attachments);
+    throw error;
+  }
+  const locked = updates.flatMap((update) => update.changes);
+  const toDo = updates.flatMap((update) => update.toDo);
+  const outcome = await withoutOnDisk(cwd, { earlier, changes: [...changes, ...locked] }, (all) =>
+    saveWithAttachments(context, options, {
+      changes: all,
+      attachments: [...attachments, ...locks.flatMap((lock) => listYarnFiles(cwd, lock))],
+      description: withToDo(description, toDo),
+    }),
+  );
+  return { ...outcome, reasons: toDo };
+}
+
+async function pack(
+  { cwd, out, workspace }: CommandContext,
+  { tarball, replaced }: Packing,
+  locks: readonly Lock[],
+): Promise<Attachment[]> {
+  if (tarball === null) return [];
+  out.progress(`Packing the run time as '${tarball}'…`);
+  // npm resolves the latest release of every optional peer that is not installed, and its peers in turn. That takes minutes.
+  const isForNpm = locks.every(({ manager }) => manager.name === 'npm');
+  const isPeer = (name: string): boolean =>
+    !isForNpm || findManifests(workspace).some(({ dependencies }) => dependencies.has(name));
+  const isNew = await packRuntime(cwd, tarball, isPeer).finally(() => out.progress(null));
+  const packed = { file: tarball, ...(isNew && { takeBack: () => void removeTarball(cwd, tarball) }) };
+  if (replaced === undefined) return [packed];
+  // A tarball that git does not have may be the only copy.
+  if (!isTracked(cwd, replaced)) return [packed];
+  return [packed, { file: replaced, takeBack: removeTarball(cwd, replaced) }];
+}
+
+/** A project with Yarn's zero-installs commits what an install writes. */
+function listYarnFiles(cwd: string, { manager, folder, text }: Lock): Attachment[] {
+  if (manager.name !== 'yarn' || text === null) return [];
+  return ['.pnp.cjs', '.pnp.js', '.pnp.data.json', '.yarn/cache']
+    .map((name) => ({ file: joinPath(folder, name) }))
+    .filter(({ file }) => isTracked(cwd, file));
+}
+
+function isTracked(cwd: string, file: string): boolean {
+  return queryGit(cwd, ['--literal-pathspecs', 'ls-files', '--', file]) !== '';
+}
+
+function withToDo(description: Description, toDo: readonly Reason[]): Description {
+  const messages = toDo.map(({ message }) => message);
+  return {
+    ...description,
+    toDo: [...messages, ...(description.toDo ?? [])],
+    sections: (quote) => [
+      { title: 'Before you merge', lines: messages.map((message) => quoteProse(message, quote)) },
+      ...description.sections(quote),
+    ],
+  };
+}

@@ -1,0 +1,35 @@
+import path from 'node:path';
+import type { ServiceConfig } from '../../core/config.js';
+import { chain, withChanges } from '../../workspace/changes.js';
+import { readBytes } from '../../workspace/folder.js';
+import { findManifests } from '../../workspace/manifests.js';
+import { foldersUp, joinPath } from '../../workspace/paths.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import { findHome, findOwnTarball, tarballName, type Dependency } from './runtime-dependency.js';
+import { admitTarball, listDockerfiles } from './tarball.js';
+
+/** Replaces the tarball of an earlier release, for all packages that depend on it. Null if the project has no such file. */
+export function planTarballUpgrade(workspace: Workspace, service: ServiceConfig): Dependency | null {
+  const replaced = usesPackage(service) ? findOwnTarball(workspace, findHome(workspace, service.root)) : null;
+  if (replaced === null) return null;
+  const [folder, oldName] = [path.posix.dirname(replaced), path.posix.basename(replaced)];
+  if (oldName.localeCompare(tarballName(), 'en', { numeric: true }) >= 0) return null;
+  // The team's own build may make it.
+  if (replaced.startsWith('../') || readBytes(workspace.root, replaced) === null) return null;
+  const homes = findManifests(workspace)
+    .map(({ root }) => root)
+    .filter((home) => findOwnTarball(workspace, home) === replaced);
+  const files = [
+    ...homes.map((home) => joinPath(home, 'package.json')),
+    ...new Set([folder, ...homes].flatMap((each) => listDockerfiles(workspace, each))),
+    ...foldersUp(folder).flatMap((each) => ['.gitignore', '.dockerignore'].map((name) => joinPath(each, name))),
+  ];
+  const renamed = files.flatMap((file) => {
+    const before = workspace.read(file);
+    return before?.includes(oldName) === true ? { file, before, after: before.replaceAll(oldName, tarballName()) } : [];
+  });
+  const tarball = joinPath(folder, tarballName());
+  const changes = chain(renamed, admitTarball(withChanges(workspace, renamed), tarball));
+  return { changes, homes, tarball, replaced };
+}

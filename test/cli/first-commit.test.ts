@@ -1,0 +1,181 @@
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { globSync } from 'tinyglobby';
+import { afterEach, expect, test, vi } from 'vitest';
+import { terminalAsker } from '../../dist/src/wizard/ask.js';
+import { npm } from '../pack/install.js';
+import { temporaryProject } from '../project.js';
+import { outboxify } from './in-process.js';
+import { orderProject, subscriberSource } from './project.js';
+import { createRepository } from './repository.js';
+import { pretendSlowTerminal, restoreTerminal } from './slow-terminal.js';
+import { tarball, unusedTarball } from './tarball.js';
+
+afterEach(restoreTerminal);
+
+type Files = Readonly<Record<string, string>>;
+
+const dockerfile = 'FROM node:20\nCOPY package*.json ./\nRUN npm ci\nCOPY . .\n';
+const service = (name: string, folder = '.'): Files => ({
+  [`${folder}/package.json`]: JSON.stringify({ name, version: '1.0.0', dependencies: { pg: '*', bull: '*' } }),
+  [`${folder}/src/index.js`]: "const { Pool } = require('pg');\nexports.pool = new Pool();\n",
+});
+const migrate = 'migration outbox --tool sql --commit';
+
+function open(cwd: string) {
+  const repository = createRepository(cwd);
+  const { git, bin } = repository;
+  const env = { ...repository.env, npm_config_offline: 'true', npm_config_cache: path.join(bin, 'cache') };
+  return {
+    cwd,
+    git,
+    env,
+    read: (file: string) => readFileSync(path.join(cwd, file), 'utf8'),
+    committed: () => git('show', '--name-only', '--no-renames', '--format=').split('\n'),
+    standIn: (name: string, script: string) =>
+      writeFileSync(path.join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 }),
+    async run(line: string, code = 0): Promise<string> {
+      const result = await outboxify(line.split(' '), { cwd, env });
+      expect(result.code, result.stdout + result.stderr).toBe(code);
+      return result.stdout + result.stderr;
+    },
+  };
+}
+
+async function setUpInWizard({ cwd, env }: ReturnType<typeof open>): Promise<void> {
+  const menu = ['set-up', 'finish'];
+  vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message }) =>
+    Promise.resolve({ 'What next?': () => menu.shift(), 'Set it up?': () => 'commit' }[message]?.() ?? 'none'),
+  );
+  pretendSlowTerminal();
+  expect(await outboxify(['--no-color'], { cwd, env })).toMatchObject({ code: 0 });
+}
+
+const tickets = Object.fromEntries(
+  globSync('**', { cwd: 'fixtures/apps/tickets', dot: true }).map((file) => [
+    file,
+    readFileSync(path.join('fixtures/apps/tickets', file), 'utf8'),
+  ]),
+);
+const nest = {
+  ...orderProject,
+  'src/billing.controller.ts': subscriberSource,
+  'src/app.module.ts': `import { Module } from '@nestjs/common';
+import { TypeOrmModule } from '@nestjs/typeorm';
+
+@Module({ imports: [TypeOrmModule.forRoot({ type: 'postgres', autoLoadEntities: true })] })
+export class AppModule {}
+`,
+  Dockerfile: dockerfile,
+};
+
+test.each([
+  ['Nest and TypeORM', nest],
+  ['Prisma', tickets],
+])("the wizard's set-up of %s has at most 12 files and 250 lines, and no inbox", async (_, files) => {
+  const project = open(temporaryProject({ ...files, ...unusedTarball, 'yarn.lock': '' }));
+  project.standIn('yarn', 'echo "# locked" >> yarn.lock');
+  await setUpInWizard(project);
+  const { git } = project;
+  const rows = git('show', '--numstat', '--format=', 'HEAD~').split('\n');
+  const own = rows.filter((row) => !row.endsWith('yarn.lock'));
+  const message = git('log', '-1', '--format=%B', 'HEAD~');
+  expect(message).toContain('joinPool');
+  expect(rows.length - own.length).toBe(1);
+  // The tarball was there.
+  expect(own.length + 1).toBeLessThanOrEqual(12);
+  expect(own.reduce((sum, row) => sum + Number.parseInt(row, 10), 0)).toBeLessThanOrEqual(250);
+  expect(message.split('\n').length).toBeLessThanOrEqual(45);
+  expect(git('ls-files')).not.toMatch(/inbox/i);
+  expect([project.committed(), git('status', '--short')]).toEqual([['.outboxify/baseline.json'], '']);
+});
+
+test(
+  'one commit has all that a fresh clone installs, and update replaces the tarball',
+  { timeout: 600_000 },
+  async () => {
+    const cwd = temporaryProject({
+      'package.json': JSON.stringify({ workspaces: ['apps/*', 'vendor/*'], scripts: { prepare: 'exit 1' } }),
+      ...service('a', 'apps/a'),
+      ...service('b', 'apps/b'),
+      'vendor/pg/package.json': '{ "name": "pg", "version": "8.16.0" }',
+      'vendor/bull/package.json': '{ "name": "bull", "version": "4.16.0" }',
+      'apps/a/Dockerfile': 'FROM node:20\nCOPY package*.json ./\nCOPY apps/a/package.json apps/a/\nRUN npm ci\n',
+      '.gitignore': 'node_modules\n*.tgz\n',
+      '.dockerignore': 'outboxify*\n',
+    });
+    const offline = ['--offline', '--ignore-scripts', '--no-audit'];
+    await npm(['install', '--package-lock-only', ...offline], cwd);
+    const { git, run, read, committed } = open(cwd);
+    const expectInstall = async (): Promise<void> => {
+      const clone = temporaryProject({});
+      git('clone', '--quiet', '.', clone);
+      await npm(['ci', ...offline], clone);
+      expect(existsSync(path.join(clone, 'node_modules/@outboxify/runtime/dist/scope.js'))).toBe(true);
+      expect(git('status', '--short')).toBe('');
+    };
+
+    await run('init --runtime package');
+    await run(`${migrate} --service a`);
+    expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', tarball, '.dockerignore']));
+    expect(read('apps/a/Dockerfile')).toContain(`FROM node:20\nCOPY ${tarball} ./\n`);
+    expect(existsSync(path.join(cwd, 'node_modules/@outboxify/runtime'))).toBe(true);
+    await run(`${migrate} --service b`);
+    expect(committed().filter((file) => !file.startsWith('apps/b/'))).toEqual(['package-lock.json']);
+
+    const older = 'outboxify-runtime-0.5.0.tgz';
+    for (const file of git('grep', '-lI', tarball).split('\n'))
+      writeFileSync(path.join(cwd, file), read(file).replaceAll(tarball, older));
+    git('mv', tarball, older);
+    git('commit', '--all', '--message=As an earlier release left it');
+    // It is ignored now, and saves packing again.
+    cpSync(path.join(cwd, older), path.join(cwd, tarball));
+    await run('update --commit');
+    expect(git('ls-files', '*.tgz')).toBe(tarball);
+    expect(read('apps/a/Dockerfile') + read('package-lock.json')).not.toContain(older);
+    await expectInstall();
+  },
+);
+
+const berry = '__metadata:\n  version: 8\n';
+
+test.each([
+  ['yarn', 'yarn.lock', '# yarn lockfile v1\n', '--ignore-scripts'],
+  ['yarn', 'yarn.lock', berry, '--mode=skip-build'],
+  ['pnpm', 'pnpm-lock.yaml', "lockfileVersion: '9.0'\n", '--ignore-scripts --no-frozen-lockfile'],
+  ['npm', 'package-lock.json', '{\n  "lockfileVersion": 1\n}\n', '--lockfile-version=1'],
+])('%s updates %s, given %j', async (name, file, lock, flags) => {
+  const { git, run, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, [file]: lock }));
+  standIn(name, `grep -q ${tarball} package.json && echo "# $*" >> ${file}`);
+  await run('init --runtime package');
+  await run(migrate);
+  expect(git('show', `HEAD:${file}`)).toContain(flags);
+});
+
+test.each([
+  ['echo half > yarn.lock; exit 3', "'yarn' failed (exit code 3)"],
+  ['echo "# yarn lockfile v1" > yarn.lock', "this version of 'yarn' writes another format"],
+])('after %j, the lock file is as before and the install is a to-do', async (script, cause) => {
+  const { git, run, read, standIn } = open(temporaryProject({ ...service('a'), ...unusedTarball, 'yarn.lock': berry }));
+  standIn('yarn', script);
+  await run('init --runtime package');
+  expect(await run(migrate)).toContain(
+    `Run 'yarn install', and commit any lock file. outboxify has not, because ${cause}`,
+  );
+  expect(git('log', '-1', '--format=%b')).toMatch(/^Before you merge:\n- Run 'yarn install'/);
+  expect([read('yarn.lock'), git('status', '--short')]).toEqual([berry, '']);
+});
+
+test('the commit takes along what init has written, and stops at any other edit', async () => {
+  const files = { ...service('a'), ...unusedTarball, '.prettierrc': '{}', '.prettierignore': 'dist\n' };
+  const { cwd, git, run, read, committed } = open(temporaryProject(files));
+  await run('init --runtime package');
+  const [config, ignored] = [read('outboxify.json'), read('.prettierignore')];
+  writeFileSync(path.join(cwd, '.prettierignore'), `${ignored}mine\n`);
+  expect(await run(migrate, 2)).toContain("uncommitted changes: '.prettierignore'.");
+  expect(read('outboxify.json')).toBe(config);
+  writeFileSync(path.join(cwd, '.prettierignore'), ignored);
+  await run(migrate);
+  expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', '.prettierignore']));
+  expect(git('status', '--short')).toBe('');
+});
