@@ -199,6 +199,22 @@ it('leaves the write and the call in the way outside a scope with a gap', async 
   expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await withOutbox\(/);
 });
 
+it('takes a client that is made on first use for no outside call', async () => {
+  const helpers = `${head}
+let late;
+async function open() {
+  if (late) return;
+  late = new Queue('late', await summarize());
+}
+async function refresh() {
+  late = new Queue('late', await summarize());
+}`;
+  const send = "await late.add('lent', { id });";
+  const handlers = { once: `await open();\n  ${send}`, always: `await refresh();\n  ${send}` };
+  const { findings } = await (await project(script(helpers, handlers), packages)).run('scan');
+  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'gap']);
+});
+
 it('explains the options of a scope in its patch, once, and takes the comments back with it', async () => {
   const files = script(head, { lend: `${add}\n  await mail.add('lent', { id });`, renew: add });
   const { run, rewrite, read } = await project(files, packages);

@@ -30,8 +30,9 @@ export function gapQuestion(
 ): Decision {
   const rest = calls.length - MAX_LISTED_CALLS;
   const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
-  const cause =
-    calls.length > 0 || other === null ? `The write has to commit before ${listed}, which others can observe.` : other;
+  const before =
+    calls.length > 0 || other === null ? [`The write has to commit before ${listed}, which others can observe.`] : [];
+  const cause = [...before, other ?? []].flat().join(' ');
   return {
     id,
     text: `${cause} Leave that gap?`,

@@ -1,6 +1,6 @@
 /** Finds what others can observe of a span. None of it may run while the scope's transaction is open. */
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, isInside } from '../../../editing/ast.js';
+import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
 import { useOf } from '../trace/uses.js';
 import { findCacheChanges } from '../rules/evictions.js';
@@ -13,10 +13,11 @@ import { commonFrameOf } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
 import { effectsOf, isCallOnLocalValue } from '../trace/outside-effects.js';
 import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { keyOf } from '../trace/origins.js';
+import { calleeFunctions, keyOf } from '../trace/origins.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
 import { framesOf, indexOf } from '../trace/step-index.js';
 import {
+  ancestorsOf,
   isPublish,
   isQuery,
   isUnder,
@@ -49,7 +50,7 @@ export function withSharedState(state: PlanState): readonly Step[] {
   const all = steps.map((step): Step =>
     needsCommit(step)
       ? toOutsideCall(step)
-      : step.kind === 'external' && getsClient(steps, step)
+      : step.kind === 'external' && (getsClient(steps, step) || makesClientOnce(code, steps, step))
         ? { ...step, role: 'broker' }
         : step,
   );
@@ -87,6 +88,29 @@ function getsClient(steps: readonly Step[], { frame, node, role }: ExternalStep)
   return steps
     .filter(isPublish)
     .some((publish) => names.includes(/^[\w$]+(?=[?!]?\.)/.exec(nodeIn(publish, frame)?.getText() ?? '')?.[0] ?? ''));
+}
+
+/** True for `await this.init()` before a publish, if it runs only while the publish's client is missing. */
+function makesClientOnce(code: Code, steps: readonly Step[], step: ExternalStep): boolean {
+  if (step.role !== 'other') return false;
+  const clients = steps
+    .filter(isPublish)
+    .flatMap(({ frame, client }) => (frame === step.frame ? client.getText() : []));
+  const tests = (statement: ts.Node | undefined, prefix: string): statement is ts.IfStatement =>
+    statement !== undefined &&
+    ts.isIfStatement(statement) &&
+    clients.some((client) => statement.expression.getText() === `${prefix}${client}`);
+  const returnsIfMade = (fn: ts.Node): boolean => {
+    const [first, second] =
+      isFunctionNode(fn) && fn.body !== undefined && ts.isBlock(fn.body) ? fn.body.statements : [];
+    if (tests(first, '!')) return first.elseStatement === undefined && second === undefined;
+    return tests(first, '') && /^[{\s]*return\b[^(]*$/.test(first.thenStatement.getText());
+  };
+  const functions = calleeFunctions(code, step.node);
+  if (functions.length > 0 && functions.every(returnsIfMade)) return true;
+  const assigns = (statement: ts.IfStatement): boolean =>
+    clients.some((client) => statement.thenStatement.getText().includes(`${client} = `));
+  return ancestorsOf(step).some((node) => tests(node, '!') && isInside(step.node, node.thenStatement) && assigns(node));
 }
 
 const added = new WeakSet<Step>();

@@ -163,9 +163,11 @@ function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Pa
   if (whole !== null) return whole;
   let best: Draft | null = null;
   let obstacle: string | null = null;
+  let blocked: Draft | null = null;
   for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
     const tried = tryFrom(code, fn, findings, start, draftScope);
     obstacle = tried.obstacle;
+    blocked = tried.draft;
     // Nothing waits for these writes, but it may for an earlier one.
     if (obstacle !== null && tried.draft?.commits.writes.length === 0) continue;
     if (tried.draft === null || obstacle !== null) break;
@@ -176,8 +178,11 @@ function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Pa
   }
   if (best !== null) return toPart(findings, best, 'later-ones', obstacle);
   const draft = draftScope(withWrites(findings, () => false));
+  if (draft === null) return null;
   // A message that precedes all writes has nothing to commit with.
-  return draft === null ? null : toPart(findings, draft, starts.length === 0 ? 'all' : 'none', obstacle);
+  const part = toPart(findings, draft, starts.length === 0 ? 'all' : 'none', obstacle);
+  // The calls that would remain without the obstacle tell the owner more than it does.
+  return blocked === null ? part : { ...part, gaps: explainGaps(blocked, blocked.coverage.gaps) };
 }
 
 function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft | null): boolean {

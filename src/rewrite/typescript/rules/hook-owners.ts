@@ -7,10 +7,11 @@ import { isInSources, sourcesWith } from '../trace/sources.js';
 import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 
-/** Single-model write methods, each with the hooks that it cannot trigger. Deletes are left out: they may cascade, or be updates. */
+/** Single-model write methods, each with the hooks that it cannot trigger. Sequelize's `destroy` is left out: it may cascade. Objection's `delete` may be an update. */
 const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] = [
   [/^(?:create|insert(?:AndFetch)?)$/, /(?:Update|Delete|Destroy|Restore)$/],
   [/^(?:(?:update|patch)(?:AndFetch(?:ById)?)?|(?:in|de)crement)$/, /(?:Create|Insert|Delete|Destroy|Restore)$/],
+  [/^delete(?:ById)?$/, /Insert$/],
   [/^(?:save|upsert|findOrCreate)$/, /(?:Delete|Destroy|Restore)$/],
 ];
 
