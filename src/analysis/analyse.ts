@@ -25,6 +25,7 @@ import { findMissingModules } from './symbols/missing-modules.js';
 import { Program } from './symbols/program.js';
 import { importedPackages, readReached, unreadImports } from './symbols/reach.js';
 import { fileReader } from './read-files.js';
+import { withLibrary } from '../workspace/bus-names.js';
 
 export interface AnalyseOptions {
   /** Only handlers in these files or folders are reported; the whole project is still read. */
@@ -49,7 +50,15 @@ export function analyse(project: Workspace, config: Config, options: AnalyseOpti
   const { result, ...rest } = php === null ? scripts : withPhp(scripts, php, selector(options.paths ?? []));
   return {
     ...rest,
-    result: { ...result, stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) } },
+    result: {
+      ...result,
+      findings: result.findings.map((finding) => {
+        const publish = withLibrary(project, finding.publish);
+        return publish === finding.publish ? finding : { ...finding, publish };
+      }),
+      safe: result.safe.map((publish) => withLibrary(project, publish)),
+      stats: { ...result.stats, milliseconds: Math.round(performance.now() - started) },
+    },
   };
 }
 

@@ -9,9 +9,11 @@ import type { Change } from '../workspace/sink.js';
 import { eslintSetup, findBiomeConfig, prettierFolders } from '../workspace/style-tools.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
 import type { CommandContext } from './context.js';
-import { declareRuntimeImports } from './runtime-dependencies.js';
+import { declareGeneratedImports } from './runtime-dependencies.js';
 import { unignoreRuntimes } from '../generate/set-up/runtime-ignores.js';
 import { findRuntimeAround } from '../workspace/shipped.js';
+import { chain } from '../workspace/changes.js';
+import { isSettingsFile } from '../workspace/layout.js';
 
 type Project = Pick<CommandContext, 'workspace' | 'config'> & Partial<Pick<CommandContext, 'out'>>;
 
@@ -25,7 +27,11 @@ const readByPrettier = /\.(?:[cm]?[jt]sx?|json|ya?ml|md)$/;
  * entries in .prettierignore, an override in biome.json, and an .eslintrc.json beside generated JavaScript.
  */
 export async function withExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
-  const changes = [...given, ...declareRuntimeImports(project, given), ...unignoreRuntimes(project.workspace, given)];
+  const declared = chain(given, declareGeneratedImports(project, given));
+  const changes = [
+    ...(await withLintIgnores(project.workspace, declared)),
+    ...unignoreRuntimes(project.workspace, given),
+  ];
   const workspace = readingOnce(project.workspace);
   const written = changes.filter(({ before, after }) => after !== null && after !== before);
   const isChecked = (file: string): boolean =>
@@ -58,6 +64,15 @@ export async function withExemptions(project: Project, given: readonly Change[])
     ...[...new Set(scripts.map(placeOf))].flatMap((folder) => eslintrcFor(workspace, folder)),
   ];
   return [...changes, ...(await formatNewChanges(workspace, await formatChanges(workspace, settings)))];
+}
+
+/** Only a set-up edits the settings of knip and ESLint, so an entry that the team removes stays away. */
+async function withLintIgnores(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  if (!changes.some(({ file, before }) => before === null && isSettingsFile(file))) return changes;
+  const { planLintIgnores } = await import('../generate/set-up/lint-ignores.js');
+  const { formatChanges, formatNewChanges } = await import('../editing/format.js');
+  const edits = await formatChanges(workspace, planLintIgnores(workspace, changes));
+  return chain(changes, await formatNewChanges(workspace, edits));
 }
 
 /** Groups paths by the settings files that apply to them; the paths become relative to those files. */

@@ -48,6 +48,8 @@ export interface MessageExpression {
 
 export interface Publish extends Place {
   readonly bus: string;
+  /** The name for people where several libraries share the id of a bus: `bull` for `bullmq`. */
+  readonly library?: string;
   readonly transport: Transport;
   /** Pattern, exchange, routing key or event class; null when the code does not tell. */
   readonly destination: string | null;
@@ -144,6 +146,7 @@ export type PartialCommit = 'keep' | 'commit-so-far';
 /** A publish that was looked at and is no finding. */
 export interface SafePublish extends Place {
   readonly bus: string;
+  readonly library?: string;
   readonly reason: SafeReason;
   /** The rule by name that keeps it from being a finding, if it is one that does. */
   readonly heuristic?: HeuristicId;
@@ -332,4 +335,9 @@ export function findEventName({ route, destination }: Publish): string | null {
   return (
     [route.pattern, route.routingKey, route.queue, destination].find((name) => name !== null && name !== '') ?? null
   );
+}
+
+/** Returns the name by which people know the bus of a publish. */
+export function busLabel({ bus, library }: Pick<Publish, 'bus' | 'library'>): string {
+  return library ?? bus;
 }

@@ -8,6 +8,7 @@ import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
 import { findRuntimeAround } from '../workspace/shipped.js';
+import { withLintFixes } from '../workspace/eslint.js';
 
 /**
  * Formats changed files with the project's own Prettier or Biome. A file that was not
@@ -17,6 +18,15 @@ export async function formatChanges(workspace: Workspace, changes: readonly Chan
   const formatted: Change[] = [];
   for (const change of changes) formatted.push(withinMaxLength(workspace, await formatChange(workspace, change)));
   return formatted;
+}
+
+/** Applies the project's ESLint fixes to formatted changes, and formats again what they alter. Returns the same list if there are none. */
+export async function lintChanges(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  const linted = withLintFixes(workspace, changes);
+  const fixed = linted.filter((change) => !changes.includes(change));
+  if (fixed.length === 0) return changes;
+  const formatted = await formatNewChanges(workspace, await formatChanges(workspace, fixed));
+  return linted.map((change) => formatted[fixed.indexOf(change)] ?? change);
 }
 
 async function formatChange(workspace: Workspace, change: Change): Promise<Change> {

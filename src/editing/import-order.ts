@@ -2,6 +2,8 @@
 import type { ts } from '../core/typescript.js';
 import { foldersUp, joinPath } from '../workspace/paths.js';
 import type { Workspace } from '../workspace/workspace.js';
+import { groupBy } from '../core/group.js';
+import { eslintSetup } from '../workspace/style-tools.js';
 
 const CONFIGS = [
   ...['', '.json', '.js', '.cjs', '.yml', '.yaml'].map((extension) => `.eslintrc${extension}`),
@@ -14,11 +16,22 @@ interface Neighbour {
 }
 
 export function sortsImports(workspace: Pick<Workspace, 'read'>, file: string): boolean {
-  return isConfigured(workspace, file, /\balphabetize\b|simple-import-sort\/imports/);
+  if (isConfigured(workspace, file, /\balphabetize\b|simple-import-sort|perfectionist|\bimport-sort\b/)) return true;
+  // A shared preset hides its rules, so the file has to tell.
+  return eslintSetup(workspace, file) !== null && hasSortedImports(workspace.read(file) ?? '');
+}
+
+/** Whether some imports share their first segment, and all that do are in order. */
+function hasSortedImports(text: string): boolean {
+  const specifiers = [...text.matchAll(/^(?:import .*|\}) from ['"](.+?)['"]/gm)].map(([, each = '']) => each);
+  const groups = [...groupBy(specifiers, (each) => each.split('/')[0]).values()].filter(({ length }) => length > 1);
+  const isSorted = (group: readonly string[]): boolean =>
+    group.every((each, at) => compareSpecifiers(group[at - 1] ?? each, each) <= 0);
+  return groups.length > 0 && groups.every(isSorted);
 }
 
 export function groupsImports(workspace: Pick<Workspace, 'read'>, file: string): boolean {
-  return isConfigured(workspace, file, /\bimport(?:-x)?\/order\b|simple-import-sort\/imports/);
+  return isConfigured(workspace, file, /\bimport(?:-x)?\/order\b|simple-import-sort|perfectionist/);
 }
 
 function isConfigured(workspace: Pick<Workspace, 'read'>, file: string, rule: RegExp): boolean {

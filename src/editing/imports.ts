@@ -167,7 +167,7 @@ export function specifierOf(project: Project, from: string, to: string, source: 
     const rest = file === null ? null : sharedEnd(used, file);
     if (file === null || rest === null) continue;
     const base = file.slice(0, file.length - rest.extension.length - rest.path.length);
-    if (base === '' || !to.startsWith(base)) continue;
+    if ((base === '' && !prefersAlias) || !to.startsWith(base)) continue;
     const candidate = used.slice(0, used.length - rest.path.length) + to.slice(base.length).replace(/\.[cm]?tsx?$/, '');
     if (resolverWith(project, to)(candidate, from) === to && isLoaded(statement)) return candidate;
   }

@@ -18,6 +18,15 @@ export function readStaticConfig(file: string, text: string): JsonObject | null 
   return isObject(value) ? value : null;
 }
 
+/** Returns the expression that a configuration exports, also through a variable. */
+export function findExportedConfig(file: string, text: string): ts.Expression | undefined {
+  const { statements } = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
+  const [exported] = statements.flatMap((each) => exportedBy(each) ?? []);
+  const declarations = statements.filter(ts.isVariableStatement).flatMap((each) => each.declarationList.declarations);
+  const value = declarations.find(({ name }) => name.getText() === exported?.getText())?.initializer ?? exported;
+  return value && unwrap(value);
+}
+
 function exportedBy(statement: ts.Statement): ts.Expression | undefined {
   if (ts.isExportAssignment(statement)) return statement.expression;
   if (!ts.isExpressionStatement(statement) || !ts.isBinaryExpression(statement.expression)) return undefined;

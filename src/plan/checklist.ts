@@ -14,7 +14,7 @@ import { code, text } from './markdown.js';
 import { storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
-import { isAtRest, lacksRecovery, SECOND_HALF } from './recovery.js';
+import { isAtRest, isProtected, lacksRecovery, SECOND_HALF } from './recovery.js';
 
 /** Whether the next rewrite of a handler is possible, and why not. */
 export interface RewriteVerdict {
@@ -43,7 +43,7 @@ export function checklist(input: ChecklistInput): readonly Block[] {
   const { facts } = input;
   const services = facts.services.filter((service) => service.handlers.length > 0 || service.subscribers.length > 0);
   const events = [...new Set(facts.handlers.flatMap((handler) => handler.events))];
-  return [
+  const blocks: readonly Block[] = [
     summary,
     section('services', 'Services'),
     ...services.map((service) => serviceBlock(service, facts)),
@@ -51,11 +51,30 @@ export function checklist(input: ChecklistInput): readonly Block[] {
     ...facts.handlers.map((handler, index) =>
       handlerBlock(handler, handlerKey(handler, facts.handlers.slice(0, index), facts.handlers), input),
     ),
-    section('events', 'Events'),
-    ...events.map((event) => eventBlock(event, input)),
+    { ...section('events', 'Events'), folded: foldedHalf },
+    ...events.map((event) => ({ ...eventBlock(event, input), folded: [] })),
     ...mailBlocks(facts),
     guard(input),
   ];
+  return isSecondHalfDue(facts) ? blocks.map(({ key, lines }) => ({ key, lines })) : blocks;
+}
+
+const foldedHalf = [
+  '## Optional: inboxes, relay and outbox-only',
+  '',
+  `Their steps appear in this plan once you begin, with ${command('migration inbox --commit')} or ${command('relay --commit')}.`,
+];
+
+/** Whether the optional half is begun, or is not optional because recovery does not cover a handler. */
+function isSecondHalfDue(facts: ProjectFacts): boolean {
+  const isBegun = ({ config, inbox, hasRelay, connectorTypes }: ServiceFacts): boolean =>
+    inbox.hasCode || hasRelay || connectorTypes !== undefined || cutOverOf(facts, config.name) !== null;
+  return (
+    facts.handlers.length === 0 ||
+    facts.subscriberArgs.length > 0 ||
+    facts.services.some(isBegun) ||
+    facts.handlers.some((handler) => handler.stage !== 'legacy' && !isProtected(handler, facts))
+  );
 }
 
 function section(key: string, title: string): Block {
@@ -85,13 +104,17 @@ const summary: Block = {
 
 function serviceBlock(service: ServiceFacts, facts: ProjectFacts): Block {
   const { name } = service.config;
+  const firstHalf = [
+    `### Service ${code(name)}`,
+    '',
+    ...(service.handlers.length > 0 ? tableItems('outbox', service) : []),
+    ...recoveryItems(service),
+  ];
   return {
     key: `service ${plain(name)}`,
+    folded: service.handlers.length > 0 ? firstHalf : [],
     lines: [
-      `### Service ${code(name)}`,
-      '',
-      ...(service.handlers.length > 0 ? tableItems('outbox', service) : []),
-      ...recoveryItems(service),
+      ...firstHalf,
       ...(service.subscribers.length > 0 ? tableItems('inbox', service) : []),
       ...(service.handlers.length > 0 ? relayItems(service, facts) : []),
     ],
@@ -183,29 +206,28 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
   const protection = handler.protection ?? weakestOf(handler.findings.map((each) => rewriteOf(each).protection));
   const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
-  return {
-    key,
-    lines: [
-      `### ${code(handler.name)}`,
-      '',
-      about.join(' · '),
-      '',
-      ...rewriteLines(handler, 'dual-publish', {
-        verdict: first,
-        questions,
-        gates: gatesFor('dual-publish', handler, facts),
-      }),
-      ...rewriteLines(handler, 'outbox-only', {
-        verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
-        gates: gatesFor('outbox-only', handler, facts),
-        isLater: first !== null,
-        flags: gateFlags(facts),
-      }),
-      ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
-      ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.`]),
-      ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
-    ],
-  };
+  const outboxOnly = rewriteLines(handler, 'outbox-only', {
+    verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
+    gates: gatesFor('outbox-only', handler, facts),
+    isLater: first !== null,
+    flags: gateFlags(facts),
+  });
+  const around = (secondHalf: readonly Line[]): readonly Line[] => [
+    `### ${code(handler.name)}`,
+    '',
+    about.join(' · '),
+    '',
+    ...rewriteLines(handler, 'dual-publish', {
+      verdict: first,
+      questions,
+      gates: gatesFor('dual-publish', handler, facts),
+    }),
+    ...secondHalf,
+    ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
+    ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.`]),
+    ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
+  ];
+  return { key, lines: around(outboxOnly), folded: around([]) };
 }
 
 /** The first thing that stands against a rewrite besides the missing table, which has a line of its own. */

@@ -16,6 +16,8 @@ export interface Block {
   /** Unique in the document. */
   readonly key: string;
   readonly lines: readonly Line[];
+  /** Takes the place of `lines`, unless people have ticked or annotated a line that it lacks. If it is empty, the block is left out. */
+  readonly folded?: readonly Line[];
 }
 
 type Segment =
@@ -29,11 +31,12 @@ const beginPattern = /^<!-- outboxify:begin (.+) -->$/;
 /** The document with these blocks. What people wrote stays: text outside blocks, lines that begin with `>`, ticks on lines without a known state. */
 export function mergeDocument(
   existing: string | null,
-  blocks: readonly Block[],
+  given: readonly Block[],
   { title, file }: { readonly title: string; readonly file: string },
 ): string {
+  const segments = existing === null ? [] : withCurrentKeys(parse(existing.replaceAll('\r\n', '\n'), file), given);
+  const blocks = given.flatMap((block) => fold(block, segments));
   if (existing === null) return `# ${title}\n\n${blocks.map((block) => toText(renderBlock(block, []))).join('\n')}`;
-  const segments = parse(existing.replaceAll('\r\n', '\n'), file);
   const kept = keepAll(segments, blocks);
   const merged = withNew(
     kept,
@@ -41,6 +44,42 @@ export function mergeDocument(
     new Set(segments.flatMap((segment) => (segment.kind === 'block' ? [segment.key] : []))),
   );
   return withLineEndsOf(existing, merged.flatMap(({ lines }) => lines).join('\n'));
+}
+
+/** A key can hold words that have been changed since. */
+function withCurrentKeys(segments: readonly Segment[], blocks: readonly Block[]): readonly Segment[] {
+  const present = new Set(segments.flatMap((segment) => (segment.kind === 'block' ? segment.key : [])));
+  const added = new Map(blocks.filter(({ key }) => !present.has(key)).map(({ key }) => [identity(key), key]));
+  const wanted = new Set(blocks.map(({ key }) => key));
+  return segments.map((segment) =>
+    segment.kind === 'text' || wanted.has(segment.key)
+      ? segment
+      : { ...segment, key: added.get(identity(segment.key)) ?? segment.key },
+  );
+}
+
+function fold(block: Block, segments: readonly Segment[]): readonly Block[] {
+  const { key, lines, folded } = block;
+  if (folded === undefined) return [block];
+  const identify = (line: Line): string => identity(typeof line === 'string' ? line : line.text);
+  const shown = new Set(folded.map(identify));
+  const hidden = lines.filter((line) => !shown.has(identify(line)));
+  const isAmong = (line: string, among: readonly Line[]): boolean => among.map(identify).includes(identity(line));
+  const byHand = hidden.filter((line) => typeof line !== 'string' && line.done === null);
+  const before = segments.find((segment) => segment.kind === 'block' && segment.key === key)?.lines ?? [];
+  const isMarked = before
+    .filter((line) => line.trim() !== '')
+    .some((line, index, all) =>
+      isNote(line)
+        ? folded.length === 0 || isAmong(all[index - 1] ?? '', hidden)
+        : isTicked(line) && isAmong(line, byHand),
+    );
+  if (isMarked) return [block];
+  return folded.length === 0 ? [] : [{ key, lines: folded }];
+}
+
+function isTicked(line: string): boolean {
+  return /^- \[x\] /i.test(line);
 }
 
 function toText(lines: readonly string[]): string {
@@ -145,7 +184,7 @@ function withNew(
 }
 
 function renderBlock({ key, lines }: Block, before: readonly string[]): string[] {
-  const ticked = new Set(before.filter((line) => /^- \[x\] /i.test(line)).map(identity));
+  const ticked = new Set(before.filter(isTicked).map(identity));
   const rendered = lines.map((line) =>
     typeof line === 'string' ? line : `- [${(line.done ?? ticked.has(identity(line.text))) ? 'x' : ' '}] ${line.text}`,
   );

@@ -1,5 +1,6 @@
 import type { ServiceConfig } from '../core/config.js';
 import {
+  busLabel,
   findEventName,
   isForOutbox,
   isMail,
@@ -89,7 +90,7 @@ export function subscribersOfStored(handlers: readonly HandlerState[], service: 
 /** Name of the event that a finding is about, as its subscribers and the outbox know it. Failing that, where it goes. */
 export function eventOf({ publish }: Finding): string {
   const { exchange } = publish.route;
-  return findEventName(publish) ?? (exchange ? `a message to ${exchange}` : `a message through ${publish.bus}`);
+  return findEventName(publish) ?? (exchange ? `a message to ${exchange}` : `a message through ${busLabel(publish)}`);
 }
 
 /** Whether bindings of the broker decide who gets the event. */

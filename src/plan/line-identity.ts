@@ -16,6 +16,7 @@ const rewordings: readonly (readonly [before: string, now: string])[] = [
     'if it receives this event (the code does not show that)',
   ],
   [' gets this event, which the code does not tell', ' receives this event (the code does not show that)'],
+  ['a message through bullmq', 'a message through bull'],
   [' · unknown · ', ' · http · '],
 ];
 

@@ -74,8 +74,9 @@ function isSame(a: BaselineEntry, b: BaselineEntry): boolean {
   return a.file === b.file && a.handler === b.handler && isSameEvent(a, b);
 }
 
-/** Baselines up to 0.3.0 have one text for all events whose name the code does not tell. */
+/** Baselines up to 0.3.0 have one text for all events whose name the code does not tell, and later ones call Bull `bullmq`. */
 function isSameEvent(known: BaselineEntry, { event }: BaselineEntry): boolean {
+  if (known.event === 'a message through bullmq' && event === 'a message through bull') return true;
   return known.event === event || (known.event === 'an event without a name' && event.startsWith('a message '));
 }
 

@@ -1,4 +1,4 @@
-import { OUTBOX, type Finding } from '../core/finding.js';
+import { busLabel, OUTBOX, type Finding } from '../core/finding.js';
 import type { Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
 import { findingRules, type RuleText } from './rules.js';
@@ -50,12 +50,12 @@ export function findingSentence({ kind, handler, publish, writes, stage, protect
   if (protection === 'gap')
     return `${handler.name} commits ${state} before it stores ${event} in the outbox: a crash between the two loses the event.`;
   if (stage === 'dual-publish')
-    return `${handler.name} stores ${event} in the outbox and still publishes it itself (${publish.bus}).`;
+    return `${handler.name} stores ${event} in the outbox and still publishes it itself (${busLabel(publish)}).`;
   if (publish.bus === OUTBOX)
     return `${handler.name} stores an event in ${event} outside of the transaction that writes ${state}: ${kind === 'lost-event' ? 'a crash between the two loses the event' : 'a rollback leaves an event without its state'}.`;
   if (kind === 'lost-event')
-    return `${handler.name} commits ${state} and then publishes ${event} (${publish.bus}): a crash between the two loses the event.`;
-  return `${handler.name} publishes ${event} (${publish.bus}) before ${state} is committed: a rollback leaves an event without its state.`;
+    return `${handler.name} commits ${state} and then publishes ${event} (${busLabel(publish)}): a crash between the two loses the event.`;
+  return `${handler.name} publishes ${event} (${busLabel(publish)}) before ${state} is committed: a rollback leaves an event without its state.`;
 }
 
 /** Where formats that require a location show a problem that has no file, such as one in a live table. */

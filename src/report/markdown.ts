@@ -1,4 +1,4 @@
-import type { Finding } from '../core/finding.js';
+import { busLabel, type Finding } from '../core/finding.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { ScanResult } from '../core/report.js';
 import { findingSentence } from './annotation.js';
@@ -16,9 +16,9 @@ export function renderMarkdown(result: ScanResult): string {
   for (const [file, findings] of byFile(served)) parts.push(`## ${code(file)}`, ...findings.map(findingText));
   if (oneOffs.length > 0) parts.push(`## ${ONE_OFF_TITLE}`, ...oneOffs.map(findingText));
   if (result.safe.length > 0) {
-    const rows = result.safe.map(({ file, line, bus, reason, heuristic }) => [
+    const rows = result.safe.map(({ file, line, bus, library = bus, reason, heuristic }) => [
       code(`${file}:${line}`),
-      code(bus),
+      code(library),
       `${code(reason)} ${describeSafe({ reason, heuristic })}`,
     ]);
     parts.push('## Safe publishes', table(['where', 'bus', 'reason'], rows));
@@ -67,7 +67,7 @@ function findingText(finding: Finding): string {
   );
   return [
     `### ${code(handler.name)}`,
-    `${code(kind)}, ${code(publish.bus)}, ${publish.destination === null ? 'destination unknown' : code(publish.destination)}, ${confidence} confidence, id ${code(id)}`,
+    `${code(kind)}, ${code(busLabel(publish))}, ${publish.destination === null ? 'destination unknown' : code(publish.destination)}, ${confidence} confidence, id ${code(id)}`,
     escapeText(findingSentence(finding)),
     steps.join('\n'),
   ]

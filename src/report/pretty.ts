@@ -1,4 +1,4 @@
-import { isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
+import { busLabel, isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
 import { shellWord } from '../core/invocation.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Place, Span } from '../core/place.js';
@@ -19,8 +19,6 @@ export interface PrettyOptions {
   readonly urlOf?: (place: Place) => string;
   /** Whether to name the command that rewrites a finding's handler. Missing: no command is named. */
   readonly hasCodemod?: (finding: Finding) => boolean;
-  /** Returns the name to print for the id of a bus. Missing: the id is printed. */
-  readonly busName?: (bus: string) => string;
   /** The line that says what to do next. */
   readonly next?: string | null;
   /** Columns of the terminal. */
@@ -101,7 +99,7 @@ function behindOneCall(findings: readonly Finding[]): readonly Group[] {
 }
 
 function findingBlock([finding, ...others]: Group, layout: Layout): string {
-  const { style, codeWidth, busName = String } = layout;
+  const { style, codeWidth } = layout;
   const body = toRows(finding, layout.read).map(({ place, code, role, text }) => {
     const remark = role === 'crash' ? style.red(`✗  ${text}`) : role === 'kept' ? style.green(`✓  ${text}`) : text;
     return `   ${style.dim(lineNumber(place, layout))} ${style.dim('│')} ${pad(cut(code, codeWidth), codeWidth)}  ${remark}`;
@@ -111,7 +109,7 @@ function findingBlock([finding, ...others]: Group, layout: Layout): string {
       ? []
       : [
           style.dim(
-            `    and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${[...new Set(others.map(({ publish }) => printable(busName(publish.bus))))].join(', ')}`,
+            `    and ${count(others.length, 'more publish', 'more publishes')} behind the same call, by ${[...new Set(others.map(({ publish }) => printable(busLabel(publish))))].join(', ')}`,
           ),
         ];
   return [headLine(finding, layout), ...body, ...more, ...(layout.hasCodemod ? [nextLine(finding, layout)] : [])].join(
@@ -126,14 +124,14 @@ function lineNumber(place: Place | null, { lineWidth, urlOf }: Layout): string {
 
 function headLine(
   { handler, kind, severity, confidence, publish, stage, protection }: Finding,
-  { style, codeWidth, lineWidth, busName = String }: Layout,
+  { style, codeWidth, lineWidth }: Layout,
 ): string {
   const column = codeWidth + lineWidth + 8;
   const color = severity === 'error' ? style.red : style.yellow;
   const label = stage === 'legacy' ? color(kind) : style.green(stage);
   const facts = [
     ...(protection === undefined ? [] : [protection]),
-    printable(busName(publish.bus)),
+    printable(busLabel(publish)),
     printable(publish.destination ?? 'destination unknown'),
     ...(confidence === 'high' ? [] : [`${confidence} confidence`]),
   ];

@@ -10,7 +10,7 @@ import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from './e
 import { dualPublishScope } from './typescript/quiet/quiet-scope.js';
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
-import { formatChanges, formatNewChanges } from '../editing/format.js';
+import { formatChanges, formatNewChanges, lintChanges } from '../editing/format.js';
 import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
 import { verifyPhp } from './php/verify.js';
 import { hasTests, noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
@@ -186,10 +186,33 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
   const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
   const isOfPhp = isPhp(step.subject.file);
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
-  const changes = isOfPhp
+  const formatted = isOfPhp
     ? plain.map((change) => breakLongPhpLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
     : await format(input.workspace, plain);
-  const verification = (isOfPhp ? verifyPhp : verifyTypescript)({
+  const linted = await lintChanges(input.workspace, formatted);
+  const first = checkChanges(input, step, linted);
+  // A fix of ESLint can break what compiled, and must not cost the rewrite.
+  const isRetried = first.reasons.length > 0 && linted !== formatted;
+  const { changes, reasons, typesChecked } = isRetried ? checkChanges(input, step, formatted) : first;
+  if (reasons.length > 0) return { changes: [], reasons, codemod, followUps: [], typesChecked };
+  return {
+    changes,
+    reasons: [],
+    codemod,
+    answers: result.answers ?? {},
+    protection: result.protection,
+    protections: result.protections,
+    followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn)],
+    typesChecked,
+  };
+}
+
+function checkChanges(
+  input: RewriteInput,
+  step: Step,
+  changes: readonly Change[],
+): Pick<Prepared, 'changes' | 'reasons' | 'typesChecked'> {
+  const { problems, analysis, typesChecked } = (isPhp(step.subject.file) ? verifyPhp : verifyTypescript)({
     workspace: input.workspace,
     config: input.config,
     before: input.analysis,
@@ -199,21 +222,10 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
     onProgress: input.onProgress,
   });
   const reasons =
-    verification.problems.length > 0 || verification.analysis === null
-      ? verification.problems
-      : secondRun(step.again(verification.analysis, changed(input.workspace, changes)));
-  if (reasons.length > 0)
-    return { changes: [], reasons, codemod, followUps: [], typesChecked: verification.typesChecked };
-  return {
-    changes,
-    reasons: [],
-    codemod,
-    answers: result.answers ?? {},
-    protection: result.protection,
-    protections: result.protections,
-    followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn)],
-    typesChecked: verification.typesChecked,
-  };
+    problems.length > 0 || analysis === null
+      ? problems
+      : secondRun(step.again(analysis, changed(input.workspace, changes)));
+  return { changes, reasons, typesChecked };
 }
 
 async function format(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {

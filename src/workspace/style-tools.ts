@@ -8,7 +8,7 @@ const scripts = ['js', 'cjs', 'mjs', 'ts', 'cts', 'mts'];
 
 export const prettierCodeConfigs = scripts.flatMap((end) => [`.prettierrc.${end}`, `prettier.config.${end}`]);
 export const prettierDataConfigs = ['', '.json', '.yaml', '.yml', '.json5', '.toml'].map((end) => `.prettierrc${end}`);
-const flatConfigs = scripts.map((end) => `eslint.config.${end}`);
+export const flatConfigs = scripts.map((end) => `eslint.config.${end}`);
 const eslintrcs = ['', '.js', '.cjs', '.json', '.yaml', '.yml'].map((end) => `.eslintrc${end}`);
 
 /** Returns the first of these files that a folder has. */
@@ -17,7 +17,7 @@ export function findIn(workspace: Reader, folder: string, names: readonly string
   return names.map((name) => prefix + name).find((file) => workspace.read(file) !== null) ?? null;
 }
 
-function dependsOn({ dependencies, devDependencies }: JsonObject, name: string): boolean {
+export function dependsOn({ dependencies, devDependencies }: JsonObject, name: string): boolean {
   return (toObject(devDependencies)[name] ?? toObject(dependencies)[name]) !== undefined;
 }
 
@@ -40,6 +40,19 @@ export function findBiomeConfig(workspace: Reader, file: string): string | null 
     if (config !== null) return config;
   }
   return null;
+}
+
+/** Returns the folder in which the project runs ESLint for a file: that of its flat configuration, or the package of its eslintrc. */
+export function findEslintFolder(workspace: Reader, file: string): string | null {
+  const folders = foldersUp(joinPath(file, '..'));
+  const has = (folder: string, names: readonly string[]): boolean => findIn(workspace, folder, names) !== null;
+  const nearest = folders.findIndex(
+    (folder) =>
+      has(folder, [...flatConfigs, ...eslintrcs]) || manifestIn(workspace, folder)['eslintConfig'] !== undefined,
+  );
+  return nearest === -1
+    ? null
+    : (folders.slice(nearest).find((each) => has(each, [...flatConfigs, 'package.json'])) ?? null);
 }
 
 /** How ESLint is set up for a file: by `eslint.config.*`, by `.eslintrc*`, or inside a preset's own command. */

@@ -29,16 +29,19 @@ describe('plan', () => {
     expect(before).toContain(
       '- [ ] dual-publish: `npx --no-install outboxify rewrite OrderService.place --to dual-publish --commit`\n  Waiting for: outbox table.',
     );
-    expect(before).toContain(
-      '- [ ] inbox of `MailController.onPlaced`: `npx --no-install outboxify inbox MailController.onPlaced --commit`',
-    );
+    const optional = /^- \[.\] (?:inbox|relay|cut-over|outbox-only|subscribers)/m;
+    expect(before).not.toMatch(optional);
     expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is up to date: 0 of/);
     expect(read(root, 'OUTBOX-MIGRATION.md')).toBe(before);
     writeFileSync(path.join(root, 'OUTBOX-MIGRATION.md'), `${before}\nAsk Kim about the broker.\n`);
     await run(root, ['migration', 'outbox', '--write']);
     await run(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
     await run(root, ['plan']);
+    // Recovery does not cover this handler, so the second half is due.
     const after = read(root, 'OUTBOX-MIGRATION.md');
+    expect(after).toContain(
+      '- [ ] inbox of `MailController.onPlaced`: `npx --no-install outboxify inbox MailController.onPlaced --commit`',
+    );
     expect(after).toContain('- [x] outbox table:');
     expect(after).toContain('- [x] dual-publish: `npx --no-install outboxify rewrite OrderService.place');
     expect(after).toContain(
@@ -67,6 +70,35 @@ describe('plan', () => {
     expect(updated).toMatch(/^# Outbox migration\n\n<!-- outboxify:begin overview -->/);
     expect(updated).not.toContain('`npx outboxify');
     expect(await run(root, ['plan'])).toMatch(/^OUTBOX-MIGRATION\.md is up to date/);
+  });
+
+  test('calls Bull by its name, and accepts the plan and the baseline that called it bullmq', async () => {
+    const root = temporaryProject({
+      'package.json': JSON.stringify({ name: 'hives', dependencies: { bull: '4', bullmq: '5', pg: '8' } }),
+      'src/hives.ts': `import Queue from 'bull';
+import { Pool } from 'pg';
+const pool = new Pool();
+export async function seal(queue: Queue.Queue, job: object) {
+  await pool.query('DELETE FROM hives');
+  await queue.add(job);
+}
+`,
+    });
+    await run(root, ['plan']);
+    await run(root, ['check', '--update-baseline']);
+    const plan = read(root, 'OUTBOX-MIGRATION.md');
+    const report = await run(root, ['scan', '--format', 'markdown'], 1);
+    expect(plan).toContain('`a message through bull`');
+    expect(plan + report).not.toContain('bullmq');
+    expect(JSON.parse(await run(root, ['scan', '--format', 'json'], 1)).findings[0].publish.bus).toBe('bullmq');
+    const step = '- [x] subscribers outside this repository ignore duplicates *(by hand)*';
+    const earlier = `<!-- outboxify:begin event a message through bullmq -->\n${step}\n<!-- outboxify:end -->\n`;
+    writeFileSync(path.join(root, 'OUTBOX-MIGRATION.md'), plan + earlier);
+    await run(root, ['plan']);
+    expect(read(root, 'OUTBOX-MIGRATION.md')).toContain(step);
+    const baseline = '.outboxify/baseline.json';
+    writeFileSync(path.join(root, baseline), read(root, baseline).replace('through bull', 'through bullmq'));
+    await run(root, ['check']);
   });
 
   test('labels the routes of Express as http', async () => {
@@ -138,6 +170,7 @@ export async function book() {
 `,
       );
     const root = temporaryProject({ ...project, 'src/order.service.ts': pausing, 'src/mail.controller.ts': own });
+    await run(root, ['migration', 'inbox', '--write']);
     await run(root, ['plan']);
     const plan = read(root, 'OUTBOX-MIGRATION.md');
     expect(plan).toMatch(

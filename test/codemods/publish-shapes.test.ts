@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
 import { closedProject, kafka, nest, nestHead, nestPackages, project, script } from './publish-kit.js';
+import { findMissingClients } from '../../src/generate/relay/missing-clients.js';
+import { routesIn } from '../../src/scaffold/node/captured-routes.js';
+import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
 // What the generated code does at run time is in test/services/publish-shapes.test.ts.
 
@@ -129,8 +132,8 @@ exports.move = () => { exports.moving = process.env.TOPIC; };`,
   expect(read('src/loans.js')).toContain('events: [bookLostRoute, bookFoundRoute]');
 });
 
-test('a client is followed through constructors, and asked for where that fails', async () => {
-  const { obstacles, rewrite, read, run } = await closedProject(
+test('a client is followed through constructors, and left to recovery where that fails', async () => {
+  const { obstacles, rewrite, read } = await closedProject(
     {
       ...nest(
         "private north: North, private south: South, private some: Desk, private kept: Kept, private late: Late, @Inject('OWN') private own: ClientProxy",
@@ -165,14 +168,50 @@ abstract class Ground extends Desk { constructor(given: ClientProxy) { super(0, 
     },
     nestPackages,
   );
-  expect(await obstacles()).toMatchObject({ either: 'client-unknown', unknown: 'client' });
+  expect(await obstacles()).toMatchObject({ either: 'client-unknown' });
   for (const name of ['north1', 'south1', 'made', 'field']) await rewrite(`Loans.${name}`);
   const tokens = ['n', 's', 'm', 'k'].map((stem) => /client: '(\w+)'/.exec(read(`src/outbox/routes/${stem}.ts`))?.[1]);
   expect(tokens).toEqual(['NORTH', 'SOUTH', 'OWN', 'KEPT']);
-  const { questions } = await run('rewrite', 'Loans.unknown', '--to', 'dual-publish');
-  await rewrite('Loans.unknown', '--answer', `${questions[0].id}=by-hand`);
-  expect(read('src/outbox/routes/u.ts')).toMatch(/findClient: \(\) => \{\s+throw new Error\('Fill in/);
+  await rewrite('Loans.unknown');
+  expect(read('src/outbox/routes/u.ts')).not.toMatch(/findClient:|throw /);
+  const offered = /recoverWith\(('nest:this-proxy-of[^']*')/.exec(read('src/desks.ts'))?.[1];
+  expect(read('src/outbox/routes/u.ts')).toContain(`client: ${offered}`);
   expect(read('src/outbox/index.ts')).not.toContain("routes/u'");
+  const [file, text] = ['src/outbox/routes/u.ts', read('src/outbox/routes/u.ts')];
+  const warnings = findMissingClients(memoryWorkspace({ [file]: text }), routesIn(file, text));
+  expect(JSON.stringify(warnings)).toMatch(/routes\/u\.ts', add 'findClient.*this\.proxy of src\/desks\.ts/);
+});
+
+test('a client in a private static field is handed to recovery from inside its class', async () => {
+  const { rewrite, read } = await closedProject(
+    {
+      'src/loans.js': `const { Queue } = require('bullmq');
+const knex = require('knex')({ client: 'pg' });
+class Reminders {
+  static #queue = new Queue('reminders');
+
+  static async put(id) {
+    await this.#queue.add('due', { id });
+  }
+}
+exports.lend = async function lend(id) {
+  await knex('loans').insert({ id });
+  await Reminders.put(id);
+};
+`,
+    },
+    ['bullmq'],
+  );
+  await rewrite('lend');
+  const offered: unknown[] = [];
+  class Queue {}
+  const outbox = {
+    joinPool: (pool: unknown) => pool,
+    recoverWith: (_: string, open: (send: unknown) => void) => open((client: unknown) => offered.push(client)),
+  };
+  const modules: Record<string, unknown> = { bullmq: { Queue }, knex: () => ({}) };
+  new Function('require', 'exports', read('src/loans.js'))((name: string) => modules[name] ?? outbox, {});
+  expect(offered).toEqual([expect.any(Queue)]);
 });
 
 test('both versions of the AWS SDK are captured, also with the input or the command in a variable', async () => {

@@ -1,8 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import js from '@eslint/js';
-import { ESLint } from 'eslint';
+import { ESLint, loadESLint } from 'eslint';
 import { format } from 'prettier';
 import tseslint from 'typescript-eslint';
 import { beforeAll, describe, expect, it } from 'vitest';
@@ -132,6 +133,55 @@ describe('a rewrite', () => {
     ]);
     const recorded = (): string => readFileSync(path.join(cwd, 'app/outbox/.generated.json'), 'utf8');
     expect(recorded()).toContain('"runtime/buses/amqplib.js"');
+  });
+});
+
+describe("the project's ESLint and knip", () => {
+  const rules = `{ 'object-curly-spacing': [2, 'never'], 'prefer-const': 2, 'sort-keys': 0 }`;
+  const configs = {
+    'eslint.config.js': `module.exports = [{ rules: ${rules} }];\n`,
+    '.eslintrc.js': `module.exports = { root: true, parserOptions: { ecmaVersion: 2022 }, rules: ${rules} };\n`,
+  };
+
+  it.each(Object.entries(configs))('%s fixes only the new lines, and undo takes them back', async (name, config) => {
+    const cwd = parcelsService({ [name]: config }, ['eslint']);
+    const file = path.join(cwd, 'app/index.js');
+    const Linter = await loadESLint({ useFlatConfig: name === 'eslint.config.js' });
+    const problems = async (): Promise<readonly string[]> =>
+      (await new Linter({ cwd }).lintFiles('app')).flatMap(({ messages, source }) =>
+        messages.map(({ line }) => source?.split('\n')[line - 1]?.trim() ?? ''),
+      );
+    const own = await problems();
+    await runAll(cwd, 'migration outbox --write');
+    const before = readFileSync(file, 'utf8');
+    await runAll(cwd, 'rewrite pack --to dual-publish --write');
+    expect((await problems()).filter((line) => !own.includes(line))).toEqual([]);
+    expect(readFileSync(file, 'utf8')).toContain("await knex('parcels').insert({ id });");
+    expect(await new Linter({ cwd }).isPathIgnored('app/outbox/runtime/scope.js')).toBe(true);
+    await runAll(cwd, 'rewrite pack --undo --to dual-publish --write');
+    expect(readFileSync(file, 'utf8')).toBe(before);
+  });
+
+  it('a broken ESLint stops nothing, and knip finds nothing in the outbox', async () => {
+    const knip = "export default {\n  project: ['app/**/*.js'],\n  include: ['files', 'exports'],\n};\n";
+    const cwd = parcelsService(
+      { 'eslint.config.js': 'throw new Error();\n', 'knip.ts': knip.replace('{', '{ eslint: false, knex: false,') },
+      ['eslint'],
+    );
+    await runAll(cwd, 'migration outbox --write');
+    const program = fileURLToPath(new URL('../../node_modules/knip/bin/knip.js', import.meta.url));
+    const { status, stdout } = spawnSync(process.execPath, [program], { cwd, encoding: 'utf8' });
+    expect({ status, stdout }).toMatchObject({ status: 0, stdout: '' });
+  });
+
+  it('a package that only the lock file has is declared', async () => {
+    const cwd = parcelsService({
+      'package.json': JSON.stringify({ name: 'parcels', dependencies: { '@nestjs/typeorm': '^10.0.0', pg: '^8.0.0' } }),
+      'package-lock.json': JSON.stringify({ packages: { 'node_modules/typeorm': { version: '0.3.20' } } }),
+      'app/index.js': "const { DataSource } = require('typeorm');\nnew DataSource({ type: 'postgres' });\n",
+    });
+    await runAll(cwd, 'migration outbox --write');
+    expect(JSON.parse(readFileSync(path.join(cwd, 'package.json'), 'utf8')).dependencies.typeorm).toBe('^0.3.20');
   });
 });
 

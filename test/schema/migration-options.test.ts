@@ -387,3 +387,21 @@ describe('options that are refused', () => {
     expect(outcome.reasons[0]?.message).toContain(says);
   });
 });
+
+describe("the ORM's schema", () => {
+  const source = (schema: string): string => `new DataSource({ type: 'postgres', schema: ${schema} });`;
+  it.each([
+    ['typeorm', source("process.env.SCHEMA ?? 'apiary'"), 'apiary'],
+    ['typeorm', source('process.env.SCHEMA'), 'public'],
+    ['sequelize', "new Sequelize(url, { dialect: 'postgres', define: { schema: 'apiary' } });", 'apiary'],
+    ['knex', "knex({ client: 'pg', searchPath: ['apiary', 'public'] });", 'apiary'],
+    ['knex', "knex({ client: 'pg' }); route({ url: '/', schema: 'hive' });", ''],
+  ])('is followed for %s: %s', async (orm, code, schema) => {
+    const { read, text } = await migration(
+      project([orm, 'pg'], { 'src/database.ts': code, 'tsconfig.json': '{}' }),
+      {},
+    );
+    expect(read('src/outbox/runtime-settings.ts')).toContain(`schema: '${schema}'`);
+    expect(/CREATE TABLE (?:IF NOT EXISTS )?(?:"(\w+)"\.)?"outbox"/.exec(text)?.[1] ?? '').toBe(schema);
+  });
+});

@@ -33,6 +33,8 @@ interface Variant {
   readonly inbox: string;
   readonly twoColumns: boolean;
   readonly design?: TableDesign;
+  /** Only the data source names the schema. */
+  readonly isSchemaOfOrm?: boolean;
   /** Package of TypeORM: the current 0.3, or 1. */
   readonly typeorm: 'typeorm' | 'typeorm-1';
 }
@@ -76,6 +78,15 @@ const variants: readonly Variant[] = [
       outboxIndex: 'outbox_waiting',
       inboxKey: 'inbox_seen',
     },
+  },
+  {
+    name: 'schema of the ORM',
+    schema: 'apiary',
+    isSchemaOfOrm: true,
+    outbox: 'outbox',
+    inbox: 'inbox',
+    twoColumns: false,
+    typeorm: 'typeorm',
   },
   ...repetitions<Variant>({
     name: 'TypeORM 1',
@@ -189,13 +200,16 @@ async function databaseOf({ name, schema }: Variant): Promise<string> {
   return url.href;
 }
 
-function projectFiles({ schema, outbox, inbox, design }: Variant): Record<string, string> {
+function projectFiles({ schema, outbox, inbox, design, isSchemaOfOrm = false }: Variant): Record<string, string> {
   return {
     'package.json': JSON.stringify({
       name: 'orders',
       dependencies: { typeorm: '^0.3.0', pg: '^8.0.0', '@nestjs/microservices': '^11.0.0' },
     }),
-    'outboxify.json': JSON.stringify({ schemaVersion: 1, tables: { outbox, inbox, schema, ...design } }),
+    'outboxify.json': JSON.stringify({
+      schemaVersion: 1,
+      tables: { outbox, inbox, ...(isSchemaOfOrm ? {} : { schema }), ...design },
+    }),
     'tsconfig.json': JSON.stringify({
       compilerOptions: {
         target: 'ES2022',
@@ -220,6 +234,7 @@ function projectFiles({ schema, outbox, inbox, design }: Variant): Record<string
       'export default new DataSource({',
       "  type: 'postgres',",
       '  url: process.env.DATABASE_URL,',
+      ...(isSchemaOfOrm ? [`  schema: '${schema}',`] : []),
       "  entities: [__dirname + '/**/*.entity.{ts,js}'],",
       "  migrations: [__dirname + '/migrations/*.{ts,js}'],",
       '});',

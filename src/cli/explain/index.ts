@@ -17,6 +17,7 @@ import { findSubject, unknownSubject, type Subject } from './subject.js';
 import { findingText, ruleText, safeText, subscriberText } from './text.js';
 import { findProof } from '../rewrite/proof.js';
 import { progressPrinter } from '../progress-line.js';
+import { withLibrary } from '../../workspace/bus-names.js';
 
 /** `outboxify explain <finding|handler|subscriber|rule>` */
 export async function runExplain(options: ExplainOptions): Promise<ExitCode> {
@@ -93,7 +94,11 @@ function printSubject(
     ),
     ...safe.map((publish) => safeText(publish, style)),
     ...subscribers.map((subscriber) =>
-      subscriberText(subscriber, subscriberSubject(subscriber, result.subscribers), style),
+      subscriberText(
+        withLibrary(context.workspace, subscriber),
+        subscriberSubject(subscriber, result.subscribers),
+        style,
+      ),
     ),
   ];
   context.out.print(parts.join('\n\n'));

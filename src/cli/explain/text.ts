@@ -1,4 +1,4 @@
-import type { Entry, Finding, SafePublish, Subscriber } from '../../core/finding.js';
+import { busLabel, type Entry, type Finding, type SafePublish, type Subscriber } from '../../core/finding.js';
 import { shellWord } from '../../core/invocation.js';
 import { observedLines, proofSentence } from '../../plan/proof-text.js';
 import type { ProofState } from '../../plan/proofs.js';
@@ -36,7 +36,7 @@ export function findingText(
   const { kind, handler, publish, id, confidence, stage } = finding;
   const rule = findingRules[kind];
   const head = [
-    `${style.bold(printable(handler.name))}  ${stage === 'legacy' ? style.red(kind) : style.green(stage)} · ${printable(publish.bus)} · ${printable(publish.destination ?? 'destination unknown')} · ${id}`,
+    `${style.bold(printable(handler.name))}  ${stage === 'legacy' ? style.red(kind) : style.green(stage)} · ${printable(busLabel(publish))} · ${printable(publish.destination ?? 'destination unknown')} · ${id}`,
     style.dim(`${printable(handler.file)}:${handler.line}, ${entryTexts[handler.entry]}, ${confidence} confidence`),
     '',
     printable(findingSentence(finding)),
@@ -70,11 +70,11 @@ export function ruleText(
 
 /** Why a publish is no finding. */
 export function safeText(
-  { file, line, bus, destination, reason, heuristic, handler }: SafePublish,
+  { file, line, bus, library = bus, destination, reason, heuristic, handler }: SafePublish,
   style: TextStyle,
 ): string {
   return [
-    `${style.bold(printable(handler?.name ?? file))}  ${style.green('safe')} · ${printable(bus)} · ${printable(destination ?? 'destination unknown')}`,
+    `${style.bold(printable(handler?.name ?? file))}  ${style.green('safe')} · ${printable(library)} · ${printable(destination ?? 'destination unknown')}`,
     style.dim(`${printable(file)}:${line}`),
     `${reason}: ${describeSafe({ reason, heuristic })}`,
     ...(heuristic === undefined
@@ -85,7 +85,7 @@ export function safeText(
 
 /** Whether a message that comes twice is processed twice. */
 export function subscriberText(
-  { file, line, name, bus, destination, inbox, writes }: Subscriber,
+  { file, line, name, bus, library = bus, destination, inbox, writes }: Subscriber & { readonly library?: string },
   subject: string,
   style: TextStyle,
 ): string {
@@ -94,7 +94,7 @@ export function subscriberText(
     ? `Without an inbox, a message that comes twice is processed twice. 'outboxify inbox ${shellWord(subject)} --write' gives it one.`
     : `It writes nothing that the scan can see, but a message that comes twice repeats its other effects. 'outboxify inbox ${shellWord(subject)}' asks what to do about that.`;
   return [
-    `${style.bold(title)}  subscriber · ${printable(bus)} · ${printable(destination ?? 'destination unknown')}`,
+    `${style.bold(title)}  subscriber · ${printable(library)} · ${printable(destination ?? 'destination unknown')}`,
     style.dim(`${printable(file)}:${line}`),
     inbox ? 'It has its inbox: a message that comes twice is processed once.' : withoutInbox,
   ].join('\n');

@@ -21,6 +21,7 @@ import { describeEdits, nextSteps, report } from './report.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 import { analyserOf } from '../analyse.js';
 import { planSetUp, type SetUp } from '../../generate/set-up/set-up.js';
+import { lintChanges } from '../../editing/format.js';
 
 /** `outboxify migration outbox|inbox`. The clock is a parameter: the time is part of the migration's name. */
 export async function runMigration(options: MigrationOptions, clock: () => number = Date.now): Promise<ExitCode> {
@@ -81,7 +82,7 @@ async function save(context: CommandContext, options: MigrationOptions, setUp: S
   });
   const toDo = [...(summary.toDo ?? []), ...[...compilerNotes, ...otherNotes].map(({ message }) => message)];
   const saved = await saveWithPackage(context, options, {
-    changes: await withExemptions(context, changes),
+    changes: await withExemptions(context, await lintChanges(context.workspace, changes)),
     description: withDeploySteps({ ...summary, toDo }, followUps),
     packings: dependency === null ? [] : [dependency],
     earlier,

@@ -1,5 +1,5 @@
 import { listSubjects, textsOf, type NoteKind } from '../../core/note.js';
-import { bearsCopies, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
+import { bearsCopies, busLabel, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { invocation, shellWord } from '../../core/invocation.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
@@ -27,7 +27,7 @@ export interface HandlerChange {
 
 /** Names a message by its bus where only the run time knows its name. */
 export function eventLabel({ publish }: Finding): string {
-  return findEventName(publish) ?? `its ${publish.bus} message`;
+  return findEventName(publish) ?? `its ${busLabel(publish)} message`;
 }
 
 const NEEDS_QUEUE =

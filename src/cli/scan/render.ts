@@ -21,14 +21,12 @@ export async function render({ result, analysis }: Scan, { format, context, urlO
       const { renderPretty } = await import('../../report/pretty.js');
       const { hasCodemod } = await import('../../rewrite/typescript/stacks/supported.js');
       const { nextFirstStep } = await import('../first-steps.js');
-      const { busName } = await import('../../workspace/bus-names.js');
       const hasConfig = context.config.services.length > 0 || context.workspace.read(configFileName) !== null;
       const { style, hasLinks } = context.out;
       return renderPretty(result, {
         style,
         read: (file) => context.workspace.read(file),
         hasCodemod,
-        busName: (bus) => busName(context.workspace, bus),
         next: adviseNext(await nextFirstStep(context, result.findings, { hasConfig }))[0] ?? null,
         urlOf: hasLinks ? urlOf : undefined,
         width: process.stdout.columns || undefined,

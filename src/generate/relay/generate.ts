@@ -42,6 +42,7 @@ import { readServiceRecovery } from './service-recovery.js';
 import { chooseTransports, findPeers } from './transports.js';
 import { dataLayerOf } from '../../workspace/typeorm-mongodb.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
+import { findMissingClients } from './missing-clients.js';
 
 /** What a relay is to be made for. */
 export interface Wanted extends UnitWishes {
@@ -216,6 +217,7 @@ export async function generateRelay(
           ],
     needsCutOver: !skipsCutOver,
     warnings: [
+      ...findMissingClients(workspace, plan.routeFiles),
       ...describeOrder(orderedKinds, isOrdered),
       ...findProducerOptions(workspace, service, extended ?? own ?? first),
     ],

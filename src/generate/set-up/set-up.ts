@@ -43,8 +43,9 @@ import type { Analyser, Project } from '../project.js';
 import { renderFlatTests } from '../update/legacy/flat-tests.js';
 import { keepAnswers, differing } from './answers.js';
 import { ownSchema, wouldRename, wouldMove } from './table-names.js';
-import type { Dialect } from '../../sql/tables.js';
+import type { Dialect, TableRole } from '../../sql/tables.js';
 import type { Finding } from '../../core/finding.js';
+import { planOrmSchema } from './orm-schema.js';
 
 export interface SetUpProject extends Project {
   readonly configFile: string;
@@ -118,8 +119,24 @@ async function planFor(
   const { form, database, isWritten } = wishes;
   const known = tablesOf(config, readGenerated(workspace, service));
   const asked = wishes.changedTables(service, known);
-  const tenants = planTenants(project, { ...service, database: database ?? service.database }, { ...known, ...asked });
-  const flagged = { ...asked, ...tenants.tables };
+  const onDatabase = { ...service, database: database ?? service.database };
+  const isThere = (role: TableRole): boolean =>
+    planMigration({
+      ...wishes,
+      workspace,
+      config,
+      service,
+      role,
+      database: database ?? null,
+      live: null,
+      isUpgrade: false,
+    }).isThere;
+  const ofOrm =
+    (asked.schema ?? known.schema) === null
+      ? planOrmSchema(project, onDatabase, () => isThere('outbox') || isThere('inbox'))
+      : { tables: {}, followUps: [] };
+  const tenants = planTenants(project, onDatabase, { ...known, ...asked, ...ofOrm.tables });
+  const flagged = { ...asked, ...ofOrm.tables, ...tenants.tables };
   const tables = { ...known, ...flagged };
   const live = await wishes.readLive?.(tables);
   const request: MigrationRequest = {
@@ -192,6 +209,7 @@ async function planFor(
     followUps: [
       ...(dependency?.advice === undefined ? [] : [{ code: 'dependency-added', message: dependency.advice }]),
       ...plan.followUps,
+      ...ofOrm.followUps,
       ...tenants.followUps,
       ...symfony.followUps,
       ...mysql.followUps,

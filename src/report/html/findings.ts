@@ -1,4 +1,4 @@
-import type { Finding } from '../../core/finding.js';
+import { busLabel, type Finding } from '../../core/finding.js';
 import { findingSentence } from '../annotation.js';
 import { count } from '../figures.js';
 import { commandBox, markup, type Markup } from './markup.js';
@@ -48,7 +48,7 @@ function cardHtml(card: FindingCard, linesOf: LinesOf): Markup {
     service,
     isOneOff(finding) ? 'one-off script' : '',
     event,
-    publish.bus,
+    busLabel(publish),
     `${confidence} confidence`,
     id,
   ].filter((fact) => fact !== '');

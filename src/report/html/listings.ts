@@ -20,9 +20,9 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
     listing(
       'Safe publishes',
       ['Location', 'Bus', 'Reason'],
-      safe.map(({ file, line, bus, reason, heuristic }) => [
+      safe.map(({ file, line, bus, library = bus, reason, heuristic }) => [
         `${file}:${line}`,
-        bus,
+        library,
         `${reason}: ${describeSafe({ reason, heuristic })}`,
       ]),
     ),

@@ -18,6 +18,7 @@ import { findScopes, traceScope, workOf } from './undo/other-scopes.js';
 import { writeOffers, type Offer } from './recovery/offer.js';
 import { planRecovery, type RouteToRecover } from './recovery/plan-recovery.js';
 import { clientName } from './recovery/ways.js';
+import { readHeldClient } from '../../scaffold/node/route-file.js';
 
 type Route = RouteToRecover['route'] & { readonly file: string; readonly destinations: readonly string[] };
 
@@ -101,6 +102,7 @@ function toRoute({ file, name, type, transport, connection, destinations }: Rout
     source && findIn(source, (node) => ts.isVariableDeclaration(node) && node.name.getText() === name);
   if (!declaration || type === null || transport === null) return [];
   const [client, findClient] = ['client', 'findClient'].map((field) => valueOf(declaration, field));
+  const heldClient = readHeldClient(declaration.getText());
   return [
     {
       file,
@@ -111,6 +113,7 @@ function toRoute({ file, name, type, transport, connection, destinations }: Rout
       ...(connection === undefined ? {} : { connection }),
       ...(client === undefined ? {} : { client: { text: client } }),
       ...(findClient === undefined ? {} : { findClient: { text: findClient, imports: [] } }),
+      ...(heldClient === undefined ? {} : { heldClient }),
     },
   ];
 }

@@ -10,6 +10,7 @@ import { extensionOf, outboxLanguage } from '../common/language.js';
 import { importSettings, specifierInLayout, withoutExtension } from './layout.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 import { layoutOf } from '../legacy/layouts.js';
+import { readHeldClient } from './route-file.js';
 
 /** Names that the entry is to export, and their file in the flat layout, without its extension. */
 export interface Exported {
@@ -110,8 +111,8 @@ export function exportedStems(workspace: Workspace, service: ServiceConfig): rea
 
 /**
  * A route that imports application code stays out of the entry: that code may import the entry, which would be a cycle.
- * So does one whose `findClient` throws until the team fills it in.
+ * So does one whose `findClient` the team may have to write.
  */
 export function canExportRoute(text: string): boolean {
-  return !/^import (?!type )|\brequire\(|\bthrow /m.test(text);
+  return !/^import (?!type )|\brequire\(|\bthrow /m.test(text) && readHeldClient(text) === undefined;
 }

@@ -39,11 +39,20 @@ export interface NewRoute {
     readonly import?: RouteImport;
   };
   readonly findClient?: ClientSource;
+  /** Names a client that only recovery can get at: `this.proxy of src/desks.ts`. The file gets it as a comment. */
+  readonly heldClient?: string;
+}
+
+const HELD_CLIENT = '// For a relay, add a `findClient` that returns';
+
+/** Returns the `heldClient` of a route file. */
+export function readHeldClient(text: string): string | undefined {
+  return /\/\/ (.+ of .+)/.exec(text.split(HELD_CLIENT)[1] ?? '')?.[1];
 }
 
 /** Returns `<outbox>/routes/<stem>`, in the project's language and style. */
 export function renderRouteFile(workspace: Workspace, service: ServiceConfig, route: NewRoute): NewFile {
-  const { name, stem, type, transport, destinations, connection, client, findClient } = route;
+  const { name, stem, type, transport, destinations, connection, client, findClient, heldClient } = route;
   const style = codeStyleOf(workspace, service);
   const folder = joinPath(service.outbox, 'routes');
   const imports = findClient?.imports ?? (client?.import === undefined ? [] : [client.import]);
@@ -60,6 +69,7 @@ export function renderRouteFile(workspace: Workspace, service: ServiceConfig, ro
     ...(findClient === undefined
       ? []
       : [`  findClient: (${/(?<![.\w])find\(/.test(findClient.text) ? 'find' : ''}) => ${findClient.text},`]),
+    ...(heldClient === undefined ? [] : [`  ${HELD_CLIENT}`, `  // ${heldClient}`]),
     '};',
     '',
   ];

@@ -77,7 +77,8 @@ export const notices: Readonly<Record<string, string>> = {
     'The pool comes from a shared package. Rebuild that package, and create the tables only once for each database.',
   'producer-option': "Your Kafka producer has an option that the relay's lacks. Add it in relay/publishers.",
   'publication-missing': 'PostgreSQL has no publication for the connector. Run outbox-connector.sql.',
-  'publisher-by-hand': "The relay's list of publishers could not be edited. Add the printed lines by hand.",
+  'publisher-by-hand':
+    "The relay's list of publishers could not be edited, or a route lacks its 'findClient'. Add what is printed by hand.",
   'publisher-missing': "A route has no publisher, so the relay does not start. Run 'outboxify relay --write'.",
   recovery: 'Says whether the service itself sends stored events whose send was not confirmed.',
   'recovery-in-workers':

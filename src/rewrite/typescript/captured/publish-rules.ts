@@ -1,4 +1,5 @@
 import { note } from '../../../core/note.js';
+import { busLabel } from '../../../core/finding.js';
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { isSameSpan, isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -117,8 +118,8 @@ export function checkFound({ steps, findings, verdict }: ScopeState): void {
       verdict.refuse(
         'no-codemod',
         publish.isCommand
-          ? `The call of '${publish.bus}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`
-          : `The publish to '${publish.bus}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
+          ? `The call of '${busLabel(publish)}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`
+          : `The publish to '${busLabel(publish)}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
       );
 }
 

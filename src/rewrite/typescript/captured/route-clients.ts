@@ -16,8 +16,11 @@ import { unwrapCapture } from './event-types.js';
 import { checkQueueBackend } from './queue-backend.js';
 import { resolveTopLevel } from '../trace/top-level.js';
 import { bullmqProQuestion, clientQuestion } from '../../engine/questions/messages.js';
+import { readRecovery } from '../../../scaffold/node/recovery.js';
+import { findHome } from '../recovery/offer.js';
+import { findRecipe } from '../recovery/recipe.js';
 
-export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'connection'>;
+export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'heldClient' | 'connection'>;
 
 /** Returns how the relay finds a client that it cannot make itself, or which of its own it has to use. */
 export function clientOf(state: PlanState, step: PublishStep): RouteClient {
@@ -75,7 +78,21 @@ function isLongLived(client: ts.Expression): boolean {
   return identifiersIn(unwrap(client)).every(isGlobal) && findIn(client, ts.isElementAccessExpression) === undefined;
 }
 
-function askForClient({ verdict }: PlanState, { call }: PublishStep, client: ts.Expression): RouteClient {
+/** Whether the service hands this client to recovery, and has no relay process that would have to find it. */
+function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): boolean {
+  const { workspace, service, recovery } = code.context;
+  const relay = readRecovery(workspace, service)?.relay;
+  if (recovery === 'none' || relay === undefined || relay === 'process') return false;
+  const recipe = findRecipe(code, steps, step);
+  return recipe !== null && findHome(recipe) !== null;
+}
+
+function askForClient(state: PlanState, step: PublishStep, client: ts.Expression): RouteClient {
+  const name = `${client
+    .getText()
+    .replace(/\s+/g, '')
+    .replace(/[^\w$.()]/g, '')} of ${fileOf(client).replace(/['\\\p{C}\p{Zl}\p{Zp}]/gu, '')}`;
+  if (isServedByRecovery(state, step)) return { heldClient: name };
   const owner = ts.findAncestor(client, ts.isClassLike)?.name?.text;
   const id = questionId(
     'client',
@@ -83,11 +100,7 @@ function askForClient({ verdict }: PlanState, { call }: PublishStep, client: ts.
     ...(owner === undefined ? [] : [owner]),
     client.getText().replace(/^this\./, ''),
   );
-  verdict.decide({ id, ...clientQuestion(describe(call), describe(client)) });
-  const name = `${client
-    .getText()
-    .replace(/\s+/g, '')
-    .replace(/[^\w$.()]/g, '')} of ${fileOf(client).replace(/['\\]/g, '')}`;
+  state.verdict.decide({ id, ...clientQuestion(describe(step.call), describe(client)) });
   return {
     findClient: { text: `{\n    throw new Error('Fill in findClient: it has to return ${name}.');\n  }`, imports: [] },
   };

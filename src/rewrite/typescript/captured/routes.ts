@@ -171,16 +171,17 @@ function fits(route: NewRoute, { file, content }: NewFile, text: string): boolea
     present.transport === route.transport &&
     present.connection === route.connection &&
     hasClient &&
+    (route.heldClient === undefined || text.includes(route.heldClient)) &&
     findSpecifiers(content).every((specifier) => text.includes(specifier)) &&
     (present.destinations.includes('*') || route.destinations.every((each) => present.destinations.includes(each)))
   );
 }
 
 /** Two files can give one name to different clients. */
-const textOf = oncePerObject(({ client, findClient, connection }: RouteClient): string => {
+const textOf = oncePerObject(({ client, findClient, heldClient, connection }: RouteClient): string => {
   const imports = findClient?.imports ?? (client?.import === undefined ? [] : [client.import]);
   return JSON.stringify([
-    (client ?? findClient)?.text,
+    (client ?? findClient)?.text ?? heldClient,
     imports.map((each) => ('file' in each ? each.file : each.package)),
     connection,
   ]);

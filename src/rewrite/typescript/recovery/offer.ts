@@ -21,7 +21,16 @@ export interface RecoveryEdits {
 type Statements = ts.SourceFile | ts.Block;
 
 /** `self` takes the place of `this`, for a static method or one of an object literal. */
-export type Home = ts.ClassLikeDeclaration | { readonly list: Statements; readonly self: string | null };
+export type Home =
+  | ts.ClassLikeDeclaration
+  | { readonly list: Statements; readonly self: string | null }
+  /** A class whose static members only its own code can read. */
+  | { readonly statics: ts.ClassLikeDeclaration; readonly self: string | null };
+
+function containerOf(home: Home): ts.Node {
+  if ('list' in home) return home.list;
+  return 'statics' in home ? home.statics : home;
+}
 
 /** Returns null if the recipe needs a `this` that has no name outside its method. */
 export function findHome({ fn, nodes, before, client, after }: Recipe): Home | null {
@@ -36,8 +45,13 @@ export function findHome({ fn, nodes, before, client, after }: Recipe): Home | n
   const self = owner === undefined ? null : nameOf(ts.isPropertyAssignment(owner) ? owner.parent : owner);
   const inClass = ts.findAncestor(fn, ts.isClassLike);
   const isHidden = inClass !== undefined && /\b(?:private|protected) static\b|\bstatic #/.test(inClass.getText());
-  if ((owner !== undefined && self === null) || (isHidden && (isStatic || text.includes(`${nameOf(inClass)}.`))))
-    return null;
+  if (owner !== undefined && self === null) return null;
+  if (isHidden && (isStatic || text.includes(`${nameOf(inClass)}.`))) {
+    // Each subclass may have a client of its own.
+    const isInherited = isStatic && /\bprotected static\b/.test(inClass.getText()) && isAbstract(inClass);
+    const isMember = inClass.members.some((each) => each === fn || each === fn.parent);
+    return isMember && !isInherited ? { statics: inClass, self } : null;
+  }
   const declarations = own
     .flatMap(identifiersIn)
     .flatMap((name) => findVariable(name, name.text) ?? [])
@@ -50,6 +64,10 @@ export function findHome({ fn, nodes, before, client, after }: Recipe): Home | n
   const list = ts.findAncestor(owner ?? fn.parent, holds) as Statements;
   const isVisible = declarations.every((each) => findVariable(list, each.name.getText()) === each);
   return isVisible ? { list, self } : null;
+}
+
+function isAbstract(owner: ts.ClassLikeDeclaration): boolean {
+  return (ts.getCombinedModifierFlags(owner) & ts.ModifierFlags.Abstract) !== 0;
 }
 
 function bindsThis(node: ts.Node): node is ts.Declaration {
@@ -66,7 +84,7 @@ function nameOf(owner: ts.Node): string | null {
 
 /** Whether the source constructs a class only in functions that take arguments, as those of requests do. */
 export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDeclaration {
-  if ('list' in home || home.name === undefined || decoratorsOf(home).length > 0) return false;
+  if ('self' in home || home.name === undefined || decoratorsOf(home).length > 0) return false;
   const name = home.name.text;
   const makers = findInSources(code, new RegExp(`new ${name.replaceAll('$', '\\$')}\\b`), ts.isNewExpression)
     .filter(({ expression }) => expression.getText() === name)
@@ -90,8 +108,8 @@ export function writeOffers(offers: readonly Offer[]): void {
   const byPlace = new Map<unknown, { readonly first: Offer; readonly calls: string[] }>();
   for (const offer of offers) {
     const { edits, name, recipe, home } = offer;
-    const container = 'list' in home ? home.list : home;
-    const call = renderCall(name, recipe, 'list' in home ? home.self : null, edits.set.open(fileOf(container)).style);
+    const container = containerOf(home);
+    const call = renderCall(name, recipe, 'self' in home ? home.self : null, edits.set.open(fileOf(container)).style);
     const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
     // An offer that waits for the client first serves a publisher that does not.
     const includes = (other: string): boolean =>
@@ -105,15 +123,16 @@ export function writeOffers(offers: readonly Offer[]): void {
         (bare(each.getText()) === bare(call) || includes(each.getText())),
     );
     if (isThere || !edits.isNew(container, call)) continue;
-    const place = byPlace.get(home) ?? { first: offer, calls: [] };
-    byPlace.set(home, place);
+    const key = 'statics' in home ? home.statics.members : home;
+    const place = byPlace.get(key) ?? { first: offer, calls: [] };
+    byPlace.set(key, place);
     place.calls.push(call);
   }
   for (const { first, calls } of byPlace.values()) insertCalls(first, calls);
 }
 
 function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): void {
-  const file = fileOf('list' in home ? home.list : home);
+  const file = fileOf(containerOf(home));
   const { text, style } = edits.set.open(file);
   const at = (indent: string, lines: string): string =>
     lines.replace(/\n(?=.)/g, `\n${indent}`).replaceAll('\n', style.eol);
@@ -136,6 +155,16 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
     if (ts.isSourceFile(home.list)) return append(own, '\n\n');
     return insertBefore(statements.find((each) => ts.isReturnStatement(each) && each.pos < own.pos) ?? own, statement);
   }
+  const isTyped = /\.[cm]?tsx?$/.test(file);
+  const firstMethod = ({ members }: ts.ClassLikeDeclaration): ts.Node =>
+    members.find((each) => !ts.isPropertyDeclaration(each) || isInside(recipe.fn, each)) ?? recipe.fn;
+  const addField = (owner: ts.ClassLikeDeclaration, modifiers: string): void => {
+    const taken = new Set(owner.members.map((each) => each.name?.getText() ?? ''));
+    const field = freeName([`recoveryOf${owner.name?.text ?? 'Class'}`], taken);
+    const value = calls.length === 1 ? statement : `[${calls.join(', ')}]${style.semicolon}`;
+    insertBefore(firstMethod(owner), `${modifiers} ${field} = ${value}`);
+  };
+  if ('statics' in home) return addField(home.statics, isTyped ? 'protected static readonly' : 'static');
   const body = home.members.filter(ts.isConstructorDeclaration).find((each) => each.body !== undefined)?.body;
   const last = body?.statements.at(-1);
   if (last !== undefined) return ts.isReturnStatement(last) ? insertBefore(last, statement) : append(last, '\n');
@@ -146,16 +175,10 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
     return edits.set.replace(file, { start, end: body.end }, at(indent, `${inside(statement)}\n}`));
   }
   const isDerived = home.heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword) === true;
-  const first = home.members.find((each) => !ts.isPropertyDeclaration(each) || isInside(recipe.fn, each)) ?? recipe.fn;
   // A constructor would hide the parameters of the base class from dependency injection.
-  if (isDerived && /\.[cm]?tsx?$/.test(file)) {
-    const taken = new Set(home.members.map((each) => each.name?.getText() ?? ''));
-    const field = freeName([`recoveryOf${home.name?.text ?? 'Class'}`], taken);
-    const value = calls.length === 1 ? statement : `[${calls.join(', ')}]${style.semicolon}`;
-    return insertBefore(first, `protected readonly ${field} = ${value}`);
-  }
+  if (isDerived && isTyped) return addField(home, 'protected readonly');
   const lines = isDerived ? `super(...args)${style.semicolon}\n${statement}` : statement;
-  insertBefore(first, `constructor(${isDerived ? '...args' : ''}) {${inside(lines)}\n}`);
+  insertBefore(firstMethod(home), `constructor(${isDerived ? '...args' : ''}) {${inside(lines)}\n}`);
 }
 
 function renderCall(name: string, { before, client, after }: Recipe, self: string | null, style: TextStyle): string {

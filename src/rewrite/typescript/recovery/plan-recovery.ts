@@ -21,7 +21,7 @@ type State = Pick<PlanState, 'code' | 'steps' | 'verdict'> & { readonly edits: R
 
 /** A route, its file as it is or will be, and the publishes whose messages take it. */
 export interface RouteToRecover {
-  readonly route: Pick<NewRoute, 'name' | 'type' | 'transport' | 'connection' | 'client' | 'findClient'>;
+  readonly route: Pick<NewRoute, 'name' | 'type' | 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'>;
   readonly file: NewFile;
   readonly publishes: readonly PublishStep[];
 }

@@ -7,7 +7,7 @@ import { wordsOf, type NewRoute } from '../../../scaffold/node/route-file.js';
 import type { BusRewriter } from '../stacks/seams.js';
 import type { Code } from '../trace/code.js';
 
-type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient'>;
+type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'>;
 
 /** By transport: the file in `recovery/resend`, and its export. */
 const RESENDERS: Readonly<Record<string, readonly [file: string, name: string]>> = {
@@ -34,8 +34,11 @@ const AWS_COMMANDS: Readonly<Record<string, string>> = {
 };
 
 /** Routes that may take the same client share its name: `bullmq`, `amqp:reports`, `nest:orders-bus`. */
-export function clientName({ transport, connection, client, findClient }: Address): string {
-  const own = (connection ?? client?.text ?? findClient?.text ?? '').replace(/^[^]*it has to return |\bfind\(/g, '');
+export function clientName({ transport, connection, client, findClient, heldClient }: Address): string {
+  const own = (connection ?? client?.text ?? findClient?.text ?? heldClient ?? '').replace(
+    /^[^]*it has to return |\bfind\(/g,
+    '',
+  );
   return [transport, wordsOf(own).slice(0, 8).join('-')].filter((part) => part !== '').join(':');
 }
 

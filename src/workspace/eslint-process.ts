@@ -1,0 +1,116 @@
+// The program that `eslint.ts` starts. It runs the project's ESLint, and with it the project's configuration, apart from the command.
+import { writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { text as readAll } from 'node:stream/consumers';
+import { diffArrays } from 'diff';
+
+export interface LintRequest {
+  readonly isFlat: boolean;
+  /** `file` is absolute. `before` is empty for a new file. */
+  readonly files: readonly { readonly file: string; readonly before: string; readonly after: string }[];
+}
+
+interface Problem {
+  readonly ruleId: string | null;
+  readonly line: number;
+  readonly fatal?: boolean;
+  readonly fix?: { readonly range: readonly [number, number]; readonly text: string };
+}
+
+type Results = readonly { readonly messages: readonly Problem[] }[];
+type Lint = (text: string, file: string) => Promise<Results>;
+type Linter = new (options: object) => { lintText(text: string, options: object): Promise<Results> };
+
+interface Library {
+  readonly loadESLint?: (options: object) => Promise<Linter>;
+  readonly ESLint?: Linter;
+  readonly FlatESLint?: Linter;
+  readonly CLIEngine: new (options: object) => { executeOnText(text: string, file: string): { results: Results } };
+}
+
+/** As many as ESLint makes. */
+const MAX_PASSES = 10;
+
+/** The new files are not on the disk yet, so types would be wrong, and so would fixes that rest on them. */
+const parserOptions = { project: null, programs: null, projectService: false, EXPERIMENTAL_useProjectService: false };
+
+const load = createRequire(path.join(process.cwd(), 'package.json'));
+const request = JSON.parse(await readAll(process.stdin)) as LintRequest;
+const disabledRules: Record<string, 'off'> = {};
+let lint: Lint | undefined;
+
+async function openLinter(): Promise<Lint> {
+  const { loadESLint, ESLint, CLIEngine } = load('eslint') as Library;
+  const { isFlat } = request;
+  const rules = { ...disabledRules };
+  const Chosen =
+    (await loadESLint?.({ useFlatConfig: isFlat })) ??
+    (isFlat ? (load('eslint/use-at-your-own-risk') as Library).FlatESLint : ESLint);
+  if (Chosen === undefined) {
+    const engine = new CLIEngine({ rules, parserOptions });
+    return (text, file) => Promise.resolve(engine.executeOnText(text, file).results);
+  }
+  const linter = new Chosen({
+    overrideConfig: isFlat ? { rules, languageOptions: { parserOptions } } : { rules, parserOptions },
+  });
+  return (text, filePath) => linter.lintText(text, { filePath });
+}
+
+/** A rule that needs types throws without them, and is then turned off. */
+async function findProblems(text: string, file: string): Promise<readonly Problem[]> {
+  for (;;) {
+    lint ??= await openLinter();
+    try {
+      return (await lint(text, file)).flatMap(({ messages }) => messages);
+    } catch (error) {
+      const rule = /(?:loading rule '|^Rule: ")([^'"]+)/m.exec(String(error))?.[1];
+      if (rule === undefined || rule in disabledRules) throw error;
+      disabledRules[rule] = 'off';
+      lint = undefined;
+    }
+  }
+}
+
+function hasInOrder(text: string, lines: readonly string[]): boolean {
+  return text.split('\n').reduce((found, line) => found + Number(line === lines[found]), 0) === lines.length;
+}
+
+/** Applies the fixes that leave the team's lines as they are, for problems that the file did not have before. */
+async function fixNewLines(file: string, before: string, after: string): Promise<string> {
+  const untouched = diffArrays(before === '' ? [] : before.split('\n'), after.split('\n')).flatMap((part) =>
+    part.added || part.removed ? [] : part.value,
+  );
+  const identify = (text: string, { ruleId, line }: Problem): string =>
+    `${ruleId} ${text.split('\n')[line - 1]?.trim()}`;
+  const earlier = before === '' ? [] : await findProblems(before, file);
+  const known = new Set(earlier.map((problem) => identify(before, problem)));
+  let text = after;
+  for (let pass = 0; pass < MAX_PASSES; pass += 1) {
+    const linted = text;
+    const problems = await findProblems(linted, file);
+    if (problems.some(({ fatal }) => fatal === true)) return after;
+    // A problem without a rule is an unused directive, which may be that of a rule that is turned off here.
+    const fixes = problems
+      .filter((problem) => problem.ruleId !== null && !known.has(identify(linted, problem)))
+      .flatMap(({ fix }) => fix ?? [])
+      .sort((a, b) => b.range[0] - a.range[0]);
+    let limit = Infinity;
+    for (const { range, text: replacement } of fixes) {
+      const fixed = text.slice(0, range[0]) + replacement + text.slice(range[1]);
+      if (range[0] >= 0 && range[1] < limit && hasInOrder(fixed, untouched)) [text, limit] = [fixed, range[0]];
+    }
+    if (text === linted) return text;
+  }
+  return after;
+}
+
+const texts: string[] = [];
+for (const { file, before, after } of request.files) {
+  // ESLint counts offsets from behind a byte order mark.
+  const mark = after.startsWith('\ufeff') ? '\ufeff' : '';
+  const fixed = fixNewLines(file, before.replace(/^\ufeff/, ''), after.slice(mark.length));
+  texts.push(await fixed.then((text) => mark + text).catch(() => after));
+}
+// A configuration may print, so the result has a pipe of its own.
+writeFileSync(3, JSON.stringify(texts));
