@@ -6,7 +6,7 @@ import type { MigrationPlan, MigrationRequest } from './plan.js';
 import { isExported } from '../../workspace/entry.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
-const NOTICE =
+export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
 
 /** The first outbox of a service with a joined pool comes with recovery. */
