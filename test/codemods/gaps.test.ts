@@ -75,6 +75,22 @@ ${toFunctions(handlers, 'await loans.update(id, {});')}`;
     expect(await protectionsOf(files, [])).toEqual(expected(handlers));
   });
 
+  it('is a read that runs no hook which reaches outside', async () => {
+    const handlers = {
+      ofHook: ['await source.getRepository(Photo).find();', 'gap'],
+      withRelations: ["await source.getRepository(Loan).find({ relations: ['photos'] });", 'gap'],
+      ofOther: ['await source.getRepository(Loan).find();', 'all-writes'],
+    };
+    const source = `${queues}
+import { AfterLoad, DataSource, Entity } from 'typeorm';
+@Entity() export class Loan {}
+@Entity() export class Photo { @AfterLoad() async sign() { await fetch('/sign'); } }
+export const source = new DataSource({ type: 'postgres' });
+${toFunctions(handlers, 'await source.getRepository(Loan).update(id, {});')}`;
+    const files = { 'package.json': manifest('typeorm'), 'src/loans.ts': source };
+    expect(await protectionsOf(files, [])).toEqual(expected(handlers));
+  });
+
   it("in Prisma's transaction of named queries", async () => {
     const create = 'db.loan.create({ data: { id } })';
     const handlers = {
@@ -191,6 +207,13 @@ it.each([
   expect(await protections()).toEqual({ loans: 'all-writes', mail: 'gap' });
   expect(await rewrite('lend', '--answer', 'gap=as-is')).toMatchObject({ outcome: 'written' });
   expect(await protections()).toEqual({ loans: 'all-writes', mail: 'gap' });
+});
+
+it('stores the message of a listener that only publishes together with the job before it', async () => {
+  const events = `${head}\nconst events = new (require('events'))();\nevents.on('lent', (id) => mail.add('lent', { id }));`;
+  const { run } = await project(script(events, { lend: `${add}\n  events.emit('lent', id);` }), packages);
+  expect((await run('scan')).findings.map(({ rewrite }) => rewrite.protection)).not.toContain('gap');
+  expect(await run('rewrite', 'lend', '--to', 'dual-publish')).toMatchObject({ outcome: 'dry-run' });
 });
 
 it('leaves the write and the call in the way outside a scope with a gap', async () => {

@@ -67,7 +67,9 @@ function runMethod(
   const skipped: PhpNode[] = [];
   const state: Evaluation = { ...file, variables: new Map(), giveUp: (node) => skipped.push(node) };
   for (const parameter of fieldOf(method, 'parameters')?.children ?? []) {
-    const isContainer = /Container(?:Builder|Configurator)$/.test(sourceOf(file.tree, fieldOf(parameter, 'type')));
+    const type = sourceOf(file.tree, fieldOf(parameter, 'type'));
+    const isOfHook = type === '' && HOOK.test(sourceOf(file.tree, fieldOf(method, 'name')));
+    const isContainer = isOfHook || /Container(?:Builder|Configurator)$/.test(type);
     if (isContainer) state.variables.set(sourceOf(file.tree, fieldOf(parameter, 'name')), bundleConfigurator(add));
   }
   runStatements(state, fieldOf(method, 'body')?.children ?? []);

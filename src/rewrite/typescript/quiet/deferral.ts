@@ -6,6 +6,7 @@ import { findResultUses } from '../captured/result-rules.js';
 import type { ScopeState } from '../captured/scope-edits.js';
 import { callbackOf } from '../captured/send-callbacks.js';
 import { findExpectation } from '../rules/expected-messages.js';
+import { methodOf } from '../trace/external-calls.js';
 import { indexOf, stepsUnder } from '../trace/step-index.js';
 import {
   isInFailurePath,
@@ -34,7 +35,15 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
     const undeferred = inPlace(send, []);
     return mayDefer && sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
   });
-  let deferred = withSameRoutes(state, sends, wanted);
+  // A send that nothing awaits could not pass on the error of an earlier one, so it waits too, and the scope's end does.
+  const followers = sends.filter(
+    ({ step, flow, lateWork }) =>
+      flow.isUnawaited &&
+      lateWork.length === 0 &&
+      levelsOf(step).some(({ frame }) => frame.kind === 'listener') &&
+      wanted.some((earlier) => !earlier.flow.isUnawaited && precedes(state.steps, earlier.step, step)),
+  );
+  let deferred = withSameRoutes(state, sends, [...new Set([...wanted, ...followers])]);
   for (let count = -1; count !== deferred.length;) {
     const chosen = deferred;
     const refused = chosen.filter(
@@ -124,9 +133,14 @@ function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchro
   return uses !== null && uses.ids.length + uses.needs.length > 0;
 }
 
+function dropsListenersResult(call: ts.Node): boolean {
+  return ts.isCallExpression(call) && methodOf(call) === 'emit' && ts.isExpressionStatement(call.parent);
+}
+
 /** True if no code needs the broker's answer, or counts on the message being there. */
-function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTransaction }: Send): boolean {
-  if (isScoped || isInTransaction || callbackOf(step) !== undefined || flow.lost !== null) return false;
+function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTransaction, lostWork }: Send): boolean {
+  if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
+  if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;
   if (flow.reader !== null || step.bus.transport === 'nest') {
     const { ids, escapes, needs, isReturned, observesError } = findResultUses(code, step, block !== null);
     if (ids.length + escapes.length + needs.length > 0 || isReturned || observesError) return false;

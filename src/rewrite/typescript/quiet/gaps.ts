@@ -2,7 +2,7 @@
 import { ts } from '../../../core/typescript.js';
 import { libraryReadId, type LibraryCall } from '../../engine/questions/protection.js';
 import { findChain, isInvocation } from '../trace/queries.js';
-import { describe, levelsOf, type Level } from '../trace/trace.js';
+import { describe, isQuery, levelsOf, type Level } from '../trace/trace.js';
 import type { Draft } from './draft.js';
 import { findLibraryCall } from './declared-reads.js';
 import { mayTimeOut } from './outside.js';
@@ -35,7 +35,9 @@ function libraryCallsOf({ state: { code, steps } }: Draft, gap: Level): readonly
   return calls.every((call) => call !== null) ? calls : [];
 }
 
-function causeOf({ sends, state: { code } }: Draft, gap: Level): string | null {
+function causeOf({ sends, state: { code, steps } }: Draft, gap: Level): string | null {
+  if (steps.some((step) => step === gap && isQuery(step) && step.action === 'transaction'))
+    return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))
     return `The write has to commit before ${describe(gap.node)}, because the client may time that read out, by its own option or the pool's.`;
   const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));

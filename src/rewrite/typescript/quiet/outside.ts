@@ -28,10 +28,12 @@ import {
   type Level,
   type Step,
 } from '../trace/trace.js';
+import { runsOutsideHook } from './read-hooks.js';
 
 /**
  * Returns the steps with those added that a trace does not list: the release of a lock, a change to a cache in memory, and a
- * scope that is not quiet. A read becomes an outside call if it goes through another data layer, or if its client may time it out.
+ * scope that is not quiet. A read becomes an outside call if it goes through another data layer, if its client may time it out, or
+ * if it runs a hook that reaches outside.
  */
 export function withSharedState(state: PlanState): readonly Step[] {
   const { code, span, steps } = state;
@@ -45,7 +47,8 @@ export function withSharedState(state: PlanState): readonly Step[] {
   const needsCommit = (step: Step): boolean => {
     if (!isQuery(step) || step.action !== 'read' || writes.length === 0) return false;
     const isForeign = writes.every(({ orm }) => orm !== step.orm);
-    return isForeign || (mayTimeOut(code, step) && !isUndoneWith(state, step, step));
+    const mustFollowCommit = mayTimeOut(code, step) || runsOutsideHook(code, step);
+    return isForeign || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
   const all = steps.map((step): Step =>
     needsCommit(step)

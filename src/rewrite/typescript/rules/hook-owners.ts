@@ -3,6 +3,7 @@ import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, type FunctionNode } from '../../../editing/ast.js';
 import type { Code } from '../trace/code.js';
+import { findChain, isInvocation } from '../trace/queries.js';
 import { isInSources, sourcesWith } from '../trace/sources.js';
 import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
@@ -15,6 +16,8 @@ const PLAIN_WRITES: readonly (readonly [method: RegExp, otherHooks: RegExp])[] =
   [/^(?:save|upsert|findOrCreate)$/, /(?:Delete|Destroy|Restore)$/],
 ];
 
+const MAX_BASE_CLASSES = 5;
+
 /** Marks a write that also changes related models, as in `Order.create(values, { include: [Item] })`. */
 const NESTED = /\binclude\b|[rR]elatedQuery/;
 /** Sequelize's association methods, such as `user.addRole(…)`, which the scan treats as reads. */
@@ -26,6 +29,8 @@ export function narrowHooks(
   hooks: readonly FunctionNode[],
   namesOf: (hook: FunctionNode) => readonly string[],
 ): readonly FunctionNode[] {
+  const queries = steps.filter(isWrite);
+  if (queries.length > 0 && queries.every(({ node }) => isPlainKnex(code, node))) return [];
   const writes = findings.flatMap((finding) => finding.writes);
   const areWritesKnown = steps
     .filter(isWrite)
@@ -52,6 +57,12 @@ export function narrowHooks(
     code.context.analysis.callsIn(rangeOf(hook)).some(({ effects }) => effects.write),
   );
   return writesMore ? hooks : triggered;
+}
+
+/** Knex itself runs no hook of Objection. */
+function isPlainKnex(code: Code, query: ts.Node): boolean {
+  const callee = isInvocation(query) ? findChain(code, query)?.links[0].call?.callee : undefined;
+  return callee?.kind === 'external' && callee.module === 'knex' && !/uery\(/.test(query.getText());
 }
 
 /** True for a listener of another entity, or a subscriber of one. An entity with a cascade may write any other. */
@@ -84,7 +95,15 @@ function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | 
 function isOfOtherClass(code: Code, { parent }: FunctionNode, target: string | null): boolean {
   const owner = ts.isClassLike(parent) ? parent.name?.text : undefined;
   if (owner === undefined || target === null || owner === target || !/^\w+$/.test(owner + target)) return false;
-  const isInSource = (pattern: RegExp): boolean => isInSources(code, pattern);
-  const isBase = isInSource(new RegExp(`\\bextends [^{]*\\b${owner}\\b`)) || /base|abstract/i.test(owner);
-  return !isBase && isInSource(new RegExp(`\\bclass ${target} extends\\b`));
+  return !mayInherit(code, target, owner, 0);
+}
+
+/** False only if the source shows every base class of a model, and `base` is none of them. */
+function mayInherit(code: Code, model: string, base: string, depth: number): boolean {
+  if (model === base || depth > MAX_BASE_CLASSES) return true;
+  const heading = new RegExp(String.raw`\bclass ${model}(?:<[^{]*?>)? extends ([\w.]+)(\()?`);
+  const parents = sourcesWith(code, heading).map(({ text }) => heading.exec(text) ?? []);
+  if (parents.length === 0) return !/^(?:\w+\.)?Model$/.test(model) || depth === 0;
+  // A default import can have another name than its class, and a mixin can add any class.
+  return parents.some(([, parent = '', mixin]) => mixin !== undefined || mayInherit(code, parent, base, depth + 1));
 }

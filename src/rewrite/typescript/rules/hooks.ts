@@ -47,6 +47,15 @@ export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRew
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
   const mayConcern = ({ text }: Source): boolean =>
     kind === 'subscriber' || FOR_ANY_MODEL.test(text) || targets.some((target) => text.toLowerCase().includes(target));
+  return listHooks(code, hooks, mayConcern);
+}
+
+/** Returns the functions that are registered under these names, in the files that pass a test. */
+export function listHooks(
+  code: Code,
+  hooks: RegExp,
+  mayConcern: (source: Source) => boolean = () => true,
+): readonly FunctionNode[] {
   return sourcesWithHooks(code, hooks)
     .filter(mayConcern)
     .flatMap(({ file }) => {
@@ -132,15 +141,18 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const followsCommit = (hook: FunctionNode): boolean =>
     !isSingleWrite || (!hasOrmTransaction(first) && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
   const hooks = narrowHooks(state, findHooks(state, first.orm), hookNames).filter(followsCommit);
-  const effects = hooks
-    .flatMap((hook) => stepsOf(code, hook))
+  const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
+  const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');
+  return [...hooks.flatMap((hook) => findEffectsOfHook(code, hook)), ...commitHooks];
+}
+
+/** Returns what a hook does that others can observe. */
+export function findEffectsOfHook(code: Code, hook: FunctionNode): readonly ts.Node[] {
+  const effects = stepsOf(code, hook)
     .filter((step) => isPublish(step) || (step.kind === 'external' && !isCallOnLocalValue(code, step)))
     .filter((step) => !runsOnlySql(code, step))
     .filter((step) => !levelsOf(step).some(({ node }) => isCommitHook(node)));
-  const cacheChanges = hooks.flatMap((hook) => findCacheChangesIn(code, hook));
-  const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
-  const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');
-  return [...effects.map(({ node }) => node), ...cacheChanges, ...commitHooks];
+  return [...effects.map(({ node }) => node), ...findCacheChangesIn(code, hook)];
 }
 
 /** True if one of these writes may run a hook that makes a further write, which then commits apart from it. */

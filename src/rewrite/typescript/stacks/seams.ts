@@ -28,6 +28,8 @@ export interface OrmRewriter {
   readonly lacksSavepointsOn?: string;
   /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. Anchored only at its two ends. */
   readonly hooks?: RegExp;
+  /** Like `hooks`, for those that a read runs. */
+  readonly readHooks?: RegExp;
   /** Source text that makes a connection pool. */
   readonly pool: RegExp;
   /** The class of its clients, if each object of it or of a subclass has a pool of its own. */
