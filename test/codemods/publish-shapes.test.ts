@@ -273,8 +273,8 @@ class Loan {
   );
   expect(await obstacles()).toEqual({
     variable: 'client-unknown',
-    field: 'client entry',
-    timed: 'client entry',
+    field: 'entry',
+    timed: 'entry',
     flushes: 'publisher-does-more',
     own: '',
     aggregate: '',

@@ -39,7 +39,7 @@ describe.skipIf(!postgres.available)('the oracle of quiet scopes', () => {
   it.each([
     [
       'calls outside with a write open',
-      [write, { kind: 'payment', id: 's3' }, publish],
+      [write, { kind: 'if', isTaken: true, body: [{ kind: 'payment', id: 's3' }] }, publish],
       /await commitSoFar\(\);|(?<=quiet: true)/g,
       (found) => (found === '' ? ', idleMs: 5000' : ''),
       'other-visible-rows',
