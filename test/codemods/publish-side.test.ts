@@ -137,7 +137,9 @@ async function twice(id) { await tell('x', { id }); await tell('x', { id }).catc
   expect(await agree('third')).toContain("a secret ('apiKey')");
   await agree('mixed');
   expect((await stages()).join()).not.toContain('legacy');
-  const source = read('src/loans.js').replace(/\s+/g, ' ');
+  const source = read('src/loans.js')
+    .replace(/\/\/ .*/g, '')
+    .replace(/\s+/g, ' ');
   expect(source.match(/(?<=events: ).*?(?=, recover: true)/g)).toEqual([
     '[remindersRoute]',
     '[remindersBullmqRoute]',
