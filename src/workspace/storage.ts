@@ -20,7 +20,7 @@ export function detectConnection(workspace: Workspace, root: string): Detected<C
   const candidates = live.length > 0 ? live : all;
   const written = areAlike(candidates) ? [] : findWritten(workspace, root, candidates);
   const likely = written.length > 0 ? written : candidates;
-  const chosen = likely.find(({ handles }) => handles.includes('default')) ?? likely[0];
+  const chosen = findDefault(likely, candidates) ?? likely[0];
   if (chosen === undefined) return { value: null };
   // The application and the migration tool often have a copy each, and only the tool's names the folder.
   const twins = candidates.filter((other) => areAlike([chosen, other]));
@@ -32,6 +32,14 @@ export function detectConnection(workspace: Workspace, root: string): Detected<C
   if (areAlike(likely)) return { value };
   const files = [...new Set(likely.map(({ file }) => `'${file}'`))].join(', ');
   return { value, guess: `the service may write to several data sources, in ${files}` };
+}
+
+/** The migration tool's copy of a named data source has no name, so it looks like the default one. Its database tells it apart. */
+function findDefault(likely: readonly Connection[], all: readonly Connection[]): Connection | undefined {
+  const isUnnamed = ({ handles }: Connection): boolean => handles.includes('default');
+  const ofNamed = all.filter((each) => !isUnnamed(each)).map(({ database }) => database);
+  const unnamed = likely.filter(isUnnamed);
+  return unnamed.find(({ database }) => database !== null && !ofNamed.includes(database)) ?? unnamed[0];
 }
 
 /** Whether a file below `root` belongs to another package than `root` does. */

@@ -351,6 +351,18 @@ test.each([
   expect([root?.databaseUrlEnv, mail?.databaseUrlEnv]).toEqual(['DATABASE_URL', databaseUrlEnv]);
 });
 
+test("the migration tool's copy of a named data source is not taken for the default one", () => {
+  const [service] = detectServices(
+    memoryWorkspace({
+      'package.json': JSON.stringify({ dependencies: { typeorm: '*', pg: '*', mysql2: '*', bull: '*' } }),
+      'src/charts/charts.module.ts': "TypeOrmModule.forRoot({ name: 'charts', type: 'postgres' });",
+      'src/charts/typeorm.config.ts': "new DataSource({ type: 'postgres', migrations: ['src/charts/steps/*.ts'] });",
+      'src/datasource.ts': "new DataSource({ type: 'mysql', migrations: ['src/steps/*.ts'] });",
+    }),
+  );
+  expect(service).toMatchObject({ database: 'mysql', migrations: { directory: 'src/steps' } });
+});
+
 test('the variable that a schema of Prisma names', () => {
   const files = {
     'package.json': json({ dependencies: { '@prisma/client': '6' } }),
