@@ -33,5 +33,8 @@ test.skipIf(!prisma.available)('the tutorial prints what its page shows', { time
   // This is the PostgreSQL of a reader who has none installed.
   const reader = new TutorialReader({ OUTBOXIFY_TEST_POSTGRES: 'embedded', npm_config_update_notifier: 'false' });
   onTestFinished(async () => void (await reader.type('./lab stop')));
-  await reader.follow('docs/tutorial.md', { 'npm install': () => installPackages(reader.cwd), 'outboxify migration outbox --write': () => setUp(reader) });
+  await reader.follow('docs/tutorial.md', {
+    'npm install': () => installPackages(reader.cwd),
+    'outboxify migration outbox --write': () => setUp(reader),
+  });
 });

@@ -133,7 +133,11 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     await again.choose('Keep this change?', 'Open a pull request');
     expect(await again.done).toBe(0);
     const opened = calls().filter((call) => call.includes('create'));
-    expect(opened.map((call) => valueOf(call, '--base'))).toEqual(['main', 'outboxify/set-up', 'outboxify/set-up-check']);
+    expect(opened.map((call) => valueOf(call, '--base'))).toEqual([
+      'main',
+      'outboxify/set-up',
+      'outboxify/set-up-check',
+    ]);
     expect(git('rev-list', '--count', 'main')).toBe('1');
   }, 180_000);
 
