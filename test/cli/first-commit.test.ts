@@ -16,8 +16,8 @@ afterEach(restoreTerminal);
 type Files = Readonly<Record<string, string>>;
 
 const dockerfile = 'FROM node:20\nCOPY package*.json ./\nRUN npm ci\nCOPY . .\n';
-const service = (name: string, folder = '.'): Files => ({
-  [`${folder}/package.json`]: JSON.stringify({ name, version: '1.0.0', dependencies: { pg: '*', bull: '*' } }),
+const service = (name: string, folder = '.', dependencies = { pg: '*', bull: '*' }): Files => ({
+  [`${folder}/package.json`]: JSON.stringify({ name, version: '1.0.0', dependencies }),
   [`${folder}/src/index.js`]: "const { Pool } = require('pg');\nexports.pool = new Pool();\n",
 });
 const migrate = 'migration outbox --tool sql --commit';
@@ -94,10 +94,12 @@ test(
   'one commit has all that a fresh clone installs, and update replaces the tarball',
   { timeout: 600_000 },
   async () => {
+    // npm asks the registry about a peer that has a range, and this test is offline.
+    const linked = { pg: 'file:../../vendor/pg', bull: 'file:../../vendor/bull' };
     const cwd = temporaryProject({
       'package.json': JSON.stringify({ workspaces: ['apps/*', 'vendor/*'], scripts: { prepare: 'exit 1' } }),
-      ...service('a', 'apps/a'),
-      ...service('b', 'apps/b'),
+      ...service('a', 'apps/a', linked),
+      ...service('b', 'apps/b', linked),
       'vendor/pg/package.json': '{ "name": "pg", "version": "8.16.0" }',
       'vendor/bull/package.json': '{ "name": "bull", "version": "4.16.0" }',
       'apps/a/Dockerfile': 'FROM node:20\nCOPY package*.json ./\nCOPY apps/a/package.json apps/a/\nRUN npm ci\n',
