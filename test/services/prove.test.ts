@@ -27,7 +27,7 @@ const { pool } = require('./db');
 const queue = new Queue('depot', { prefix: process.env.PREFIX, connection: { url: process.env.REDIS_URL } });
 
 ${['receive', 'restock', 'ship', 'scrap'].map(handler).join('\n')}
-${handler('order').replace('[id]);', "[id]);\n  await fetch(globalThis.url, { method: 'POST' });")}
+${handler('order').replace('[id]);', "[id]);\n  if (id) await fetch(globalThis.url, { method: 'POST' });")}
 module.exports = { receive, restock, ship, scrap, order, queue };
 `,
 };
