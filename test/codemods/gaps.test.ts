@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { project, script } from './publish-kit.js';
 
 const queues = `import { Queue } from 'bullmq';
@@ -180,8 +181,8 @@ const packages = ['bullmq', 'loan-stats', 'ioredis'];
 
 it("keeps 'only-reads' for the project, and offers it only for an unknown library", async () => {
   const read = `await summarize(id);\n  ${add}`;
-  const handlers = { one: read, two: read, known: `await redis.sadd('lent', id);\n  ${add}` };
-  const { run, rewrite, read: readFile } = await project(script(head, handlers), packages);
+  const handlers = { one: read, two: read, known: `await redis.sadd('lent', id);\n  ${add}`, plain: add };
+  const { cwd, run, rewrite, read: readFile } = await project(script(head, handlers), packages);
   const choicesOf = async (name) => {
     const { questions = [] } = await run('rewrite', name, '--to', 'dual-publish');
     return questions.flatMap(({ choices }) => choices.map(({ value }) => value));
@@ -192,7 +193,10 @@ it("keeps 'only-reads' for the project, and offers it only for an unknown librar
   expect(await choicesOf('two')).toEqual([]);
   expect(await choicesOf('known')).toEqual(['as-is', 'close']);
   const { findings } = await run('scan');
-  expect(findings.map(({ rewrite: { protection } }) => protection)).toEqual(['all-writes', 'all-writes', 'gap']);
+  expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'all-writes', 'gap', 'all-writes']);
+  const printed = async (name) => (await outboxify(['rewrite', name, '--to', 'dual-publish'], { cwd })).stderr;
+  expect(await printed('two')).toContain('gap:loan-stats:summarize=only-reads');
+  expect(await printed('plain')).not.toContain('only-reads');
 });
 
 it.each([
@@ -244,7 +248,7 @@ it('explains the options of a scope in its patch, once, and takes the comments b
   const before = read('src/loans.js');
   await rewrite('lend');
   await rewrite('renew');
-  expect(read('src/loans.js').match(/\/\/ .*\n +\w+/g)).toEqual([expect.stringMatching(/sends wait.*\n +defer/)]);
+  expect(read('src/loans.js').match(/(?<=\/\/ .*\n +)\S+/g)).toEqual(['quiet:', 'defer:', 'quiet:']);
   for (const name of ['lend', 'renew']) await run('rewrite', name, '--undo', '--write');
   expect(read('src/loans.js')).toBe(before);
 });

@@ -232,7 +232,7 @@ it('recovers a failed send whatever a caller does with an error, since that gets
   const { run } = await project(script(`${head}\n${caller}`, { lend: add }), packages);
   const { patch, notes } = await run('rewrite', 'lend', '--to', 'dual-publish');
   expect(patch).toMatch(/^\+.*recover: true/m);
-  expect(notes.join()).toContain('An outage of the broker no longer fails this request');
+  expect(notes.join()).toContain('An outage of the broker does not fail this request');
 });
 
 it('keeps an answer about a gap for its handler alone', async () => {
@@ -314,7 +314,7 @@ it("asks where each call belongs after 'close', and takes a stored answer about 
 it('names the scopes of earlier releases that have to be redone', async () => {
   const { run, rewrite, read, write } = await project(script(head, { plain: add }), packages);
   await rewrite('plain');
-  const released = read('src/loans.js').replace(/,\s*quiet: true/, '');
+  const released = read('src/loans.js').replace(/,\s*\/\/.*\s*quiet: true/, '');
   const reasons = async (text) => {
     write('src/loans.js', text);
     return ((await run('status')).redo ?? []).map(({ reason }) => reason);

@@ -270,6 +270,18 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
       expect(await kit.state()).toEqual({ items: [], stored, sent });
     });
 
+    it('and throws the error of a send behind a publisher that drops its promise', async () => {
+      failing = 'x';
+      const call = { client: channel, method: 'sendToQueue', args: ['items', Buffer.from('{"id":"b"}')] };
+      const work = async () => {
+        await insert('x');
+        await add('x');
+        kit.runtime.captureCall(amqpBus, call, (...args) => channel.sendToQueue(...args));
+      };
+      await expect(scope(work, { defer: ['bullmq'], withdraw: true })).rejects.toBe(failure);
+      expect(await kit.state()).toEqual({ ...nothing, items: ['x'] });
+    });
+
     it("a call that uses the work's connection", async () => {
       await scope(async () => {
         const client = await kit.db.connect();

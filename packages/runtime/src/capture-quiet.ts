@@ -137,6 +137,7 @@ function sendInPlace(
   const { callback, liveArgs, result } = prepared;
   const late = new PendingCall();
   late.standIn = result;
+  const mayDropError = call.isBlock === true && bus.isSynchronous === true;
   const resolve = (): void => {
     late.resolve(result);
     prepared.answerCallback();
@@ -162,7 +163,7 @@ function sendInPlace(
       late.resolve(send(callback === null ? liveArgs : [...liveArgs.slice(0, -1), onAnswer], onSent));
     } catch (error) {
       // Only code that was not async throws at once. Nothing awaits its promise, so the scope has to throw the error.
-      if (call.isBlock === true && bus.isSynchronous === true && !isFirst) {
+      if (mayDropError && !isFirst) {
         late.resolve(result);
         throw error;
       }
@@ -170,7 +171,7 @@ function sendInPlace(
       void late.withdraw(error).then((isRecovered) => (isRecovered ? resolve() : reject(error)));
     }
   };
-  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject } });
+  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject, mayDropError } });
   if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
   if (!hasMethod(result, 'then')) return result;
   const promise = late.toPromise((sent) => sent);
@@ -179,9 +180,8 @@ function sendInPlace(
     const noteBuffered = (): void => void (publisherCall.isBuffered = true);
     promise.then(noteBuffered, noteBuffered);
   }
-  // The callback gets the error. A publisher that is not async drops the promise, and the scope throws for a lost write.
-  if (callback !== null || (call.isBlock === true && bus.isSynchronous === true))
-    promise.catch((): undefined => undefined);
+  // The callback gets the error, or the scope throws it.
+  if (callback !== null || mayDropError) promise.catch((): undefined => undefined);
   return promise;
 }
 

@@ -26,6 +26,8 @@ export interface QuietMessage extends Deferred {
 export interface Caller {
   resolve(): void;
   reject(error: unknown): void;
+  /** A publisher that is not async drops the promise, so the scope has to throw the error too. */
+  readonly mayDropError?: boolean;
 }
 
 /** The transaction and the messages of a quiet scope. */

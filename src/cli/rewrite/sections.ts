@@ -46,6 +46,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
           changes: [
             `${handler} stores ${events} in the outbox${describeMoment(prepared)}.`,
             `It still publishes directly. ${describeDelivery(change, prepared, quote)}`,
+            ...describeSharedEdits(change, prepared, quote),
           ],
           first: [
             tableLine('outbox', change, quote, isQuiet(prepared) ? NOTHING_STORED : FAILS),
@@ -131,8 +132,23 @@ function describeDelivery(
   if (withdraws) return `${withdrawn}If the process dies before the send, recovery sends the stored event${limit}.`;
   if (addsOption(prepared, 'sendFirst')) return `If that fails, recovery sends the stored event${limit}.`;
   const death = prepared.protection === 'gap' ? 'the process dies after the event is stored' : 'the process dies';
-  return `If that fails or ${death}, recovery sends the stored event${limit}.`;
+  const explainsOutage = textsOf(prepared.followUps, 'outage').length > 0;
+  return `If ${explainsOutage ? '' : 'that fails or '}${death}, recovery sends the stored event${limit}.`;
 }
+
+/** Names the team's files, other than the handler's own, in which the patch wraps a call. */
+function describeSharedEdits({ findings }: HandlerChange, prepared: Prepared, quote: Quote): readonly string[] {
+  if (!addsOption(prepared, 'quiet')) return [];
+  const countIn = (source: string | null): number => source?.match(WRAPPED_CALL)?.length ?? 0;
+  const files = prepared.changes
+    .filter(({ file, before }) => before !== null && file !== findings[0]?.handler.file)
+    .filter(({ before, after }) => countIn(after) > countIn(before))
+    .map(({ file }) => quote(file));
+  if (files.length === 0) return [];
+  return [`It also wraps calls in ${listSubjects(files)}. Outside ${quote('withOutbox')}, they run as before.`];
+}
+
+const WRAPPED_CALL = /\b(?:capture|captureCall|commitSoFar|afterCommit|waitFor|sendAs)\(/g;
 
 /** Whether the patch sets an option of a scope to `true`. Comments do not count. */
 function addsOption({ changes }: Prepared, name: 'quiet' | 'withdraw' | 'sendFirst'): boolean {

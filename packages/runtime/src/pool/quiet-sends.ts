@@ -200,7 +200,8 @@ export class QuietSends {
     await withdraw(messages, stored, failure.withdraws);
     for (const { caller, mode, rows } of messages) {
       releaseRows(rows);
-      if (caller !== undefined && mode === 'awaited') this.failure = null;
+      const getsError = caller !== undefined && caller.mayDropError !== true && mode === 'awaited';
+      if (getsError) this.failure = null;
       if (mode === 'awaited') caller?.reject(failure.error);
       else caller?.resolve();
     }

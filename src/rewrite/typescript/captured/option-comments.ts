@@ -6,8 +6,9 @@ import { indentAt, printWidth, styleOf } from '../../../editing/style.js';
 import type { Change } from '../../../workspace/sink.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 
-/** By the option's name, or its name and value. */
+/** By the option's name, or its name and value. The first argument of `sendAs` counts as an option. */
 const MEANINGS: ReadonlyMap<string, string> = new Map([
+  ['quiet', 'Stores the event, and never rolls a write back.'],
   ['holds=none', 'No write commits together with the event.'],
   ['holds=until-send', 'Writes after the first send commit by themselves.'],
   ['send', 'No caller gets the error of this send, so it is logged.'],
@@ -18,6 +19,10 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['inTransaction=false', 'The sends do not wait for the open transaction.'],
   ['notesSend', 'noteSend records on the stored event that it was sent.'],
   ['isGuarded', 'The event is stored even while the client is missing.'],
+  ['sendAs=recovered', 'The error of an outage stops here; the event follows.'],
+  ['sendAs=awaited', 'The handler gets the error of this send.'],
+  ['sendAs=caught', 'No caller gets the error of this send, so it is logged.'],
+  ['sendAs=unawaited', 'The handler does not wait for this send.'],
 ]);
 
 /** Such a comment applies to the next line. */
@@ -34,6 +39,7 @@ export function explainOptions(workspace: Workspace, change: Change): Change {
     const start = after.lastIndexOf('\n', option.getStart()) + 1;
     const lineAbove = after.slice(after.lastIndexOf('\n', start - 2) + 1, start);
     if (known.has(keyOf(call)) || LINE_DIRECTIVE.test(lineAbove) || isInText(option, start)) continue;
+    if (readCommentAbove(after, start).includes(meaning)) continue;
     const indent = indentAt(after, option.getStart());
     const lines = wrap(meaning, width - indent.length - 3).map((line) => `${indent}// ${line}${eol}`);
     text = `${text.slice(0, start)}${lines.join('')}${text.slice(start)}`;
@@ -41,31 +47,47 @@ export function explainOptions(workspace: Workspace, change: Change): Change {
   return { ...change, after: text };
 }
 
+/** Returns the text of the line comments directly above a line. */
+function readCommentAbove(text: string, lineStart: number): string {
+  const lines = text.slice(0, lineStart).trimEnd().split('\n');
+  const comments = lines.slice(lines.findLastIndex((line) => !line.trimStart().startsWith('//')) + 1);
+  return comments.map((line) => line.trim().replace(/^\/\/ ?/, '')).join(' ');
+}
+
 interface Option {
-  readonly option: ts.PropertyAssignment;
+  readonly option: ts.Node;
   readonly call: ts.CallExpression;
   readonly meaning: string;
 }
 
 function findOptions(file: string, text: string): readonly Option[] {
   const found: Option[] = [];
-  if (!/[wW]ithOutbox\(|captureCall\(/.test(text)) return found;
-  walk(parse(file, text), (option) => {
-    if (!ts.isPropertyAssignment(option)) return;
-    const call = option.parent.parent;
-    if (!ts.isCallExpression(call) || !/^(?:[wW]ithOutbox|captureCall)$/.test(call.expression.getText())) return;
-    const name = option.name.getText();
-    const meaning = MEANINGS.get(name) ?? MEANINGS.get(`${name}=${option.initializer.getText().replace(/['"]/g, '')}`);
-    if (meaning !== undefined) found.push({ option, call, meaning });
+  if (!/[wW]ithOutbox\(|captureCall\(|sendAs\(/.test(text)) return found;
+  walk(parse(file, text), (node) => {
+    if (ts.isCallExpression(node)) found.push(...listOptions(node));
   });
-  return found;
+  return found.toSorted((one, other) => one.option.getStart() - other.option.getStart());
+}
+
+function listOptions(call: ts.CallExpression): readonly Option[] {
+  if (!ts.isIdentifier(call.expression)) return [];
+  const explain = (option: ts.Node, name: string, value: ts.Node | undefined): readonly Option[] => {
+    const meaning = MEANINGS.get(name) ?? MEANINGS.get(`${name}=${value?.getText().replace(/['"]/g, '')}`);
+    return meaning === undefined ? [] : [{ option, call, meaning }];
+  };
+  if (call.expression.text === 'sendAs') return explain(call, 'sendAs', call.arguments[0]);
+  if (!/^(?:[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
+  return call.arguments
+    .filter(ts.isObjectLiteralExpression)
+    .flatMap(({ properties }) => properties.filter(ts.isPropertyAssignment))
+    .flatMap((option) => explain(option, option.name.getText(), option.initializer));
 }
 
 /** Tells a call from the others of its file, whatever its layout, its stage and the captures that are added inside it. */
 function keyOf(call: ts.CallExpression): string {
   const names = ts.findAncestor(call, (node) => ts.isFunctionDeclaration(node) || ts.isClassElement(node))?.getText();
   const head = /^[^(]*/.exec(names?.replace(/^(?:\s*@[^]*?\)\s*\n)+/, '') ?? '')?.[0] ?? '';
-  const options = call.arguments.find(ts.isObjectLiteralExpression)?.getText() ?? '';
+  const options = (call.arguments.find(ts.isObjectLiteralExpression) ?? call).getText();
   return `${head} ${options.replace(/\/\/.*|[\s,'"]|dual-publish|outbox-only/g, '')}`;
 }
 

@@ -9,7 +9,7 @@ import { methodOf } from '../trace/external-calls.js';
 import { isHandedQuery } from '../trace/library-reads.js';
 import { packageExportOf } from '../trace/origins.js';
 import { effectOfCall, findPackage } from '../trace/outside-effects.js';
-import type { Step } from '../trace/trace.js';
+import type { ExternalStep, Step } from '../trace/trace.js';
 
 /** Returns the function that a call runs, if it is a library's and its effect is not known. */
 export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCall | null {
@@ -27,17 +27,34 @@ export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCal
   return name === '' ? null : { library, name };
 }
 
+/** Returns the ids of the declarations that apply to some steps. */
+export function listDeclaredReads(code: Code, steps: readonly Step[]): readonly string[] {
+  if (!hasDeclarations(code)) return [];
+  const calls = steps.flatMap((step) => (isOtherCall(step) ? (step.parts ?? step.node) : []));
+  return calls.flatMap((node) => findDeclaration(code, node) ?? []);
+}
+
+function hasDeclarations({ context }: Code): boolean {
+  return Object.values(context.answers).includes(ONLY_READS);
+}
+
+function isOtherCall(step: Step): step is ExternalStep {
+  return step.kind === 'external' && step.role === 'other';
+}
+
+function findDeclaration(code: Code, node: ts.Node): string | null {
+  const call = ts.isCallExpression(node) ? findLibraryCall(code, node) : null;
+  if (call === null) return null;
+  const id = libraryReadId(call);
+  return code.context.answers[id] === ONLY_READS ? id : null;
+}
+
 export function withoutDeclaredReads(code: Code, steps: readonly Step[]): readonly Step[] {
-  const { answers } = code.context;
-  if (!Object.values(answers).includes(ONLY_READS)) return steps;
-  const isDeclared = (node: ts.Node): boolean => {
-    const call = ts.isCallExpression(node) ? findLibraryCall(code, node) : null;
-    return call !== null && answers[libraryReadId(call)] === ONLY_READS;
-  };
+  if (!hasDeclarations(code)) return steps;
   return steps.flatMap((step): readonly Step[] => {
-    if (step.kind !== 'external' || step.role !== 'other') return [step];
+    if (!isOtherCall(step)) return [step];
     const all = step.parts ?? [step.node];
-    const parts = all.filter((part) => !isDeclared(part));
+    const parts = all.filter((part) => findDeclaration(code, part) === null);
     if (parts.length === all.length) return [step];
     return parts.length === 0 ? [] : [{ ...step, parts }];
   });

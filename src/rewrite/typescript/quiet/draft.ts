@@ -24,7 +24,7 @@ import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '
 import { rangeOf, type ExternalStep } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
-import { withoutDeclaredReads } from './declared-reads.js';
+import { listDeclaredReads, withoutDeclaredReads } from './declared-reads.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacle } from './obstacles.js';
@@ -39,6 +39,8 @@ export interface Draft {
   readonly span: StatementSpan | ExpressionSpan;
   /** What the tracer could not follow. */
   readonly traced: Verdict;
+  /** The ids of the answers by which a call in the span only reads. */
+  readonly declaredReads: readonly string[];
   readonly sends: readonly Send[];
   readonly commits: Commits;
   readonly coverage: Coverage;
@@ -51,7 +53,7 @@ export interface Draft {
 }
 
 /** What a span does. Drafts share it if they differ only in the writes that they hold. */
-interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'isInOuterTransaction'> {
+interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'declaredReads' | 'isInOuterTransaction'> {
   readonly tracers: readonly Tracer[];
   /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
   readonly plans: Map<boolean, Plan | Refusal>;
@@ -122,7 +124,8 @@ function readSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: H
   const known = withNamedQueriesInPlace(withoutDeclaredReads(code, steps));
   const state = { ...base, steps: withSharedState({ ...base, steps: known }) };
   const isInOuterTransaction = hasOuterTransaction(span, findings);
-  return { state, span, traced, isInOuterTransaction, tracers, plans: new Map() };
+  const declaredReads = listDeclaredReads(code, steps);
+  return { state, span, traced, declaredReads, isInOuterTransaction, tracers, plans: new Map() };
 }
 
 /** A send waits for a later one only so that both commit with the write. */
@@ -135,7 +138,7 @@ function chooseSends({ state, isInOuterTransaction }: SpanReading, hasWrites: bo
 }
 
 function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
-  const { span, traced, isInOuterTransaction, plans } = reading;
+  const { span, traced, declaredReads, isInOuterTransaction, plans } = reading;
   const state = { ...reading.state, findings };
   const hasWrites = findings.some(({ writes }) => writes.length > 0);
   const moved = new Verdict(state.code.context.answers);
@@ -158,7 +161,7 @@ function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
   const own = notice === null ? state : { ...state, steps: state.steps.filter((step) => step !== notice) };
   const { commits, coverage } = notice === null ? plan : planFor(own, sends);
   const obstacle = hasWrites ? findObstacle(own, traced, commits, moved) : null;
-  return { state: own, span, traced, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
+  return { state: own, span, traced, declaredReads, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }
 
 /** Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the publish. */

@@ -116,8 +116,7 @@ function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, ga
   if (libraryCalls.length > 0 && verdict.answerTo(gapId) === ONLY_READS)
     return planQuietly(withDeclarations(code, gapId, libraryCalls), fn, findings, gapId);
   if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, calls, cause, libraryCalls));
-  for (const [id, value] of Object.entries(code.context.answers))
-    if (value === ONLY_READS && id !== gapId && id.split(':').length === 3) verdict.answered[id] = value;
+  for (const id of parts.flatMap(({ draft }) => draft.declaredReads)) verdict.answered[id] = ONLY_READS;
   const scopes = parts.map((part) => {
     const state = { ...part.draft.state, verdict, edits };
     checkPart(part, verdict);
