@@ -98,7 +98,7 @@ test('the gates wait for each inbox that cannot read an id beside the body', asy
   edit('src/bells.js', 'message: event', 'message: event.data');
   expect(await causes()).toEqual(['body-only']);
   // A released scope puts the id into the body.
-  edit('src/bells.js', /,\s*quiet: true/, '');
+  edit('src/bells.js', /,\s*\/\/.*\s*quiet: true/, '');
   expect(await causes()).toEqual([]);
 });
 
