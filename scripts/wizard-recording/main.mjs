@@ -14,8 +14,6 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const size = { cols: 110, rows: 28 };
 const answers = [
   ['What next?', 'Set up the project'],
-  // A CI job would make the output depend on this checkout's remote.
-  ['Which CI', 'Neither'],
   ['Set it up?', 'Commit to main'],
   ['What next?', 'Rewrite to dual-publish'],
   ['Keep this change?', 'Commit to main'],
@@ -26,7 +24,8 @@ const terminal = new Terminal({ ...size, allowProposedApi: true });
 const buffer = terminal.buffer.active;
 const frames = [];
 
-const screenText = () => Array.from({ length: size.rows }, (_, row) => buffer.getLine(buffer.baseY + row).translateToString(true)).join('\n');
+const screenText = () =>
+  Array.from({ length: size.rows }, (_, row) => buffer.getLine(buffer.baseY + row).translateToString(true)).join('\n');
 
 function record(seconds, top = buffer.baseY) {
   frames.push({ lines: drawScreen(terminal, top), seconds });
@@ -42,8 +41,23 @@ function startWizard() {
   const cwd = path.join(makeDirectory(), 'tickets');
   stopChildrenAtEnd();
   cpSync(path.join(root, 'fixtures/apps/tickets'), cwd, { recursive: true });
-  const env = { PATH: process.env.PATH, TERM: 'xterm', LANG: 'C.UTF-8', GIT_CONFIG_NOSYSTEM: '1', CLI: path.join(root, 'bin/outboxify.js') };
-  for (const args of ['init -b main', 'config user.name Ada', 'config user.email ada@example.org', 'add --all', 'commit -m start'])
+  // With this checkout's remote, the wizard would offer a CI job.
+  const withoutOrigin = { GIT_CONFIG_COUNT: '1', GIT_CONFIG_KEY_0: 'remote.origin.url', GIT_CONFIG_VALUE_0: '' };
+  const env = {
+    ...withoutOrigin,
+    PATH: process.env.PATH,
+    TERM: 'xterm',
+    LANG: 'C.UTF-8',
+    GIT_CONFIG_NOSYSTEM: '1',
+    CLI: path.join(root, 'bin/outboxify.js'),
+  };
+  for (const args of [
+    'init -b main',
+    'config user.name Ada',
+    'config user.email ada@example.org',
+    'add --all',
+    'commit -m start',
+  ])
     execFileSync('git', args.split(' '), { cwd, env });
   const command = `stty cols ${size.cols} rows ${size.rows}; echo '$ outboxify'; exec node "$CLI"`;
   const wizard = start('wizard', 'script', ['-qec', command, '/dev/null'], { cwd, env, stdio: 'pipe' }).process;

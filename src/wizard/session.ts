@@ -57,8 +57,8 @@ export interface ProjectView {
   readonly steps: readonly Step[];
   /** Handlers and subscribers that have to be changed by hand. */
   readonly refused: readonly Rewrite[];
-  /** `ask`: the project shows no CI provider, or both. */
-  readonly ci: 'present' | 'github' | 'gitlab' | 'ask';
+  /** `ask`: the project shows no CI provider, or both. `cannot-run`: a runner could not install outboxify. */
+  readonly ci: 'present' | 'cannot-run' | 'github' | 'gitlab' | 'ask';
   /** Whether a service can have the run time as a package. */
   canTakePackage(): boolean;
   /** Why the CI job that is present would fail. */

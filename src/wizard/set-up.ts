@@ -66,7 +66,7 @@ interface Commit {
 
 /**
  * The configuration goes with the first service. The baseline and the CI job follow apart: the baseline grows with the
- * project, and the job fails until the baseline is merged.
+ * project, and the job needs it.
  */
 function toCommits(tasks: readonly Task[]): readonly Commit[] {
   const services = [...new Set(tasks.flatMap(({ service }) => service ?? []))];
@@ -94,8 +94,12 @@ async function resumeOnBranch({ asker, git, done }: Session, branch: string): Pr
   return true;
 }
 
-async function ciTask({ asker }: Session, { ci }: ProjectView): Promise<readonly Task[]> {
+async function ciTask({ asker, print }: Session, { ci }: ProjectView): Promise<readonly Task[]> {
   if (ci === 'present') return [];
+  if (ci === 'cannot-run') {
+    print("No CI job is added, because a runner could not install outboxify. 'outboxify ci' says what it needs.");
+    return [];
+  }
   const choices = [
     { value: 'github', label: 'GitHub Actions' },
     { value: 'gitlab', label: 'GitLab CI' },

@@ -67,11 +67,12 @@ import { TypeOrmModule } from '@nestjs/typeorm';
 export class AppModule {}
 `,
   Dockerfile: dockerfile,
+  '.prettierrc': '{}',
 };
 
 test.each([
   ['Nest and TypeORM', nest],
-  ['Prisma', tickets],
+  ['Prisma', { ...tickets, Dockerfile: dockerfile }],
 ])("the wizard's set-up of %s has at most 12 files and 250 lines, and no inbox", async (_, files) => {
   const project = open(temporaryProject({ ...files, ...unusedTarball, 'yarn.lock': '' }));
   project.standIn('yarn', 'echo "# locked" >> yarn.lock');
@@ -85,7 +86,7 @@ test.each([
   // The tarball was there.
   expect(own.length + 1).toBeLessThanOrEqual(12);
   expect(own.reduce((sum, row) => sum + Number.parseInt(row, 10), 0)).toBeLessThanOrEqual(250);
-  expect(message.split('\n').length).toBeLessThanOrEqual(45);
+  expect(message.split('\n').length).toBeLessThanOrEqual(35);
   expect(git('ls-files')).not.toMatch(/inbox/i);
   expect([project.committed(), git('status', '--short')]).toEqual([['.outboxify/baseline.json'], '']);
 });

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { removeEnlist } from '../../src/generate/join/remove-enlist.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
+import { orderProject } from './project.js';
 
 // test/services/example-apps.test.ts and release-node.test.ts run what set-up and update write.
 
@@ -102,7 +103,7 @@ describe('the first set-up', () => {
     [
       ['typeorm', '@nestjs/typeorm', 'pg'],
       nest('TypeOrmModule', '@nestjs/typeorm', '  providers: [Orders],\n'),
-      "providers: [Orders, { provide: 'OUTBOX_POOL', inject: [getDataSourceToken()], useFactory: joinPool }]",
+      "    { provide: 'OUTBOX_POOL', inject: [getDataSourceToken()], useFactory: joinPool },\n  ],",
     ],
     [
       ['mongoose', '@nestjs/mongoose'],
@@ -138,6 +139,57 @@ describe('the first set-up', () => {
     const { setUp, read } = project([orm, from], { 'src/db.ts': source });
     expect(await setUp()).toMatchObject({ outcome: 'written' });
     expect(read('src/db.ts')).toBe(source);
+  });
+
+  const typeorm = ['typeorm', '@nestjs/typeorm', 'pg', 'mysql2'];
+  const app = (name, options, { imports = [], rest = '' } = {}) =>
+    imports.map((each) => `import { ${each} } from './${each}';\n`).join('') +
+    nest('TypeOrmModule', '@nestjs/typeorm', rest)
+      .replace('forRoot({})', () =>
+        [`forRoot(${options})`, ...imports.map((each) => `forwardRef(() => ${each})`)].join(', '),
+      )
+      .replace('AppModule', name);
+
+  it('joins each Nest application once, and none on another kind of database', async () => {
+    const [own, other] = ["{ type: 'mysql' }", "{ type: 'postgres', entities: ['dist/**/*.entity.js'] }"];
+    const files = {
+      'src/Api.ts': app('Api', own, { imports: ['Sales'] }),
+      'src/Sales.ts': app('Sales', own, { imports: ['Stock'] }),
+      'src/Stock.ts': app('Stock', own, { imports: ['Sales'] }),
+      'src/Cron.ts': app('Cron', own),
+      'src/reports.module.ts': app('Reports', other),
+    };
+    const { run, read } = project(typeorm, files);
+    const written = await run('migration', 'outbox', '--database', 'mysql', '--write');
+    expect(Object.keys(files).filter((file) => read(file).includes('joinPool'))).toEqual([
+      'src/Stock.ts',
+      'src/Cron.ts',
+    ]);
+    // PostgreSQL would load it, and reject its types.
+    expect(written.files.filter((file) => file.path.includes('.entity.'))).toEqual([]);
+  });
+
+  it('does not take a default connection for the joined one if it can be of another kind', async () => {
+    const { setUp, run } = project(typeorm, {
+      'src/Api.ts': app('Api', "{ type: 'mysql' }"),
+      'src/Reports.ts': app('Reports', "{ type: 'postgres' }"),
+      ...Object.fromEntries(Object.entries(orderProject).filter(([file]) => file.startsWith('src/order'))),
+    });
+    await setUp();
+    const { outcome, questions } = await run('rewrite', 'OrderService.place', '--to', 'dual-publish');
+    expect([outcome, questions[0].id]).toEqual(['refused', expect.stringMatching(/^database:/)]);
+  });
+
+  it('refuses an outbox for another kind of database than that of the pool', async () => {
+    const { setUp } = project(['pg', 'mysql2'], { 'src/db.ts': pool, 'src/orders.ts': handler });
+    expect((await setUp()).reasons).toMatchObject([{ message: expect.stringContaining("'--database postgresql'") }]);
+  });
+
+  it('breaks a list of providers that would be too wide, and puts the comment at the provider', async () => {
+    const source = app('Api', '{}', { rest: '  providers: [Orders, Invoices, Shipments, Payments, Refunds],\n' });
+    const { setUp, read } = project(typeorm, { 'src/db.ts': source, '.prettierrc': '{ "printWidth": 100 }' });
+    await setUp();
+    expect(read('src/db.ts')).toMatch(/\n {4}Refunds,\n {4}\/\/ OUTBOX_POOL .*\n {4}\{ provide: .*\n {2}\],/);
   });
 
   it('joins a test module with a connection of its own, unless that is to a stand-in', async () => {

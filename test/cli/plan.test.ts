@@ -323,6 +323,8 @@ describe('check', () => {
         stdio: 'ignore',
       });
     git('init', '--initial-branch=main');
+    git('commit', '--allow-empty', '--message=start');
+    git('branch', 'without-baseline');
     await run(root, ['check', '--update-baseline']);
     git('add', '.');
     git('commit', '--message=base');
@@ -330,6 +332,7 @@ describe('check', () => {
     await run(root, ['check', '--update-baseline']);
     expect(await run(root, ['check'])).toMatch(/^No problem; \d+ rules checked\.\n$/);
     expect(await run(root, ['check', '--base', 'main'], 1)).toContain('new-dual-write');
+    await run(root, ['check', '--base', 'without-baseline']);
     await run(root, ['check', '--base', 'no-such-branch'], 2);
     await run(root, ['check', '--base', 'main', '--update-baseline'], 2);
   });

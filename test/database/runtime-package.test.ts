@@ -1,6 +1,7 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
+import { orderProject } from '../cli/project.js';
 import { tarball, unusedTarball } from '../cli/tarball.js';
 import { commitAll, git } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
@@ -39,6 +40,27 @@ it('writes a relay that runs on the driver for a Prisma service', async () => {
   await runOk(root, init);
   await runOk(root, ['migration', 'outbox', '--write']);
   await runOk(root, ['relay', '--transport', 'bullmq', '--write']);
+  expect(existsSync(path.join(root, 'src/outbox/routes.ts'))).toBe(true);
+  expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+});
+
+it('leaves routes.ts out until the explicit form needs it', async () => {
+  const root = temporaryProject({
+    ...orderProject,
+    ...unusedTarball,
+    'src/db.ts': "import { DataSource } from 'typeorm';\nexport const db = new DataSource({ type: 'postgres' });\n",
+    'src/main.ts': "import './db';\n",
+  });
+  const routes = path.join(root, 'src/outbox/routes.ts');
+  await runOk(root, init);
+  await runOk(root, ['migration', 'outbox', '--write']);
+  expect(await runOk(root, ['migration', 'outbox'])).toMatchObject({ outcome: 'nothing-to-do' });
+  expect(existsSync(routes)).toBe(false);
+  await runOk(root, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--form', 'explicit', '--write']);
+  expect(readFileSync(routes, 'utf8')).toContain("'order.placed'");
+  await runOk(root, ['check', '--update-baseline']);
+  await runOk(root, ['check']);
+  await runOk(root, ['rewrite', 'OrderService.place', '--undo', '--write']);
   expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });
 

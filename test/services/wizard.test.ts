@@ -21,6 +21,14 @@ if (!hasTerminal && process.env['CI'] === 'true') throw new Error("the wizard's 
 if (!hasTerminal) console.warn("\nSKIPPED: the wizard on a terminal; these tests need 'script' of util-linux.\n");
 
 const orderProject = { ...plainProject, ...unusedTarball };
+/** The wizard offers a CI job only if the job can install outboxify. */
+const withTool = {
+  'package.json': JSON.stringify({
+    ...JSON.parse(plainProject['package.json']),
+    devDependencies: { outboxify: 'file:outboxify.tgz' },
+  }),
+  'yarn.lock': '"outboxify@file:outboxify.tgz":\n',
+};
 const SERVICE = 'src/order.service.ts';
 const git = (cwd, ...args) => execFileSync('git', args, { cwd, encoding: 'utf8' }).trim();
 const read = (root, file) => readFileSync(path.join(root, file), 'utf8');
@@ -71,8 +79,9 @@ require('../src/orders').place(1);
 
 describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test('leads from the first scan to a pull request, and resumes there', async () => {
-    const root = temporaryProject({ ...orderProject, '.github/CODEOWNERS': '' });
+    const root = temporaryProject({ ...orderProject, ...withTool, '.github/CODEOWNERS': '' });
     const { bin, env, calls } = createRepository(root);
+    writeFileSync(path.join(bin, 'yarn'), '#!/bin/sh\n', { mode: 0o755 });
     const terminal = onTerminal([], root, env);
     await terminal.until('1 handler can lose an event');
     await terminal.until('Step 1 of 5: Set-up');
@@ -145,7 +154,12 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     const files = ['billing', 'orders'].flatMap((name) =>
       Object.entries(orderProject).map(([file, text]) => [`${name}/${file}`, text.replace('"orders"', `"${name}"`)]),
     );
-    const root = temporaryProject({ ...Object.fromEntries(files), '.gitlab-ci.yml': '' });
+    const root = temporaryProject({
+      ...Object.fromEntries(files),
+      'package.json': JSON.stringify({ devDependencies: { outboxify: 'file:outboxify.tgz' } }),
+      'yarn.lock': withTool['yarn.lock'],
+      '.gitlab-ci.yml': '',
+    });
     const { git, bin, env, calls } = createRepository(root);
     const working = read(bin, 'gh');
     for (const tool of ['gh', 'glab']) writeFileSync(path.join(bin, tool), '#!/bin/sh\necho HTTP 401 >&2\nexit 1\n');
@@ -169,12 +183,10 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
       .filter((call) => call.includes('create'))
       .slice(-2);
     expect(valueOf(ofOrders, '--base')).toBe('outboxify/set-up-billing');
-    const [own, generated] = valueOf(ofOrders, '--body').split('## Generated');
+    const [, generated = ''] = /Generated, not yours to maintain: (.*)\./.exec(valueOf(ofOrders, '--body')) ?? [];
     const changed = git('diff', '--name-only', 'HEAD~2', 'HEAD~').split('\n');
-    expect(changed.filter((file) => own.includes(`\`${file}\``))).toEqual(
-      changed.filter((file) => !file.includes('.generated')),
-    );
-    expect(generated).toMatch(/orders\/outboxify-runtime-[^]*migration:run/);
+    expect(changed.filter((file) => generated.includes(`\`${file}\``))).toEqual(['orders/src/outbox/.generated.json']);
+    expect(valueOf(ofOrders, '--body')).toMatch(/orders\/outboxify-runtime-[^]*migration:run/);
     expect(valueOf(ofCheck, '--body')).toContain('.gitlab-ci.yml');
   }, 180_000);
 
@@ -262,7 +274,6 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
       cpSync('fixtures/apps/hotel', root, { recursive: true });
       const terminal = onTerminal([], committed(root));
       await terminal.choose('What next?', 'Set up the project');
-      await terminal.choose('Which CI should fail on a new dual write?', 'Neither');
       await terminal.choose('Set it up?', 'Commit to main');
       await terminal.choose('What next?', 'Rewrite to dual-publish');
       await terminal.choose('Keep this change?', 'Commit to main');
@@ -372,23 +383,22 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     const root = committed(temporaryProject(orderProject));
     const terminal = onTerminal([], root, withoutOrigin);
     await terminal.choose('What next?', 'Set up the project');
-    await terminal.choose('Which CI should fail on a new dual write?', 'GitHub');
+    await terminal.until('No CI job is added');
     await terminal.choose('Set it up?', 'Only write');
     await terminal.choose('What next?', 'Rewrite to dual-publish');
     await terminal.until('first commit the files that it needs');
     await terminal.choose('Keep this change?', '');
     await terminal.choose('What next?', 'Finish');
-    await terminal.until('CI: The job will fail');
+    expect(git(root, 'status', '--porcelain')).not.toContain('.github');
     expect([git(root, 'branch'), git(root, 'rev-list', '--count', 'HEAD')]).toEqual(['* main', '1']);
     expect(read(root, SERVICE)).toContain('await store(');
   });
 
   test('outside git it only writes, and goes on after a command that fails', async () => {
     const root = temporaryProject({ ...orderProject, 'src/outbox/routes.ts': '// mine\n' });
-    const terminal = onTerminal(['--cwd', '.'], root);
+    const terminal = onTerminal(['--cwd', '.'], root, withoutOrigin);
     await terminal.until('This is not a git repository');
     await terminal.choose('What next?', 'Set up the project');
-    await terminal.choose('Which CI should fail on a new dual write?', 'Neither');
     await terminal.choose('Set it up?', '');
     await terminal.until('$ npx --no-install outboxify migration outbox --service orders --write --cwd .\n');
     await terminal.until('file-exists');
@@ -401,21 +411,24 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   const fresh = () => committed(temporaryProject(orderProject));
   const toRewrite = ['What next?', 'Rewrite to dual-publish'];
   const toSetUp = ['What next?', 'Set up'];
-  const noCi = ['Which CI should fail on a new dual write?', 'Neither'];
 
   test.each([
     { prompt: 'What next?', project: fresh, before: [] },
-    { prompt: 'Set it up?', project: fresh, before: [toSetUp, noCi] },
+    { prompt: 'Set it up?', project: fresh, before: [toSetUp] },
     { prompt: 'Your answer?', project: () => prepared(asking), before: [toRewrite] },
     { prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] },
     ...repetitions(
-      { prompt: 'Which CI', project: fresh, before: [toSetUp] },
+      {
+        prompt: 'Which CI',
+        project: () => committed(temporaryProject({ ...orderProject, ...withTool })),
+        before: [toSetUp],
+      },
       { prompt: 'Write OUTBOX-MIGRATION.md?', project: fresh, before: [['What next?', 'Write the plan']] },
     ),
   ])("Ctrl-C at '$prompt' exits with 130 and changes nothing", async ({ prompt, project, before }) => {
     const root = await project();
     const start = git(root, 'show-ref');
-    const terminal = onTerminal([], root);
+    const terminal = onTerminal([], root, withoutOrigin);
     for (const [question, label] of before) await terminal.choose(question, label);
     await terminal.until(`? ${prompt}`);
     await terminal.until('❯ ');

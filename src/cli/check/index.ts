@@ -159,7 +159,8 @@ async function readBaseline({ cwd, workspace }: CommandContext, base: string | u
       code: 'unknown-revision',
       hint: 'Fetch it first: a shallow clone has one commit only.',
     });
-  return fileAt(cwd, base, baselineFile);
+  // The branch that adds the first baseline has no other to be checked against.
+  return (await fileAt(cwd, base, baselineFile)) ?? workspace.read(baselineFile);
 }
 
 /** Without a database, what the migrations add up to, and what the ORM would make of them. */

@@ -59,12 +59,8 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
   if (outcome.outcome === 'dry-run') out.note("Run it again with '--write' to create this file.");
   if (outcome.outcome === 'written' && provider === 'gitlab')
     out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
-  if (outcome.outcome === 'written')
-    out.note(
-      workspace.read(baselineFile) === null
-        ? "Next: run 'outboxify check --update-baseline' and merge the baseline first: the job uses the one on the target branch."
-        : 'The job uses the baseline on the target branch, so it fails until the baseline is merged.',
-    );
+  if (outcome.outcome === 'written' && workspace.read(baselineFile) === null)
+    out.note("Next: run 'outboxify check --update-baseline' and commit the baseline: without one, the job fails.");
   if (outcome.outcome === 'written' && prove !== null)
     out.note(
       "The job for 'prove' starts no database or broker, so your command has to. It fails until a handler is proved.",

@@ -44,7 +44,7 @@ export function ciSummary(
     `${quote(file)} runs ${quote('outboxify check')}.`,
     ...(proves ? [`A second job runs ${quote('outboxify prove')} with the project's tests.`] : []),
     ...(provider === 'gitlab' ? [`It takes effect once ${quote('.gitlab-ci.yml')} includes it.`] : []),
-    'Merge the baseline first: the job uses the one on the target branch.',
+    "The job uses the target branch's baseline, once that has one.",
     ...warnings.map((warning) => quoteProse(warning, quote)),
   ]);
   return {

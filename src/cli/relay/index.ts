@@ -16,6 +16,7 @@ import { readRouteFiles, toRouteEntry } from '../../scaffold/node/captured-route
 import { refuseCopy } from '../../scaffold/node/copy-limits.js';
 import { codeFile, findCodeFile } from '../../scaffold/common/language.js';
 import { planRelaySetting } from '../../scaffold/node/recovery.js';
+import { hasTableCode } from '../../scaffold/node/table-code.js';
 import { readRoutes, type RouteEntry } from '../../scaffold/node/routes.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
 import { hasCodeFor } from '../../scaffold/node/variants.js';
@@ -37,6 +38,7 @@ import { generateRelay, type Generated } from '../../generate/relay/generate.js'
 import { olderCode } from '../../generate/relay/older-code.js';
 import { runInsideRelay } from './inside.js';
 import { report } from './report.js';
+import { usesPackage } from '../../workspace/runtime-package.js';
 import { runSymfonyRelay } from './symfony.js';
 import { analyseProject } from '../analyse.js';
 
@@ -98,7 +100,10 @@ function chooseService(
 ): ServiceConfig {
   const services = resolveServices(workspace, config);
   const publishing = services.filter(
-    (service) => findCodeFile(workspace, service, 'routes') !== null || hasSymfonyCode(workspace, service, 'outbox'),
+    (service) =>
+      findCodeFile(workspace, service, 'routes') !== null ||
+      hasTableCode(workspace, service, 'outbox') ||
+      hasSymfonyCode(workspace, service, 'outbox'),
   );
   const candidates =
     name !== undefined ? [serviceNamed(workspace, services, name)] : publishing.length > 0 ? publishing : services;
@@ -126,14 +131,14 @@ function chooseService(
 function routesOf({ workspace }: CommandContext, service: ServiceConfig): readonly RouteEntry[] {
   const file = codeFile(workspace, service, 'routes');
   const text = workspace.read(file);
-  if (text === null) {
+  if (text === null && !(usesPackage(service) && hasTableCode(workspace, service, 'outbox'))) {
     throw new ToolError(`The service '${service.name}' has no '${file}'.`, {
       code: 'outbox-missing',
       hint: "Run 'outboxify migration outbox --write', then bring a handler to dual-publish.",
       file,
     });
   }
-  const routes = readRoutes(text);
+  const routes = text === null ? [] : readRoutes(text);
   if (routes === null) {
     throw new ToolError(`'${file}' exports no object 'routes'.`, {
       code: 'routes-unreadable',

@@ -47,7 +47,10 @@ export async function runSetUp(open: () => Promise<CommandContext>, request: Set
     setUp = {
       service: request.service,
       services: resolveServices(workspace, config),
-      titles: written.titles,
+      // The patch has the configuration, and the to-do list names it.
+      titles: request.tasks.flatMap(({ title, args }) =>
+        args[0] !== 'init' && written.titles.includes(title) ? title : [],
+      ),
       changes: [...written.changes.values()],
       attachments: written.attachments,
       toDo: [...written.toDo],
@@ -62,7 +65,7 @@ export async function runSetUp(open: () => Promise<CommandContext>, request: Set
   }
   if (setUp.changes.length === 0) return [];
   context.out.print(`\n${summariseSetUp(setUp)}`);
-  return request.saving === 'write' || (await commitSetUp(context, request, setUp)) ? setUp.titles : [];
+  return request.saving === 'write' || (await commitSetUp(context, request, setUp)) ? written.titles : [];
 }
 
 /** Runs `args` on the files that the command `change` writes, and takes those back, also after Ctrl-C. */

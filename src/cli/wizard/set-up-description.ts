@@ -34,9 +34,13 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
       { title: 'Before you merge', lines: base === null ? [] : [`Built on ${quote(base)}. Merge that branch first.`] },
       {
         title: 'What changes',
-        lines: [...setUp.titles.map((title) => quoteMarkup(`${title}.`, quote)), ...describeJoins(setUp, quote), scope],
+        lines: [
+          ...setUp.titles.map((title) => quoteMarkup(`${title}.`, quote)),
+          ...describeJoins(setUp, quote),
+          ...describeRuntime(setUp, quote),
+          scope,
+        ],
       },
-      ...fileSections(setUp, quote),
       { title: 'What subscribers can notice', lines: setUp.notices },
       { title: 'To do', lines: setUp.toDo.map((each) => quoteProse(each, quote)) },
     ],
@@ -46,7 +50,7 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
 /** Returns what the terminal shows in place of the commands' output. */
 export function summariseSetUp(setUp: SetUp): string {
   return [
-    ...fileSections(setUp, (text) => text),
+    ...fileSections(setUp),
     { title: 'What subscribers can notice', lines: setUp.notices },
     { title: 'To do', lines: setUp.toDo },
   ]
@@ -61,24 +65,36 @@ function describeJoins({ services, changes }: SetUp, quote: Quote): readonly str
     .filter(({ before, after }) => before !== null && !JOIN.test(before) && JOIN.test(after ?? ''))
     .map(({ file }) => quote(file));
   if (files.length === 0) return [];
+  const named = files.length > 2 ? `${files.length} files` : files.join(' and ');
   return [
-    `${files.join(', ')} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that queries below a rewritten handler take part in its transaction. This hooks members of the ORM or driver, which may be private: test again when you upgrade it.`,
+    `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries join its transaction. That may hook private members of the ORM or driver: test again when you upgrade it.`,
   ];
 }
 
-function fileSections({ services, changes, attachments }: SetUp, quote: Quote): readonly Section[] {
+/** Git lists the files, so the description names only those that nobody has to read. */
+function describeRuntime({ services, changes, attachments }: SetUp, quote: Quote): readonly string[] {
+  const folders = new Set(services.flatMap((service) => [service.runtime ?? [], ownRuntime(service)].flat()));
+  const generated = [
+    ...[...folders].filter((folder) => changes.some(({ file }) => isInFolder(file, folder))).map((each) => `${each}/`),
+    ...attachments.map(({ file }) => file),
+    ...changes.map(({ file }) => file).filter((file) => RECORD.test(file)),
+  ];
+  return generated.length === 0 ? [] : [`Generated, not yours to maintain: ${generated.map(quote).join(', ')}.`];
+}
+
+function fileSections({ services, changes, attachments }: SetUp): readonly Section[] {
   const runtime = changes.filter(({ file }) => services.some((service) => isRuntimeFile(service, file)));
   const records = changes.filter((change) => !runtime.includes(change) && RECORD.test(change.file));
   const locks = changes.filter(({ file }) => isLockFile(file));
   const own = changes.filter((change) => ![runtime, records, locks].some((group) => group.includes(change)));
   const list = (label: string, files: readonly { readonly file: string }[]): readonly string[] =>
-    files.length === 0 ? [] : [`${label}: ${files.map(({ file }) => quote(file)).join(', ')}`];
+    files.length === 0 ? [] : [`${label}: ${files.map(({ file }) => file).join(', ')}`];
   const folders = new Set(services.flatMap((service) => [service.runtime ?? [], ownRuntime(service)].flat()));
   const ofRuntime = [...folders].flatMap((folder) => {
     const inside = runtime.filter(({ file }) => isInFolder(file, folder));
     return inside.length === 0
       ? []
-      : `${quote(`${folder}/`)}: ${inside.some(({ file, before }) => before === null && file.endsWith('/README.md')) ? 'the run time' : 'additions to the run time'}, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; ${quote('outboxify update')} replaces it whole.`;
+      : `${folder}/: ${inside.some(({ file, before }) => before === null && file.endsWith('/README.md')) ? 'the run time' : 'additions to the run time'}, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; outboxify update replaces it whole.`;
   });
   const edited = own.filter(({ before }) => before !== null);
   const created = own.filter(({ before }) => before === null);

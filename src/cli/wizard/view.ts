@@ -17,7 +17,7 @@ import { toPatch } from '../../workspace/patch.js';
 import { workflowFile } from '../ci/github.js';
 import { templateFile } from '../ci/gitlab.js';
 import { findProviders } from '../ci/index.js';
-import { jobWarnings } from '../ci/install.js';
+import { jobWarnings, readInstallation } from '../ci/install.js';
 import type { CommandContext } from '../context.js';
 import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
@@ -128,6 +128,7 @@ function findRefused({ facts, canRewrite, canInbox }: Progress): readonly Rewrit
 
 function ciOf({ workspace, cwd }: CommandContext): ProjectView['ci'] {
   if ([workflowFile, templateFile].some((file) => workspace.read(file) !== null)) return 'present';
+  if (readInstallation(cwd).warnings.length > 0) return 'cannot-run';
   const [provider, other] = findProviders(workspace, cwd);
   return provider === undefined || other !== undefined ? 'ask' : provider;
 }

@@ -7,6 +7,8 @@ import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
 import type { Token } from '../../rewrite/typescript/trace/pool-makers.js';
 import type { Site } from './sites.js';
 
+const COMMENT = "// OUTBOX_POOL lets queries join the outbox's transaction.";
+
 /** Passes the pool of a site to `joinPool`. The caller imports that. */
 export function addCall(edits: EditSet, site: Site): void {
   if (site.kind === 'class') return addToConstructor(edits, site.node);
@@ -70,8 +72,7 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
   }
   const gapBefore = (node: ts.Node): string =>
     text.slice(node.pos, node.getStart()).includes('\n') ? `${style.eol}${indentAt(text, node.getStart())}` : ' ';
-  const commentAt = (node: ts.Node): string =>
-    gapBefore(node) === ' ' ? '' : `// OUTBOX_POOL lets queries join the outbox's transaction.${gapBefore(node)}`;
+  const commentAt = (node: ts.Node): string => (gapBefore(node) === ' ' ? '' : `${COMMENT}${gapBefore(node)}`);
   /** Returns the provider for a line that begins at the indentation of `node`, plus `depth` levels. */
   const providerAt = (node: ts.Node, depth: number): string => {
     const margin = `${style.eol}${indentAt(text, node.getStart())}${style.indent.repeat(depth)}`;
@@ -86,18 +87,36 @@ function addProvider(edits: EditSet, forRoot: ts.Expression, token: Token): void
   const list = providers !== undefined && ts.isPropertyAssignment(providers) ? providers.initializer : undefined;
   if (providers === undefined)
     return edits.insert(file, imports.end, `,${gapBefore(imports)}${commentAt(imports)}providers: ${listAt(imports)}`);
+  const last = list !== undefined && ts.isArrayLiteralExpression(list) ? list.elements.at(-1) : undefined;
+  if (last !== undefined && gapBefore(last) !== ' ') {
+    const gap = gapBefore(last);
+    const item = `${gap}${provider},`.length > style.width ? providerAt(last, 0) : provider;
+    return edits.insert(file, last.end, `,${gap}${commentAt(last)}${item}`);
+  }
+  if (list !== undefined && isPlainRow(list) && gapBefore(providers) !== ' ') {
+    const gap = gapBefore(providers);
+    if (`${gap.replace(style.eol, '')}${providers.getText()}, ${provider},`.length > style.width) {
+      const inner = `${gap}${style.indent}`;
+      const item = `${inner}${provider},`.length > style.width ? providerAt(providers, 1) : provider;
+      const items = [...list.elements.map((each) => each.getText()), `${COMMENT}${inner}${item}`];
+      const lines = `[${inner}${items.join(`,${inner}`)}${style.trailingComma}${gap}]`;
+      return edits.replace(file, { start: list.getStart(), end: list.end }, lines);
+    }
+  }
   // A comment that is there may be a linter's directive for the next line.
   const start = ts.getLeadingCommentRanges(text, providers.pos)?.[0]?.pos ?? providers.getStart();
   edits.insert(file, start, commentAt(providers));
   if (list === undefined) return edits.insert(file, providers.end, `: [...providers, ${provider}]`);
   if (!ts.isArrayLiteralExpression(list))
     return edits.replace(file, { start: list.getStart(), end: list.end }, `[...${list.getText()}, ${provider}]`);
-  const last = list.elements.at(-1);
   if (last === undefined)
     return list.getFullText().includes('/')
       ? edits.insert(file, list.elements.pos, provider)
       : edits.replace(file, { start: list.getStart(), end: list.end }, listAt(providers));
-  const gap = gapBefore(last);
-  const isTooWide = gap !== ' ' && `${gap}${provider},`.length > style.width;
-  edits.insert(file, last.end, `,${gap}${isTooWide ? providerAt(last, 0) : provider}`);
+  edits.insert(file, last.end, `, ${provider}`);
+}
+
+/** True for a list on one line that has items and no comment. */
+function isPlainRow(node: ts.Node): node is ts.ArrayLiteralExpression {
+  return ts.isArrayLiteralExpression(node) && node.elements.length > 0 && !/\n|\/\*/.test(node.getText());
 }

@@ -11,6 +11,7 @@ import { Code } from '../../rewrite/typescript/trace/code.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { addCall } from './add-call.js';
+import { withoutCovered } from './covered-modules.js';
 import { findSites, type Site } from './sites.js';
 import { findTestSites } from './test-sites.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
@@ -19,6 +20,7 @@ import { canImportOutbox } from '../../workspace/libraries.js';
 import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
 import { findScopes } from '../../rewrite/typescript/trace/other-scopes.js';
 import { choosePool, findUnjoinedReplicas } from '../../rewrite/typescript/trace/pool-choice.js';
+import { findOtherKindOf } from '../../rewrite/typescript/trace/pool-kinds.js';
 import { findTenantDatabases } from '../../rewrite/typescript/trace/tenant-pools.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 
@@ -48,11 +50,12 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   if (typeof sites === 'string') return sites;
   const sharing = findSharing(code, sites);
   if (typeof sharing === 'string') return sharing;
+  const needed = withoutCovered(code, sharing.open);
   const verdict = new Verdict({});
   const edits = new ScopeEdits(code, verdict);
   const result = guarded(() => {
     const replicas = findUnjoinedReplicas(code, null).map((node): Site => ({ kind: 'value', node }));
-    for (const site of [...sharing.open, ...replicas]) {
+    for (const site of [...needed, ...replicas]) {
       const isOwn = canImportOutbox(project.workspace, service, fileOf(site.node));
       addCall(edits.set, site);
       edits.need(site.node, 'joinPool', isOwn && sharing.pool !== null ? 'join-shared' : 'join');
@@ -64,19 +67,20 @@ export function planJoin(project: Project, service: ServiceConfig): JoinPlan | s
   if (result.kind !== 'edits' || reason !== undefined) return reason?.message.replace(/\.$/, '') ?? '';
   const isInNest = sharing.pool === null && sites.some(({ kind }) => kind === 'module');
   return {
-    changes: [...toChanges(project.workspace, result.edits), ...(isInNest ? joinTests(code) : [])],
+    changes: [...toChanges(project.workspace, result.edits), ...(isInNest ? joinTests(code, sites) : [])],
     libraryFiles: () =>
       sharing.pool === null
         ? []
         : edits.supportFiles().filter(({ file }) => !isInFolder(file, service.outbox) && !isRuntimeFile(service, file)),
     sharedPool: sharing.pool,
-    notes: notesOn(code, sharing.pool),
+    notes: notesOn(code, needed, sharing.pool),
   };
 }
 
 /** A test that cannot be edited stays as it is, and does not keep the service from being joined. */
-function joinTests(code: Code): readonly Change[] {
-  return [...groupBy(findTestSites(code), ({ node }) => fileOf(node)).values()].flatMap((sites) => {
+function joinTests(code: Code, joined: readonly Site[]): readonly Change[] {
+  const needed = withoutCovered(code, findTestSites(code), joined);
+  return [...groupBy(needed, ({ node }) => fileOf(node)).values()].flatMap((sites) => {
     const verdict = new Verdict({});
     const edits = new ScopeEdits(code, verdict);
     const result = guarded(() => {
@@ -92,22 +96,32 @@ function joinTests(code: Code): readonly Change[] {
   });
 }
 
-/** Returns why a service cannot have one outbox at all, or null. */
+/** Returns why a service cannot have the outbox as it is configured, or null. */
 export function findUnsupported(project: Project, service: ServiceConfig): string | null {
-  return findTenantDatabases(new Code({ ...contextFor(project, service.outbox, {}), service }), null);
+  const code = new Code({ ...contextFor(project, service.outbox, {}), service });
+  return findTenantDatabases(code, null) ?? findWrongKind(code);
 }
 
-function notesOn(code: Code, sharedPool: string | null): readonly Reason[] {
+function findWrongKind(code: Code): string | null {
+  const { name, database } = code.context.service;
+  const [pool] = choosePool(code).chosen;
+  const kind = pool === undefined ? null : findOtherKindOf(code, pool.maker);
+  if (pool === undefined || kind === null) return null;
+  return `'${name}' writes to ${kind}, through ${describe(pool.at)}, and its outbox would be for ${database ?? ''}. Run this again with '--database ${kind}', and check 'migrations' of the service in outboxify.json.`;
+}
+
+function notesOn(code: Code, joined: readonly Site[], sharedPool: string | null): readonly Reason[] {
   const { name, root } = code.context.service;
   const {
     chosen: [first],
     others,
   } = choosePool(code);
+  const module = joined.find(({ kind }) => kind === 'module');
   const notes: Reason[] = [];
   if (first !== undefined && others.length > 0)
     notes.push({
       code: 'pool-chosen',
-      message: `'${name}' makes several pools, and ${describe(first.at)} is joined. Run the migration on its database, or move 'joinPool' to the right pool.`,
+      message: `'${name}' makes several pools, and ${module === undefined ? describe(first.at) : `the default connection of '${fileOf(module.node)}'`} is joined. Run the migration on its database, or move 'joinPool' to the right pool.`,
     });
   if (sharedPool !== null && sharedPool !== root)
     notes.push({

@@ -23,7 +23,7 @@ export interface Join {
   readonly code: readonly NewFile[];
   /** Why the call has to be written by hand; null if it is there after the changes. */
   readonly obstacle: string | null;
-  /** True if no call can serve the service, because it has a database for each tenant. */
+  /** True if no call can serve the service, because it has a database for each tenant, or of another kind than its outbox. */
   readonly isUnsupported?: boolean;
   readonly notes?: readonly Reason[];
 }

@@ -3,6 +3,7 @@ import { walk } from '../../editing/ast.js';
 import { isTestFile } from '../../editing/project.js';
 import type { Code } from '../../rewrite/typescript/trace/code.js';
 import { keyOf } from '../../rewrite/typescript/trace/origins.js';
+import { findOtherKindOf } from '../../rewrite/typescript/trace/pool-kinds.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { serviceOf } from '../../workspace/services.js';
 import { cannotImportOutbox, toSite, type Site } from './sites.js';
@@ -23,7 +24,7 @@ export function findTestSites(code: Code): readonly Site[] {
       if (!ts.isCallExpression(node) || !ts.isArrayLiteralExpression(node.parent)) return;
       const list = node.parent.parent;
       const site = ts.isPropertyAssignment(list) && keyOf(list) === 'imports' ? toSite(code, node) : null;
-      if (site?.kind === 'module') sites.set(list, site);
+      if (site?.kind === 'module' && findOtherKindOf(code, node) === null) sites.set(list, site);
     });
   }
   return [...sites.values()];

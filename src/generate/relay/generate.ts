@@ -28,6 +28,7 @@ import { routeTransports, withRouteTypes } from '../../scaffold/legacy/route-typ
 import { packageName, usesPackage } from '../../workspace/runtime-package.js';
 import { renderPresentBuses } from '../update/legacy/flat-update.js';
 import { relayDriver } from '../../scaffold/node/variants.js';
+import { renderMissingRoutes } from '../../scaffold/node/support-files.js';
 import type { RouteEntry } from '../../scaffold/node/routes.js';
 import { readGenerated, tablesOf, type GeneratedCode } from '../../workspace/generated.js';
 import { findManifests } from '../../workspace/manifests.js';
@@ -134,6 +135,7 @@ export async function generateRelay(
   assertParts(service, wishes.with, possibleParts(service, plan.appModule));
   const rendered = [
     ...renderRelayFiles(service, tables, plan),
+    ...renderMissingRoutes(workspace, service),
     ...withChosenUnits(workspace, service, renderDeploymentFiles(workspace, service), wishes),
   ];
   const formatted = await formatNewFiles(workspace, rendered);

@@ -32,6 +32,7 @@ import { planDependency, type Dependency } from '../sharing/runtime-dependency.j
 import { packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { checkSymfonyCode } from './symfony.js';
 import { planTenants } from './tenants.js';
+import { withoutUnusedRoutes } from './unused-routes.js';
 import { withSlots } from './route-slots.js';
 import { findUntriedVersions } from './untried-versions.js';
 import { checkMysqlVersion } from './old-mysql.js';
@@ -149,7 +150,7 @@ async function planFor(
   };
   const findings = (): Promise<readonly Finding[]> => findingsOfService(analyser, project, service);
   const planned = wishes.hasTests ? withTests(request, planMigration(request)) : planMigration(request);
-  const joined = withRecovery(request, await withJoin(analyser, request, planned));
+  const joined = withoutUnusedRoutes(request, withRecovery(request, await withJoin(analyser, request, planned)));
   const plan = withOrmDependency(request, await withEntry(findings, request, joined));
   const symfony = checkSymfonyCode(request, plan);
   const code = await withExistingCode(

@@ -6,13 +6,13 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
 import { hasTemplate } from '../common/files.js';
 import { withPoolName } from './join.js';
-import { extensionOf } from '../common/language.js';
-import { renderWithImports } from './place.js';
+import { extensionOf, findCodeFile } from '../common/language.js';
+import { renderRoutesFile, renderWithImports } from './place.js';
 import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layout.js';
 import { withoutExtension } from './layout.js';
 import { exportedStems } from './entry.js';
 import { renderRuntimeNotes } from './runtime-notes.js';
-import { isPackageSource } from '../../workspace/runtime-package.js';
+import { isPackageSource, usesPackage } from '../../workspace/runtime-package.js';
 
 /** Returns templates such as `buses/kafkajs.ts` and those that they import, except those that the service has. */
 export function renderSupportFiles(
@@ -26,6 +26,12 @@ export function renderSupportFiles(
     isPackageSource(pathInLayout(service, name)) ||
     workspace.read(pathInLayout(service, withoutExtension(name) + extensionOf(style.language))) !== null;
   return renderWithImports({ service, tables, style, has }, templates);
+}
+
+/** Returns an empty `routes.ts` for a service whose set-up has left it out. */
+export function renderMissingRoutes(workspace: Workspace, service: ServiceConfig): NewFile[] {
+  const isMissing = usesPackage(service) && findCodeFile(workspace, service, 'routes') === null;
+  return isMissing ? renderRoutesFile(service, codeStyleOf(workspace, service), []) : [];
 }
 
 /** Returns the run time behind a service's entry, and the recorded files that its code imports directly. Of the relay it has only the publishers, which recovery may use. */

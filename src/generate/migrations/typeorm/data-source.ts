@@ -1,5 +1,7 @@
 import { matchesGlob } from '../../../core/glob.js';
 import type { Reason } from '../../../core/outcome.js';
+import type { Dialect } from '../../../sql/tables.js';
+import { connectionsIn, type Connection } from '../../../workspace/connections.js';
 import { readDataSourceTexts, readSharedDataSourceTexts, type DataSourceText } from '../../../workspace/data-source.js';
 import { joinPath } from '../../../workspace/paths.js';
 import type { Workspace } from '../../../workspace/workspace.js';
@@ -42,6 +44,25 @@ export function connectionFollowUps(
   ];
 }
 
+/** True if a data source of another kind of database would load the entity. TypeORM rejects its column types there, and the service would not start. */
+export function isLoadedForOtherDatabase(workspace: Workspace, root: string, file: string, dialect: Dialect): boolean {
+  const isOther = ({ database }: Connection): boolean =>
+    database !== null && database !== 'sqlite' && (database === 'postgresql') !== (dialect === 'postgresql');
+  return connectionsIn(workspace, readDataSourceTexts(workspace, root), root)
+    .filter(isOther)
+    .some((source) => isMatched(source, root, file));
+}
+
+function listOfEntities({ text }: DataSourceText): string | undefined {
+  return /\bentities\s*:\s*\[([\s\S]*?)\](?=\s*[,}\n])/.exec(text)?.[1];
+}
+
+function isMatched(source: DataSourceText, root: string, entityFile: string): boolean {
+  return patternsOf(listOfEntities(source) ?? '', source, root).some((pattern) =>
+    matchesGlob(entityFile, pattern.replace(/\.js$/, '.{js,ts}').replaceAll(', ', ',')),
+  );
+}
+
 /** How the service's data source comes to know an entity file. */
 type EntityRegistration =
   /** A pattern matches the file, or nothing is known of the data source. */
@@ -60,14 +81,9 @@ function findEntityRegistration(
 ): EntityRegistration {
   let answer: EntityRegistration = { kind: 'matched' };
   for (const source of texts) {
-    const list = /\bentities\s*:\s*\[([\s\S]*?)\](?=\s*[,}\n])/.exec(source.text)?.[1];
+    const list = listOfEntities(source);
     if (list !== undefined) {
-      if (
-        patternsOf(list, source, root).some((pattern) =>
-          matchesGlob(entityFile, pattern.replace(/\.js$/, '.{js,ts}').replaceAll(', ', ',')),
-        )
-      )
-        return { kind: 'matched' };
+      if (isMatched(source, root, entityFile)) return { kind: 'matched' };
       answer = { kind: splitItems(list).some(isComputed) ? 'computed' : 'listed', file: source.file };
     } else if (/\bautoLoadEntities\s*:\s*true\b/.test(source.text) && answer.kind === 'matched') {
       answer = { kind: 'for-feature', file: source.file };

@@ -7,7 +7,7 @@ import { detectMigrationDirectory } from '../../../workspace/storage.js';
 import { addToModel, toNewChanges } from '../add-column.js';
 import { foundIn } from '../script.js';
 import type { MigrationSource, MigrationTool } from '../tool.js';
-import { connectionFollowUps } from './data-source.js';
+import { connectionFollowUps, isLoadedForOtherDatabase } from './data-source.js';
 import { entityNames, entityText } from './entity.js';
 import { migrationText } from './script.js';
 import { migrationFileName, migrationStyleOf } from './style.js';
@@ -52,6 +52,10 @@ export const typeormTool: MigrationTool = {
     const { workspace, root, outbox, isTypeScript, isEsm } = project;
     const { className, file: name } = entityNames[table.spec.role];
     const file = joinPath(outbox, `${name}${isTypeScript ? '.ts' : '.js'}`);
+    const followUps = connectionFollowUps(workspace, root, { className, file });
+    // TypeORM leaves a table alone that has no entity.
+    if (isLoadedForOtherDatabase(workspace, root, file, table.options.dialect))
+      return { refusals: [], changes: [], followUps: followUps.filter(({ code }) => code === 'register-migration') };
     const entity = adapt(
       entityText(table, { language: isTypeScript ? 'ts' : isEsm ? 'esm' : 'cjs', namesKeys: !isBefore03(project) }),
       codeStyleOf(workspace, { root }),
@@ -59,7 +63,7 @@ export const typeormTool: MigrationTool = {
     return {
       refusals: [],
       changes: [{ file, before: null, after: entity }],
-      followUps: connectionFollowUps(workspace, root, { className, file }),
+      followUps,
     };
   },
   addColumn(migration, found, project) {

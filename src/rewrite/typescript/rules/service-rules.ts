@@ -196,7 +196,8 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
       'several-data-sources',
       `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,
     );
-  if (names.every((name) => name === 'default') || (pools.length < 2 && (one ?? 'default') === 'default')) return;
+  if (names.every((name) => name === 'default') && !(code.isJoined && choosePool(code).hasTwin)) return;
+  if (pools.length < 2 && (one ?? 'default') === 'default') return;
   if (
     code.isJoined &&
     (one ?? 'default') === 'default' &&

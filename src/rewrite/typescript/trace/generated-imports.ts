@@ -1,6 +1,6 @@
 /** Lets rewritten code import from the folder that outboxify generates in a service. The entry file is that folder's `index`. */
 import type { ServiceConfig } from '../../../core/config.js';
-import type { Edit } from '../../../core/edit.js';
+import { applyEdits, type Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { ts } from '../../../core/typescript.js';
 import { specifierOf } from '../../../editing/imports.js';
@@ -8,7 +8,7 @@ import type { Project } from '../../../editing/project.js';
 import { isCommonJs } from '../../../editing/requires.js';
 import type { TableRole } from '../../../sql/tables.js';
 import { planEntry, type Exported } from '../../../scaffold/node/entry.js';
-import { renderSupportFiles } from '../../../scaffold/node/support-files.js';
+import { renderMissingRoutes, renderSupportFiles } from '../../../scaffold/node/support-files.js';
 import { explicitExports } from '../../../scaffold/node/table-code.js';
 import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
@@ -41,9 +41,18 @@ export function withExplicitCode(
   if (result.kind !== 'edits' || layoutOf(service).hasExplicitCode) return result;
   const wanted = explicitExports[role];
   const files = renderSupportFiles(workspace, service, tables, ...wanted.map(({ stem }) => `${stem}.ts`));
+  const routes = role === 'outbox' ? renderMissingRoutes(workspace, service) : [];
+  const filled = routes.map(({ file, content }) => ({
+    file,
+    content: applyEdits(
+      content,
+      result.edits.filter((edit) => edit.file === file),
+    ),
+  }));
+  const edits = result.edits.filter((edit) => !routes.some(({ file }) => file === edit.file));
   return {
     ...result,
-    edits: [...result.edits, ...entryEdits(workspace, service, wanted)],
-    newFiles: [...(result.newFiles ?? []), ...files],
+    edits: [...edits, ...entryEdits(workspace, service, wanted)],
+    newFiles: [...(result.newFiles ?? []), ...files, ...filled],
   };
 }

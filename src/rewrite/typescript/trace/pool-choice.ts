@@ -6,6 +6,7 @@ import { importOf } from './client-source.js';
 import type { Code } from './code.js';
 import { bare, keyOf, originOf, packageExportOf } from './origins.js';
 import { areAlternatives, findInstances, type PoolInstance } from './pool-instances.js';
+import { findOtherKindOf } from './pool-kinds.js';
 import { isNamedConnection, nameOf, tokenOf, type Maker } from './pool-makers.js';
 import { baseOf, countInstances, countRuns, toDuplicatePoolTest, runsPerElement } from './pools.js';
 import { findInSources, oncePerService } from './sources.js';
@@ -24,6 +25,8 @@ export interface PoolChoice {
   readonly isProven: boolean;
   /** Whether another pool also looks like the main one, so that the migration may create the outbox there. */
   readonly hasRival: boolean;
+  /** Whether a pool of another kind of database can take a chosen one's place, as the default connection of another Nest application. */
+  readonly hasTwin: boolean;
 }
 
 const REPLICA = /\b(?:replicas?|slaves?|read(?:er|only)?(?! write)|ro|follower)\b/;
@@ -51,8 +54,11 @@ export function choosePool(code: Code): PoolChoice {
 
 const choose = oncePerService((code, _: null): PoolChoice => {
   const all = findInstances(code);
+  const fits = ({ maker }: PoolInstance): boolean => findOtherKindOf(code, maker) === null;
+  const belongTogether = (one: PoolInstance, other: PoolInstance): boolean =>
+    fits(one) === fits(other) && (isSamePool(code, one, other) || isAlike(one, other));
   const isOneGroup = ([first, ...rest]: readonly PoolInstance[]): boolean =>
-    first !== undefined && rest.every((each) => isSamePool(code, first, each) || isAlike(first, each));
+    first !== undefined && rest.every((each) => belongTogether(first, each));
   const written = isOneGroup(all) ? all : findWrittenPools(code, all);
   const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
   // Applied in order until one pool remains. A preference that no candidate meets is skipped.
@@ -63,6 +69,7 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     ({ name, maker }) => !SECONDARY_NAME.test(wordsOf(name)) && !isNamedConnection(code, maker),
     ({ maker }) => tokenOf(code, maker) !== null,
     isUsed,
+    fits,
     ({ lifetime }) => lifetime === 'process',
     ({ at }) => isInFolder(fileOf(at), code.context.service.root),
     ({ name }) => MAIN_NAME.test(wordsOf(name)),
@@ -74,17 +81,20 @@ const choose = oncePerService((code, _: null): PoolChoice => {
   const isRepeated = ({ maker, at }: PoolInstance): boolean =>
     !isCached(code, maker) && (runsPerElement(at) || hasManyObjects(code, at));
   const isClear = isOneGroup(best) && !best.some(isRepeated);
-  const chosen = isClear
-    ? all.filter((each) => best.some((one) => isSamePool(code, one, each) || isAlike(one, each)))
-    : [];
+  const chosen = isClear ? all.filter((each) => best.some((one) => belongTogether(one, each))) : [];
   const isSingle = chosen.every(
     (one) =>
       (sharedPoolKeyOf(code, one) !== null || countRuns(code, one.at) === 1) &&
       chosen.every((other) => isSamePool(code, one, other)),
   );
   const others = all.filter((each) => !chosen.includes(each));
-  const hasRival = others.some(({ name, lifetime }) => lifetime === 'process' && MAIN_NAME.test(wordsOf(name)));
-  return { chosen, others, hasRival, isSingle, isProven: chosen.some(isUsed) };
+  // SQLite stands in for the database in tests and development.
+  const hasTwin = others.some(
+    (each) => findOtherKindOf(code, each.maker) !== 'sqlite' && chosen.some((one) => isSamePool(code, one, each)),
+  );
+  const hasRival =
+    hasTwin || others.some(({ name, lifetime }) => lifetime === 'process' && MAIN_NAME.test(wordsOf(name)));
+  return { chosen, others, hasRival, hasTwin, isSingle, isProven: chosen.some(isUsed) };
 });
 
 /** Returns the calls that route reads to replicas: Drizzle's `withReplicas` and Prisma's `readReplicas`. */

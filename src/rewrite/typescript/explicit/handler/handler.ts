@@ -6,6 +6,8 @@ import type { CodemodResult } from '../../../../core/outcome.js';
 import type { Span } from '../../../../core/place.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { EditSet } from '../../../../editing/edits.js';
+import { renderMissingRoutes } from '../../../../scaffold/node/support-files.js';
+import { overlay } from '../../../../workspace/workspace.js';
 import { finishEdits } from '../../../../editing/imports.js';
 import { projectOf } from '../../../../editing/project.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
@@ -50,7 +52,10 @@ export function readHandler(
   const [{ handler }] = findings;
   const { file, name } = handler;
   guardCodemod(findings, context);
-  const edits = new EditSet(context.workspace);
+  const routes = renderMissingRoutes(context.workspace, context.service).map(
+    (each) => [each.file, each.content] as const,
+  );
+  const edits = new EditSet(routes.length === 0 ? context.workspace : overlay(context.workspace, new Map(routes)));
   const fn = readFunction(edits, handler, context);
   const [write, ...otherWrites] = handlerWrites(findings, fn);
   guardOneConnection(findings, context);
