@@ -1,4 +1,5 @@
 import { isStorable, type Finding } from '../core/finding.js';
+import type { SavingFlag } from '../core/invocation.js';
 import { hasCodemod } from '../rewrite/typescript/stacks/supported.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { CommandContext } from './context.js';
@@ -7,7 +8,7 @@ import type { CommandContext } from './context.js';
 export async function nextFirstStep(
   { workspace, config }: Pick<CommandContext, 'workspace' | 'config'>,
   findings: readonly Finding[],
-  { hasConfig }: { readonly hasConfig: boolean },
+  { hasConfig, saving }: { readonly hasConfig: boolean; readonly saving?: SavingFlag },
 ): Promise<string | null> {
   if (findings.length === 0) return null;
   const legacy = findings.filter((finding) => finding.stage === 'legacy' && isStorable(finding));
@@ -27,5 +28,5 @@ export async function nextFirstStep(
   const [service] = services;
   if (isSetUp || service === undefined)
     return "Next: see which handlers can be rewritten. Run 'outboxify rewrite --all'.";
-  return `Next: add the outbox table. ${migrationAdvice({ workspace, config, service, role: 'outbox', tool: null, database: null })}`;
+  return `Next: add the outbox table. ${migrationAdvice({ workspace, config, service, role: 'outbox', tool: null, database: null }, saving)}`;
 }

@@ -4,6 +4,9 @@
  */
 export const invocation = 'npx --no-install outboxify';
 
+/** The flag with which a printed command keeps its changes. */
+export type SavingFlag = '--write' | '--commit' | '--branch' | '--pr';
+
 /** Returns a value as one word of a printed shell command, so that pasting the command runs nothing else. */
 export function shellWord(value: string): string {
   if (/^[\w./@:=-][\w./#@:=-]*$/.test(value)) return value;

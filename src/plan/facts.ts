@@ -1,3 +1,4 @@
+import type { SavingFlag } from '../core/invocation.js';
 import type { Config, ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
 import type { ScanResult } from '../core/report.js';
@@ -62,6 +63,8 @@ export interface ServiceFacts {
 
 /** All that plan, gates, status and wizard decide by. */
 export interface ProjectFacts {
+  /** How the commands that a gate names keep their changes. Missing: `--write`. */
+  readonly saving?: SavingFlag;
   readonly services: readonly ServiceFacts[];
   /** Most painful first. */
   readonly handlers: readonly HandlerState[];

@@ -1,5 +1,5 @@
 import { bearsCopies, type Stage, type Subscriber } from '../core/finding.js';
-import { invocation, shellWord } from '../core/invocation.js';
+import { invocation, shellWord, type SavingFlag } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
 import { subscriberSubject } from '../core/subject.js';
@@ -122,7 +122,7 @@ export function outboxTable(service: string, facts: ProjectFacts): Gate {
 
 function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
-  const command = `${invocation} migration outbox --service ${shellWord(service)}${known?.migrationFlags ?? ''} --write`;
+  const command = `${invocation} migration outbox --service ${shellWord(service)}${known?.migrationFlags ?? ''} ${facts.saving ?? '--write'}`;
   if (known === null) return [gateReason('no-service', 'The handler is not in any service listed in outboxify.json.')];
   if (!known.outbox.hasCode)
     return [
@@ -156,7 +156,7 @@ export function inboxes(
   const reasons = open.map((subscriber) =>
     gateReason(
       'subscriber-without-inbox',
-      `${describeSubscriber(subscriber)} ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers)}.${blockedEvents(subscriber, events, facts)}`,
+      `${describeSubscriber(subscriber)} ${subscriber.destination === null ? 'may subscribe to the event' : `subscribes to '${subscriber.destination}'`} and has no inbox: ${inboxRemedy(subscriber, facts.subscribers, { saving: facts.saving })}.${blockedEvents(subscriber, events, facts)}`,
     ),
   );
   return {
@@ -198,7 +198,11 @@ export function uncountedNote(subscribers: readonly Subscriber[]): string | null
 }
 
 /** How a subscriber gets its inbox: by a command, or by hand where no codemod is for its bus. `beside`: the folder of its service, where that is another. */
-export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], beside?: string): string {
+export function inboxRemedy(
+  subscriber: Subscriber,
+  all: readonly Subscriber[],
+  { beside, saving = '--write' }: { readonly beside?: string | undefined; readonly saving?: SavingFlag | undefined },
+): string {
   if (subscriber.scanFile !== undefined)
     return `add one in its repository and deploy it, then refresh '${subscriber.scanFile}' with a new scan`;
   const writes = (subscriber.unguardedWrites ?? []).map(({ file, line }) => `${file}:${line}`);
@@ -207,7 +211,7 @@ export function inboxRemedy(subscriber: Subscriber, all: readonly Subscriber[], 
   if (writes.length > 0)
     return `move its writes at ${writes.join(', ')} into 'withInbox', or after 'isFirstDelivery', into the same transaction`;
   if (hasInboxCodemod(subscriber))
-    return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --write${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
+    return `run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} ${saving}${beside === undefined ? '' : ` --cwd ${shellWord(beside)}`}'`;
   if (isPhp) return "wrap its work in 'Inbox::handleOnce', by hand";
   return "await 'isFirstDelivery' of the inbox at the beginning of the transaction that does its work, by hand ('migration inbox --manual' writes that function)";
 }
@@ -223,7 +227,7 @@ export function cutOver(service: string, facts: ProjectFacts): Gate {
       : [
           gateReason(
             'no-cut-over',
-            `No cut-over of '${service}' is recorded: run '${invocation} ops cut-over --service ${shellWord(service)} --write'.`,
+            `No cut-over of '${service}' is recorded: run '${invocation} ops cut-over --service ${shellWord(service)} ${facts.saving ?? '--write'}'.`,
           ),
         ];
   return { id: 'cut-over', title: 'cut-over', reasons };
@@ -264,7 +268,7 @@ function connectorReasons(service: string, events: readonly string[], facts: Pro
 function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   const known = serviceFacts(facts, service);
   if (known !== null && !known.hasRelay) {
-    const command = `'${invocation} relay --service ${shellWord(service)} --write'`;
+    const command = `'${invocation} relay --service ${shellWord(service)} ${facts.saving ?? '--write'}'`;
     const message =
       known.recovery === null
         ? `'${known.config.outbox}/${known.config.orm === 'doctrine' ? placedName(known.config, 'Relay') : 'relay'}' is missing: run ${command}.`

@@ -21,6 +21,7 @@ import { asIntegrationJob, integrationStages } from '../rewrite/integration-even
 import type { Analysed, Job } from '../rewrite/job.js';
 import { subscriberSections } from '../rewrite/sections.js';
 import { progressPrinter } from '../progress-line.js';
+import { adviserOf } from '../rewrite/adviser.js';
 import { prepareInboxOnce } from '../rewrite/prepare.js';
 import { phaseCounter } from '../../core/progress.js';
 import { wantsCommit } from '../git/flags.js';
@@ -130,7 +131,8 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
       const prepared = await prepareAnswered(answers, options, (all) => {
         accepted = { ...accepted, ...all };
         const wishes = { answers: accepted, ...(idempotent === undefined ? {} : { idempotent }) };
-        return prepareInboxOnce({ workspace, config, analysis, onProgress }, subscriber, wishes);
+        const advise = adviserOf(context, { commits: wantsCommit(options) });
+        return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, subscriber, wishes);
       });
       if (
         prepared.changes.length === 0 ||

@@ -25,6 +25,7 @@ import { withHandlerPackages } from '../../rewrite/engine/handler-packages.js';
 import { busName } from '../../workspace/bus-names.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { withWrittenOrms } from '../../generate/set-up/written-orm.js';
+import type { SavingFlag } from '../../core/invocation.js';
 import { nextFirstStep } from '../first-steps.js';
 import { analyseProject } from '../analyse.js';
 import { dependOnRuntime } from '../../generate/sharing/runtime-dependency.js';
@@ -98,15 +99,16 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   for (const { name } of options.runtime === 'copy' ? services.filter(usesPackage) : [])
     out.note(`'${name}' keeps the package, because its generated code imports it.`);
   suggestWrappers(unresolved, { out, file });
-  const next = await nextFirstStep({ workspace, config }, analysis.result.findings, { hasConfig: true });
-  const step =
+  const saving = savingFlag(options);
+  const next = await nextFirstStep({ workspace, config }, analysis.result.findings, { hasConfig: true, saving });
+  out.print(
     next ??
-    "Next: no dual write was found. To add the outbox table all the same, run 'outboxify migration outbox --write'.";
-  out.print(step.replace(" --write'", ` ${savingFlag(options)}'`));
+      `Next: no dual write was found. To add the outbox table all the same, run 'outboxify migration outbox ${saving}'.`,
+  );
   return exitCode.ok;
 }
 
-function savingFlag({ pr, branch, commit }: InitOptions): string {
+function savingFlag({ pr, branch, commit }: InitOptions): SavingFlag {
   if (pr === true) return '--pr';
   if (branch !== undefined) return '--branch';
   return commit === true ? '--commit' : '--write';

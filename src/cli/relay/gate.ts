@@ -63,7 +63,7 @@ export function withoutInbox(
   const [beside] = /^\.\.(?:\/\.\.)*/.exec(subscriber.file) ?? [];
   return {
     code: 'subscriber-without-inbox',
-    message: `${describeSubscriber(subscriber)} has no inbox, ${what}: ${inboxRemedy(subscriber, all, beside)}.${narrow} If duplicates are harmless to it, override this with '--force <why>'.`,
+    message: `${describeSubscriber(subscriber)} has no inbox, ${what}: ${inboxRemedy(subscriber, all, { beside })}.${narrow} If duplicates are harmless to it, override this with '--force <why>'.`,
   };
 }
 

@@ -14,7 +14,6 @@ import { progressPrinter } from '../progress-line.js';
 import { recordSupportFiles } from '../../generate/update/support-files.js';
 import { keepAnswers } from './answers.js';
 import type { Job } from './job.js';
-import { withMigrationFlags } from './missing-table.js';
 import {
   findProofAfter,
   isProvable,
@@ -67,7 +66,7 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   };
   if (prepared.reasons.length > 0)
     return {
-      refusal: forCommit(options, await refusalOf(context, about.file, prepared)),
+      refusal: refusalOf(prepared),
       changes: [],
       notes:
         (prepared.questions ?? []).length > 0
@@ -121,27 +120,16 @@ async function withProof(context: CommandContext, options: ChangeOptions, job: J
   return { ...draft, description, next: adviseNext(`${prove}${publish}`)[0] };
 }
 
-async function refusalOf(context: CommandContext, file: string, prepared: Prepared): Promise<ChangeOutcome> {
+function refusalOf(prepared: Prepared): ChangeOutcome {
   const { questions = [], snippet } = prepared;
   return {
     outcome: 'refused',
-    reasons: await Promise.all(prepared.reasons.map((reason) => withMigrationFlags(context, file, reason))),
+    reasons: prepared.reasons,
     files: [],
     patch: '',
     ...(questions.length > 0 ? { questions } : {}),
     ...(snippet === undefined ? {} : { snippet }),
   };
-}
-
-/** A table that was only written would leave the work tree dirty, and stop the next commit. */
-function forCommit(options: ChangeOptions, refusal: ChangeOutcome): ChangeOutcome {
-  if (!wantsCommit(options)) return refusal;
-  const reasons = refusal.reasons.map((reason) =>
-    /^no-(?:outbox|inbox)$/.test(reason.code)
-      ? { ...reason, message: reason.message.replace(" --write'", " --commit'") }
-      : reason,
-  );
-  return { ...refusal, reasons };
 }
 
 /** The handler's file comes first, then the other edited files, then the new ones. */

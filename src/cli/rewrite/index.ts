@@ -23,6 +23,7 @@ import { asIntegrationJob, integrationStages } from './integration-events.js';
 import type { Analysed, Job } from './job.js';
 import { eventLabel, handlerSections, outcomeSections } from './sections.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
+import { adviserOf } from './adviser.js';
 import { prepareRewriteOnce } from './prepare.js';
 import { findProof, subjectAfter } from './proof.js';
 import { publishProof } from './publish-proof.js';
@@ -141,7 +142,8 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       const prepared = await prepareAnswered(answers, options, (all) => {
         accepted = { ...accepted, ...all };
         const wishes = { ...options, answers: accepted, gate: [] };
-        return prepareRewriteOnce({ workspace, config, analysis, onProgress }, findings, to, wishes);
+        const advise = adviserOf(context, { commits: wantsCommit(options) });
+        return prepareRewriteOnce({ workspace, config, analysis, onProgress, advise }, findings, to, wishes);
       });
       return checkAgainstConnector(context, prepared, {
         service,

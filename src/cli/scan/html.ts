@@ -23,12 +23,14 @@ export async function htmlReport(scan: Scan, context: CommandContext, tool: Tool
   const facts = projectFacts(context, analysis);
   const { rewriteOf } = await previewsOf(context, analysis);
   const progress = await readProgress(context, { analysis, facts });
+  // A card's own command needs a clean work tree, so the step before it must commit too.
+  const committing: ProjectFacts = { ...facts, saving: '--commit' };
   const cards = [
     ...facts.handlers.flatMap((handler) =>
       handler.findings.map((finding) => ({
         finding,
         service: handler.service,
-        ...fixOf(finding, { handler, facts, verdict: rewriteOf(finding) }),
+        ...fixOf(finding, { handler, facts: committing, verdict: rewriteOf(finding) }),
       })),
     ),
     ...analysis.result.findings.filter((finding) => !isStorable(finding)).map((finding) => warningCard(finding, facts)),
@@ -59,7 +61,7 @@ function fixOf(
     fix: questions.length > 0 ? 'needs answers' : 'automatic',
     notes: [
       ...nextGates(handler, facts).flatMap((gate) =>
-        gate.reasons.slice(0, 1).map(({ message }) => toPrerequisite(message)),
+        gate.reasons.slice(0, 1).map(({ message }) => `Before you start: ${message}`),
       ),
       ...questions.map(({ id: question, text, choices }) => {
         const answers = choices.map(({ value }) => `--answer ${shellWord(`${question}=${value}`)}`);
@@ -68,11 +70,6 @@ function fixOf(
     ],
     command: `${invocation} rewrite ${shellWord(handler.subject)} --to ${stage} --commit`,
   };
-}
-
-/** The card's own command needs a clean work tree, so the step before it must commit too. */
-function toPrerequisite(message: string): string {
-  return `Before you start: ${message.replace(" --write'", " --commit'")}`;
 }
 
 function warningCard(finding: Finding, { services }: ProjectFacts): FindingCard {

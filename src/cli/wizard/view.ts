@@ -21,7 +21,7 @@ import { jobWarnings, readInstallation } from '../ci/install.js';
 import type { CommandContext } from '../context.js';
 import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
-import { withMigrationFlags } from '../rewrite/missing-table.js';
+import { adviserOf } from '../rewrite/adviser.js';
 import { findPendingBranches, type PendingRewrite } from '../git/pending.js';
 import { previewsOf } from '../previews.js';
 import { progressPrinter } from '../progress-line.js';
@@ -70,7 +70,7 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
       out.progress('Preparing and checking the change…');
       const prepared = await prepare(context, project, { step, subject, answers }).finally(() => out.progress(null));
       return {
-        ...(await toProposal(context, subject.file, prepared)),
+        ...toProposal(subject.file, prepared),
         needs: needsOf(facts, subject, prepared),
         nameToProve:
           step !== 'inbox' && isProvable(prepared.changes, step) ? subjectAfter(target.name, step, subject) : undefined,
@@ -155,7 +155,8 @@ async function prepare(
   { step, subject, answers }: Request,
 ): Promise<Prepared> {
   const { workspace, config } = context;
-  const input = { workspace, config, analysis, onProgress: progressPrinter(context, 'Checking the change: ') };
+  const advise = adviserOf(context, { commits: false });
+  const input = { workspace, config, analysis, advise, onProgress: progressPrinter(context, 'Checking the change: ') };
   if (!('findings' in subject)) return prepareInboxOnce(input, subject, { answers });
   const [finding] = subject.findings;
   if (finding === undefined) throw new Error(`'${subject.name}' has no finding to rewrite.`);
@@ -172,14 +173,14 @@ function needsOf({ services }: ProjectFacts, subject: Subject, { changes }: Prep
   return [...changes.map(({ file }) => file), ...generated];
 }
 
-async function toProposal(context: CommandContext, file: string, prepared: Prepared): Promise<Omit<Proposal, 'needs'>> {
+function toProposal(file: string, prepared: Prepared): Omit<Proposal, 'needs'> {
   const { changes, questions = [], snippet = null } = prepared;
   const reasons = prepared.reasons.filter(({ code }) => code !== 'unanswered');
   const edits = changes.filter(({ before }) => before !== null);
   return {
     patch: toPatch(edits.toSorted((a, b) => Number(b.file === file) - Number(a.file === file))),
     newFiles: changes.filter(({ before }) => before === null).map((change) => change.file),
-    reasons: await Promise.all(reasons.map((reason) => withMigrationFlags(context, file, reason))),
+    reasons,
     notes: prepared.followUps.map(toSentence),
     questions,
     snippet,

@@ -1,5 +1,5 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { shellWord } from '../../core/invocation.js';
+import { shellWord, type SavingFlag } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { toolProject } from '../migrations/choose.js';
 import { migrationTools } from '../migrations/registry.js';
@@ -12,14 +12,14 @@ type Flags = Pick<StackRequest, 'tool' | 'database'>;
 const dialects: readonly Dialect[] = ['postgresql', 'mysql', 'mariadb', 'sqlite'];
 
 /** Returns the sentence that says which `migration` command creates a table, with the flags that the project needs. */
-export function migrationAdvice(request: StackRequest): string {
+export function migrationAdvice(request: StackRequest, saving: SavingFlag = '--write'): string {
   const [first = request, ...others] = request.service.database === 'mongodb' ? [] : completions(request);
   const alternatives = (['tool', 'database'] as const).flatMap((flag) => {
     const values = new Set(others.flatMap((each) => (each[flag] === first[flag] ? [] : (each[flag] ?? []))));
     return values.size === 0 ? [] : [`'--${flag} ${[...values].join('|')}'`];
   });
   const otherwise = alternatives.length === 0 ? '' : `, or the same with ${alternatives.join(' or ')}`;
-  return `Run '${commandOf(request, first)}'${otherwise}.`;
+  return `Run '${commandOf(request, first)} ${saving}'${otherwise}.`;
 }
 
 /** Returns the flags besides `--service` that `migration` needs for a service, each after a space. */
@@ -68,6 +68,5 @@ function commandOf({ workspace, config, service, role }: StackRequest, { tool, d
     ...(isOnly ? [] : [`--service ${shellWord(service.name)}`]),
     ...(tool === null ? [] : [`--tool ${tool}`]),
     ...(database === null ? [] : [`--database ${database}`]),
-    '--write',
   ].join(' ');
 }

@@ -7,6 +7,9 @@ import type { Workspace } from '../../workspace/workspace.js';
 /** `explicit` calls `store` in the handler. `captured` reads the message at run time, in a `withOutbox` scope. */
 export type RewriteForm = 'explicit' | 'captured';
 
+/** What a rewrite may need first: a table with its code, or newer code. */
+export type Prerequisite = 'outbox' | 'inbox' | 'update';
+
 /** What a codemod may look at. It reads nothing else. */
 export interface CodemodContext {
   readonly workspace: Workspace;
@@ -30,6 +33,8 @@ export interface CodemodContext {
   /** What recovery is left with after its edits have failed the verification. By default it gets the service's own client. */
   readonly recovery?: 'no-client' | 'none';
   readonly tables: TablesConfig;
+  /** Returns the sentence that says which command provides a prerequisite. */
+  readonly advise: (prerequisite: Prerequisite) => string;
   /** Answers to questions, by their ids. */
   readonly answers: Readonly<Record<string, string>>;
   /** The aggregate of the stored event. */

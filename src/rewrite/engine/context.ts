@@ -1,12 +1,12 @@
 import type { Analysis } from '../../analysis/analysis.js';
-import type { Config } from '../../core/config.js';
+import type { Config, ServiceConfig } from '../../core/config.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Reason } from '../../core/outcome.js';
 import type { OnProgress } from '../../core/progress.js';
 import { readKeptAnswers } from '../../workspace/answers.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';
-import type { CodemodContext, RewriteForm } from './codemod.js';
+import type { CodemodContext, Prerequisite, RewriteForm } from './codemod.js';
 import { withHandlerPackages } from './handler-packages.js';
 import { hasOldTypeorm } from '../../scaffold/node/old-typeorm.js';
 
@@ -17,6 +17,12 @@ export interface RewriteInput {
   readonly analysis: Analysis;
   /** Called as a verification advances. */
   readonly onProgress?: OnProgress;
+  /** Words the command for a prerequisite with the flags that the project and the caller need. */
+  readonly advise?: (prerequisite: Prerequisite, service: ServiceConfig) => string;
+}
+
+function advisePlainly(prerequisite: Prerequisite): string {
+  return `Run 'outboxify ${prerequisite === 'update' ? 'update' : `migration ${prerequisite}`} --write'.`;
 }
 
 export interface RewriteWishes {
@@ -42,7 +48,7 @@ const relayUnknown: Reason = {
 const keptAnswersOf = oncePerObject(readKeptAnswers);
 
 export function contextFor(
-  { workspace, config, analysis }: RewriteInput,
+  { workspace, config, analysis, advise = advisePlainly }: RewriteInput,
   file: string,
   wishes: RewriteWishes,
 ): CodemodContext {
@@ -62,6 +68,7 @@ export function contextFor(
     idempotent: wishes.idempotent ?? null,
     integrationEvent: wishes.integrationEvent === true,
     tables: config.tables,
+    advise: (prerequisite) => advise(prerequisite, service),
     answers: { ...keptAnswersOf(workspace), ...config.answers, ...wishes.answers },
     event: wishes.event ?? null,
     force: wishes.force ?? null,

@@ -44,7 +44,7 @@ export function withHandlerPackages(
 }
 
 /** Returns the root of the package around a file, or null if the file can use the outbox of a service. */
-export function findOwnRoot(workspace: Workspace, services: Services, file: string): string | null {
+function findOwnRoot(workspace: Workspace, services: Services, file: string): string | null {
   const service = serviceOf(services, file) ?? services[0];
   if (isPhp(file) || isBeside(file) || service === undefined || canImportOutbox(workspace, service, file)) return null;
   const folders = foldersUp(file)

@@ -27,12 +27,20 @@ class Notes {
   }
 }
 
+/** A refusal in two parts. Where the rewrite goes on all the same, the advice does not apply. */
+interface Objection {
+  readonly cause: string;
+  readonly advice: string;
+}
+
 export interface Decision extends Question {
+  /** The fact behind the question, as a sentence of its own. */
+  readonly cause?: string;
   readonly choices: readonly [Choice, ...Choice[]];
 }
 
 /** What the catalogue in `questions/` has of a question. The rule that asks it adds the id. */
-export type Wording = Pick<Decision, 'text' | 'choices'>;
+export type Wording = Pick<Decision, 'text' | 'choices' | 'cause'>;
 
 /** Collects every reason against a rewrite, and every question that it depends on. */
 export class Verdict {
@@ -42,6 +50,7 @@ export class Verdict {
   readonly answered: Record<string, string> = {};
   readonly notes = new Notes();
   private readonly hidden = new Set<Reason>();
+  private readonly causes = new Map<Reason | Question, string>();
 
   /** A form that shows no notes must not take defaults: its owner would never hear of them. */
   constructor(
@@ -49,14 +58,30 @@ export class Verdict {
     private readonly options = { takesDefaults: true },
   ) {}
 
-  refuse(code: RefusalCode, message: string): void {
-    if (!this.reasons.some((reason) => reason.message === message)) this.reasons.push({ code, message });
+  refuse(code: RefusalCode, objection: string | Objection): void {
+    this.addReason(code, objection);
+  }
+
+  private addReason(code: RefusalCode, objection: string | Objection): Reason {
+    const message = typeof objection === 'string' ? objection : `${objection.cause} ${objection.advice}`;
+    const known = this.reasons.find((reason) => reason.message === message);
+    if (known !== undefined) return known;
+    const reason = { code, message };
+    this.reasons.push(reason);
+    if (typeof objection !== 'string') this.causes.set(reason, objection.cause);
+    return reason;
+  }
+
+  /** Returns the cause of the first refusal, or else of the first open question. */
+  firstCause(): string | undefined {
+    const [[reason], [question]] = [this.reasons, this.questions];
+    if (reason !== undefined) return this.causes.get(reason) ?? reason.message;
+    return question === undefined ? undefined : (this.causes.get(question) ?? question.text);
   }
 
   /** Refuses for work that may run at any time, or never. Unlike other obstacles, this also stops a scope that holds no write. */
-  refuseHiddenWork(code: RefusalCode, message: string): void {
-    this.refuse(code, message);
-    for (const reason of this.reasons) if (reason.message === message) this.hidden.add(reason);
+  refuseHiddenWork(code: RefusalCode, objection: string | Objection): void {
+    this.hidden.add(this.addReason(code, objection));
   }
 
   hidesWork(reason: Reason): boolean {
@@ -73,7 +98,7 @@ export class Verdict {
   }
 
   /** Like `ask`, for a whole question. */
-  decide(question: Decision): string {
+  decide({ cause, ...question }: Decision): string {
     const { id, text, choices } = question;
     const given = choices.find(({ value }) => value === this.answers[id]);
     if (given !== undefined) {
@@ -82,6 +107,7 @@ export class Verdict {
       if (kindOf(id) !== 'gap')
         this.notes.add(note('answer', `Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`));
     } else if (!this.questions.some((each) => each.id === id)) this.questions.push(question);
+    if (cause !== undefined) this.causes.set(question, cause);
     return given?.value ?? question.recommended?.value ?? choices[0].value;
   }
 

@@ -8,7 +8,7 @@ import { createPublishers } from './publishers.js';
 import { runRelay } from './run-nest.js';
 
 // The relay: a process beside the service that publishes the stored events.
-// It needs OUTBOX_CUT_OVER_AT.
+// Only a service that needs a cut-over has to set OUTBOX_CUT_OVER_AT.
 // It creates only the providers that it uses, so the application's cron jobs
 // and consumers do not run here, unless they start on import or in the
 // constructor of such a provider.

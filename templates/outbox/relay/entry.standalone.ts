@@ -6,5 +6,5 @@ import { createPublishers } from './publishers.js';
 import { runRelay } from './run-standalone.js';
 
 // The relay: a process beside the service that publishes the stored events.
-// It needs OUTBOX_CUT_OVER_AT.
+// Only a service that needs a cut-over has to set OUTBOX_CUT_OVER_AT.
 runRelay({ databaseVariable: 'DATABASE_URL', openDatabase, routes, capturedRoutes, createPublishers, parts });

@@ -37,7 +37,7 @@ spec:
               value: prod
             - name: OUTBOX_MONITORING_PORT
               value: "9464"
-          # The application's settings for database and broker. Without recovery, OUTBOX_CUT_OVER_AT too.
+          # The application's settings for database and broker. After a cut-over, OUTBOX_CUT_OVER_AT too.
           envFrom:
             - configMapRef:
                 name: example-service-outbox-relay

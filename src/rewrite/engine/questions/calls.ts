@@ -155,8 +155,10 @@ export const waitChoice: Choice = {
 };
 
 export function callbackQuestion(call: string): Wording {
+  const cause = `${call} runs a callback that queries or publishes.`;
   return {
-    text: `${call} runs a callback that queries or publishes. Does it only call that and wait for it, without a lock, a transaction, or a queue that other requests share?`,
+    cause,
+    text: `${cause} Does it only call that and wait for it, without a lock, a transaction, or a queue that other requests share?`,
     choices: [
       {
         value: 'yes',

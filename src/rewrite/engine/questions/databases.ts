@@ -85,8 +85,10 @@ export function conflictQuestion({ write, isSubscriber }: Readonly<{ write: stri
 }
 
 export function collectionQuestion(option: string, call: string): Wording {
+  const cause = `MongoDB allows no write in a transaction to the collection with ${option}.`;
   return {
-    text: `MongoDB allows no write in a transaction to the collection with ${option}. Does ${call} write to an ordinary collection?`,
+    cause,
+    text: `${cause} Does ${call} write to an ordinary collection?`,
     choices: [
       {
         value: 'yes',
@@ -129,8 +131,10 @@ export function poolQuestion({
 }
 
 export function modelQuestion({ object, call, orm }: Readonly<{ object: string; call: string; orm: string }>): Wording {
+  const cause = `The type of '${object}' is not known.`;
   return {
-    text: `The type of '${object}' is not known. Is ${call} a query of ${orm}?`,
+    cause,
+    text: `${cause} Is ${call} a query of ${orm}?`,
     choices: [
       {
         value: 'yes',
@@ -145,8 +149,10 @@ export function modelQuestion({ object, call, orm }: Readonly<{ object: string; 
 }
 
 export function bypassQuestion(write: string): Wording {
+  const cause = `${write} is not given the transaction around it, and survives its rollback today.`;
   return {
-    text: `${write} is not given the transaction around it, and survives its rollback today. May a rollback undo it, and any other such write?`,
+    cause,
+    text: `${cause} May a rollback undo it, and any other such write?`,
     choices: [
       {
         value: 'roll-back',

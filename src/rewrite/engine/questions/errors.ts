@@ -47,8 +47,10 @@ export const PHP_ROLL_BACK: Choice = {
 };
 
 export function returnQuestion(exit: string): Wording {
+  const cause = `The 'try' around ${exit} does not await that value today.`;
   return {
-    text: `The 'try' around ${exit} does not await that value today. May it?`,
+    cause,
+    text: `${cause} May it?`,
     choices: [
       {
         value: 'await',

@@ -17,7 +17,7 @@ export function decorateLocators(code: PhpCode): readonly Edit[] {
   if (files.length === 0)
     refuse(
       'no-outbox',
-      `No kernel of '${service.name}' loads the outbox's configuration. Run 'outboxify migration outbox --write'.`,
+      `No kernel of '${service.name}' loads the outbox's configuration. ${code.context.advise('outbox')}`,
     );
   return files.flatMap((file) => {
     const text = workspace.read(file) ?? '';

@@ -103,15 +103,12 @@ function messagesOf(plan: Plan, findings: HandlerFindings): readonly string[] {
   return [...new Set(names)];
 }
 
-function guardGeneratedCode({ workspace, service }: CodemodContext): void {
+function guardGeneratedCode({ workspace, service, advise }: CodemodContext): void {
   if (
     readClass(workspace, service, 'Routing/Whitelist.php') === null ||
     !supports(workspace, service, 'phpIntegrationEvents')
   )
-    refuse(
-      'no-outbox',
-      `The code in '${service.outbox}' is too old for integration events. Run 'outboxify update --write'.`,
-    );
+    refuse('no-outbox', `The code in '${service.outbox}' is too old for integration events. ${advise('update')}`);
 }
 
 /** Only the handlers of this service get the message converted back. */

@@ -42,7 +42,7 @@ export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcom
   if (!supports(workspace, service, feature) || (lacking !== undefined && plan.code.isGenerated(lacking)))
     plan.verdict.refuse(
       'no-outbox',
-      `The code in '${service.outbox}' lacks what this rewrite calls. Run 'outboxify update --write'.`,
+      `The code in '${service.outbox}' lacks what this rewrite calls. ${plan.code.context.advise('update')}`,
     );
   else if (lacking !== undefined)
     plan.verdict.refuse(
@@ -58,6 +58,6 @@ export function requireGenerated(plan: Plan, file: string): void {
   if (hasSymfonyCode(workspace, service, 'outbox') && (isMissing || !hasCurrentScopes(plan)))
     plan.verdict.refuse(
       'no-outbox',
-      `The code in '${service.outbox}' lacks what this rewrite calls. Run 'outboxify update --write'.`,
+      `The code in '${service.outbox}' lacks what this rewrite calls. ${plan.code.context.advise('update')}`,
     );
 }

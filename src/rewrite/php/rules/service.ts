@@ -28,12 +28,12 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
   else if (!hasSymfonyCode(workspace, service, role))
     verdict.refuse(
       role === 'outbox' ? 'no-outbox' : 'no-inbox',
-      `'${service.outbox}' has no class for the ${role}. Run 'outboxify migration ${role} --write'.`,
+      `'${service.outbox}' has no class for the ${role}. ${plan.code.context.advise(role)}`,
     );
   else if (isReadCommitted && !supports(workspace, service, 'isolation'))
     verdict.refuse(
       role === 'outbox' ? 'no-outbox' : 'no-inbox',
-      `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
+      `The code in '${service.outbox}' is too old to set an isolation level. ${plan.code.context.advise('update')}`,
     );
   else checkKernelWiring(plan, role);
   checkTenantTables(plan, role);

@@ -35,7 +35,7 @@ export function planTransaction(state: ScopeState, isKept = false): TransactionN
   if (isReadCommitted && !supports(workspace, service, 'isolation'))
     state.verdict.refuse(
       'no-outbox',
-      `The code in '${service.outbox}' is too old to set an isolation level. Run 'outboxify update --write'.`,
+      `The code in '${service.outbox}' is too old to set an isolation level. ${state.code.context.advise('update')}`,
     );
   return { savepoints, isReadCommitted, retry, keeps, waits: state.code.isJoined && waitsInside(state) };
 }

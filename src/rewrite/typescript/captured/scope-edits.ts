@@ -221,7 +221,7 @@ export class ScopeEdits implements SpanEdits {
       if (!supports(workspace, owner, feature))
         this.verdict.refuse(
           'no-outbox',
-          `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
+          `The code in '${owner.outbox}' is too old for '${name}'. ${this.code.context.advise('update')}`,
         );
   }
 
@@ -267,7 +267,7 @@ export class ScopeEdits implements SpanEdits {
     if (!has(stem) && (lacksMessage || lacksIds))
       this.verdict.refuse(
         'no-outbox',
-        `The code in '${owner.outbox}' is too old for '${name}'. Run 'outboxify update --write'.`,
+        `The code in '${owner.outbox}' is too old for '${name}'. ${this.code.context.advise('update')}`,
       );
     if (!layoutOf(owner).hasEntry) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
     if (

@@ -39,24 +39,24 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
     statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
   const isChained = span.chain !== undefined || span.callbacks !== undefined;
   if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
-    verdict.refuse(
-      'not-async',
-      `The function around ${describe(statements[0])} is not async, so it cannot await a transaction. Make it async, and await its writes.`,
-    );
+    verdict.refuse('not-async', {
+      cause: `The function around ${describe(statements[0])} is not async, so it cannot await a transaction.`,
+      advice: 'Make it async, and await its writes.',
+    });
   if (span.callbacks === undefined) checkExits(span, verdict);
   for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
-    verdict.refuse(
-      'declaration-in-span',
-      `${describe(node)} is declared between the write and the publish, and used outside. Declare it before the write.`,
-    );
+    verdict.refuse('declaration-in-span', {
+      cause: `${describe(node)} is declared between the write and the publish, and used outside.`,
+      advice: 'Declare it before the write.',
+    });
   const early = identifiersIn(span.list).find(
     (name) => name.end <= statements[0].pos && covers(span, findVariable(name, name.text) ?? name),
   );
   if (early !== undefined && ts.findAncestor(early, ts.isFunctionLike) !== fn)
-    verdict.refuse(
-      'declaration-in-span',
-      `A function uses ${describe(early)} before its declaration, which would move into the callback. Declare it before the write.`,
-    );
+    verdict.refuse('declaration-in-span', {
+      cause: `A function uses ${describe(early)} before its declaration, which would move into the callback.`,
+      advice: 'Declare it before the write.',
+    });
 }
 
 /** Tells the owner if an error that the span throws at once will arrive later. */
@@ -89,22 +89,22 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
   const canHandOver = exits !== undefined && !(hasNext(fn) && isTail(statements.at(-1) ?? fn, fn));
   for (const exit of canHandOver ? [] : findExits(fn, statements)) {
     if (!ts.isReturnStatement(exit))
-      verdict.refuse(
-        'exit-in-span',
-        `${describe(exit)} leaves a loop or switch between the write and the publish. Use an 'if' around the rest instead.`,
-      );
+      verdict.refuse('exit-in-span', {
+        cause: `${describe(exit)} leaves a loop or switch between the write and the publish.`,
+        advice: "Use an 'if' around the rest instead.",
+      });
     else if (isReturned && (exits !== undefined || !endsFunction(span)))
-      verdict.refuse(
-        'exit-in-span',
-        `${describe(exit)} leaves the function between the write and the publish, and more code follows the block. Move the block into a function of its own.`,
-      );
+      verdict.refuse('exit-in-span', {
+        cause: `${describe(exit)} leaves the function between the write and the publish, and more code follows the block.`,
+        advice: 'Move the block into a function of its own.',
+      });
   }
   for (const exit of promises.filter((each) => isInTry(exits === undefined ? statements[0] : each))) {
     if (!isAsync(fn) || !isReturned)
-      verdict.refuse(
-        'exit-in-span',
-        `The 'try' around ${describe(exit)} does not await that call today, and would then. Write 'return await' if its 'catch' should see the error.`,
-      );
+      verdict.refuse('exit-in-span', {
+        cause: `The 'try' around ${describe(exit)} does not await that call today, and would then.`,
+        advice: "Write 'return await' if its 'catch' should see the error.",
+      });
     else if (!isErrorPassedOn(exit, fn))
       verdict.decide({
         id: questionId(

@@ -26,12 +26,8 @@ export function findObstacle(
   const verdict = new Verdict({});
   checkSharedConnection({ ...state, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
-  const [stated] = [traced, verdict].flatMap(({ reasons, questions }) => [
-    ...reasons.map(({ message }) => message),
-    ...questions.map(({ text }) => text),
-  ]);
-  const refusal = moved.reasons[0]?.message ?? stated;
-  if (refusal !== undefined) return firstSentenceOf(refusal);
+  const cause = moved.firstCause() ?? traced.firstCause() ?? verdict.firstCause();
+  if (cause !== undefined) return cause;
   // The code's own transaction is as open as it was.
   if (state.span.isInTransaction === true) return null;
   const leadsToSend = (step: Step): boolean => publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
@@ -67,9 +63,4 @@ function findRace({ code, steps }: PlanState): ts.Node | undefined {
     races(node);
   const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
   return roots.map((root) => findIn(root, racesQuery)).find((found) => found !== undefined);
-}
-
-/** The rest of a refusal is advice that does not apply. */
-function firstSentenceOf(text: string): string {
-  return /^(?:'[^]*?' \([^()]+:\d+\)|[^])*?[.?](?= [A-Z]|$)/.exec(text)?.[0] ?? text;
 }

@@ -40,7 +40,7 @@ export function planReleasedScopes(
 ): CodemodResult {
   const { workspace, service } = context;
   if (!supports(workspace, service, 'oneOutcome'))
-    refuse('no-outbox', `The code in '${service.outbox}' is too old for 'recover'. Run 'outboxify update --write'.`);
+    refuse('no-outbox', `The code in '${service.outbox}' is too old for 'recover'. ${context.advise('update')}`);
   const code = new Code(context, true);
   const verdict = new Verdict(context.answers);
   const edits = new ScopeEdits(code, verdict, true);

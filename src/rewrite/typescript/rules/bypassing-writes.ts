@@ -20,10 +20,10 @@ export function checkBypass(state: PlanState, write: QueryStep, isInTransaction:
   if (code.isJoined && kind === 'handler' && !wouldBlock)
     verdict.decide({ id: `${handlerQuestionId(state, 'throw')}:bypass`, ...bypassQuestion(describe(write.node)) });
   else
-    verdict.refuse(
-      'mixed-transactions',
-      `${describe(write.node)} bypasses the transaction around it and survives its rollback today. Pass it that transaction, or move it out.`,
-    );
+    verdict.refuse('mixed-transactions', {
+      cause: `${describe(write.node)} bypasses the transaction around it and survives its rollback today.`,
+      advice: 'Pass it that transaction, or move it out.',
+    });
 }
 
 /** Returns the table whose existing rows a query locks: null if it locks none, an empty string if the table is unknown. */

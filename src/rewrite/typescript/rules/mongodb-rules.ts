@@ -100,10 +100,10 @@ function checkCollection(state: PlanState, write: QueryStep): void {
   const names = (modelNames.length > 0 ? modelNames : targets.flatMap(({ target }) => target ?? [])).map(normalize);
   const found = special.find((each) => each.names.some((name) => names.includes(normalize(name))));
   if (found !== undefined)
-    verdict.refuse(
-      'query-unsupported',
-      `${describe(write.node)} writes to a collection with ${describe(found.option)}, which MongoDB does not allow in a transaction. Move that write out of the function.`,
-    );
+    verdict.refuse('query-unsupported', {
+      cause: `${describe(write.node)} writes to a collection with ${describe(found.option)}, which MongoDB does not allow in a transaction.`,
+      advice: 'Move that write out of the function.',
+    });
   else if (names.length === 0 || special.some((each) => each.names.length === 0))
     verdict.decide({
       id: handlerQuestionId(state, 'collection', write.node),

@@ -108,16 +108,16 @@ function checkCommit(state: PlanState): void {
     action === 'transaction' || action === 'commit' || node.getText().includes('.commitTransaction(');
   const boundary = state.span.isInTransaction === true ? state.steps.filter(isQuery).find(isBoundary) : undefined;
   if (boundary !== undefined)
-    state.verdict.refuse(
-      'transaction-shape',
-      `${describe(boundary.node)} begins or commits a transaction. Move it before the first write or after the publish.`,
-    );
+    state.verdict.refuse('transaction-shape', {
+      cause: `${describe(boundary.node)} begins or commits a transaction.`,
+      advice: 'Move it before the first write or after the publish.',
+    });
   const [first] = indexOf(state.steps).controls.all;
   if (first?.action === 'commit' && publishesAfter(state, first).length > 0 && state.verdict.reasons.length === 0)
-    state.verdict.refuse(
-      'transaction-handed-in',
-      `${describe(first.node)} commits a transaction that begins elsewhere. Begin it in the function that publishes.`,
-    );
+    state.verdict.refuse('transaction-handed-in', {
+      cause: `${describe(first.node)} commits a transaction that begins elsewhere.`,
+      advice: 'Begin it in the function that publishes.',
+    });
 }
 
 function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
@@ -242,10 +242,10 @@ function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]
         !isFallback(step),
     );
   if (inner !== undefined)
-    verdict.refuse(
-      'mixed-transactions',
-      `${describe(inner.node)} opens a transaction inside another one, and survives its rollback today. Move it out of that transaction's callback.`,
-    );
+    verdict.refuse('mixed-transactions', {
+      cause: `${describe(inner.node)} opens a transaction inside another one, and survives its rollback today.`,
+      advice: "Move it out of that transaction's callback.",
+    });
   const isParallel = steps.some(
     (step) =>
       isQuery(step) &&
@@ -255,10 +255,10 @@ function checkNested({ steps, verdict }: PlanState, caught: readonly QueryStep[]
     .filter(isPublish)
     .find((step) => caught.some((query) => query.action === 'transaction' && isUnder(step, query)));
   if (isParallel && publish !== undefined)
-    verdict.refuse(
-      'catch-in-span',
-      `${describe(publish.node)} is in a transaction whose failure is caught, beside parallel queries, so its message would outlive a rollback. Publish after that transaction.`,
-    );
+    verdict.refuse('catch-in-span', {
+      cause: `${describe(publish.node)} is in a transaction whose failure is caught, beside parallel queries, so its message would outlive a rollback.`,
+      advice: 'Publish after that transaction.',
+    });
 }
 
 /** True for `outer ? work(outer) : db.transaction(work)` if the caller passes `outer`, so that no transaction is opened. */
@@ -322,15 +322,15 @@ function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean): void
       ({ action, enlistment }) => enlistment !== 'session' && (action === 'session' || action === 'transaction'),
     )
   )
-    verdict.refuse(
-      'transaction-handed-in',
-      `${describe(step.node)} runs on a connection that the handler shares or is given. Take the connection from a pool in the handler, or call 'store' on it by hand.`,
-    );
+    verdict.refuse('transaction-handed-in', {
+      cause: `${describe(step.node)} runs on a connection that the handler shares or is given.`,
+      advice: "Take the connection from a pool in the handler, or call 'store' on it by hand.",
+    });
   else if (isCaught && !code.isJoined && !earlier.some(({ action }) => action === 'transaction'))
-    verdict.refuse(
-      'catch-in-span',
-      `The error of ${describe(step.node)} is caught, and would abort the transaction. Let the error pass.`,
-    );
+    verdict.refuse('catch-in-span', {
+      cause: `The error of ${describe(step.node)} is caught, and would abort the transaction.`,
+      advice: 'Let the error pass.',
+    });
 }
 
 /** True if a query runs in a caller's transaction, which a joined pool detects, unlike a bare connection. A subscriber has no caller. */
@@ -357,10 +357,10 @@ function checkCovered(state: PlanState): void {
     const { transaction, file, line, orm } = write;
     const matching = queries.filter(({ node, madeAt = node }) => isWithin(write.span, rangeOf(madeAt)));
     if (matching.length === 0 && verdict.reasons.length === 0)
-      verdict.refuse(
-        'no-codemod',
-        `The write through '${orm}' (${file}:${line}) cannot be put into a transaction. Store the event by hand, with 'store' in the transaction of the write.`,
-      );
+      verdict.refuse('no-codemod', {
+        cause: `The write through '${orm}' (${file}:${line}) cannot be put into a transaction.`,
+        advice: "Store the event by hand, with 'store' in the transaction of the write.",
+      });
     // A repository function can be reached by several call paths, and the scan reports only one.
     const isOnWay = (step: Step): boolean =>
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
@@ -380,17 +380,17 @@ function checkCovered(state: PlanState): void {
       isOuter &&
       !(code.isJoined && matching.every((step) => levelsOf(step).some(({ frame }) => frame.kind === 'transaction')))
     )
-      verdict.refuse(
-        'transaction-handed-in',
-        `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own. Call 'store' with that transaction by hand.`,
-      );
+      verdict.refuse('transaction-handed-in', {
+        cause: `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own.`,
+        advice: "Call 'store' with that transaction by hand.",
+      });
   }
   // The other rules all start from the first write.
   if (runs[0] !== undefined && kind === 'handler' && verdict.reasons.length === 0 && !steps.some(isWrite))
-    verdict.refuse(
-      'unknown-call',
-      `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs. Await it in a statement of its own.`,
-    );
+    verdict.refuse('unknown-call', {
+      cause: `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs.`,
+      advice: 'Await it in a statement of its own.',
+    });
   // Look for a transaction that callers pass in, such as a parameter `trx` or `options.transaction`.
   const parameterNames = host.parameters.map(({ name }) => name.getText());
   const isPassedHandle = (node: ts.Node): boolean => {
@@ -409,10 +409,10 @@ function checkCovered(state: PlanState): void {
   const passedHandle = span.statements.flatMap((statement) => findIn(statement, isPassedHandle) ?? [])[0];
   if (passedHandle !== undefined && code.isJoined) verdict.notes.add(OUTER_TRANSACTION_NOTE);
   else if (passedHandle !== undefined && kind !== 'subscriber')
-    verdict.refuse(
-      'transaction-handed-in',
-      `Callers can pass their own transaction as ${describe(passedHandle)}, and the publish cannot wait for its commit. Move the publish to those callers, after their transactions, or call 'store' with it by hand.`,
-    );
+    verdict.refuse('transaction-handed-in', {
+      cause: `Callers can pass their own transaction as ${describe(passedHandle)}, and the publish cannot wait for its commit.`,
+      advice: "Move the publish to those callers, after their transactions, or call 'store' with it by hand.",
+    });
 }
 
 /** True if a write runs between a transaction's begin and its commit, but is not passed that transaction. */
@@ -443,10 +443,10 @@ function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict
     .find((write) => transactionsOf(write).every((each) => each === null));
   if (beside === undefined) verdict.notes.add(OUTER_TRANSACTION_NOTE);
   else
-    verdict.refuse(
-      'mixed-transactions',
-      `The write at ${inside.file}:${inside.line} runs in a transaction that is open around the handler, and that at ${beside.file}:${beside.line} bypasses it. Pass the transaction to both.`,
-    );
+    verdict.refuse('mixed-transactions', {
+      cause: `The write at ${inside.file}:${inside.line} runs in a transaction that is open around the handler, and that at ${beside.file}:${beside.line} bypasses it.`,
+      advice: 'Pass the transaction to both.',
+    });
 }
 
 const HANDLE = /^(?:tx|trx|txn|t|transaction|manager|entityManager|em|queryRunner|session|prisma|db|conn|connection)$/;

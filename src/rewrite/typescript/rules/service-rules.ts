@@ -158,13 +158,10 @@ function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): v
 }
 
 /** Refuses if the generated code has no scope functions, because the outbox or its `delivery` column is missing. */
-export function checkOutbox({ workspace, service }: CodemodContext, verdict: Verdict): void {
+export function checkOutbox({ workspace, service, advise }: CodemodContext, verdict: Verdict): void {
   if (hasScope(workspace, service)) return;
   if (!hasTableCode(workspace, service, 'outbox'))
-    verdict.refuse(
-      'no-outbox',
-      `'${service.outbox}' has no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
-    );
+    verdict.refuse('no-outbox', `'${service.outbox}' has no outbox to store the event in. ${advise('outbox')}`);
   else
     verdict.refuse(
       'no-delivery-column',

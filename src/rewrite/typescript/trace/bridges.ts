@@ -36,9 +36,9 @@ export function findBridgeListeners(
   const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
   // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the listeners.
   if (relevant.some(({ destination }) => destination === null || isHeardBySaga(destination)))
-    verdict.refuse(
-      'bridge',
-      `Not all listeners of ${describe(node)} can be followed, and they would run before the commit. Publish to the broker in the handler itself.`,
-    );
+    verdict.refuse('bridge', {
+      cause: `Not all listeners of ${describe(node)} can be followed, and they would run before the commit.`,
+      advice: 'Publish to the broker in the handler itself.',
+    });
   return relevant.flatMap(({ listeners }) => listeners).flatMap((listener) => code.functionAt(listener.span) ?? []);
 }

@@ -138,8 +138,15 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
     verdict.refuse(
       'query-unsupported',
       /^(?:withTransaction|transaction|startSession)$/.test(unsupported?.method ?? '')
-        ? `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one. Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.`
-        : `${describe(node)} cannot run inside the transaction. Move it before the write or after the publish.`,
+        ? {
+            cause: `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one.`,
+            advice:
+              "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
+          }
+        : {
+            cause: `${describe(node)} cannot run inside the transaction.`,
+            advice: 'Move it before the write or after the publish.',
+          },
     );
     return null;
   }
@@ -154,8 +161,14 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
     verdict.refuse(
       'transaction-shape',
       !code.isJoined && links.some(namesCallback)
-        ? `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool. Run 'outboxify update --join --write', or write the function in place.`
-        : `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have. Call 'store' inside this transaction by hand.`,
+        ? {
+            cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
+            advice: "Run 'outboxify update --join --write', or write the function in place.",
+          }
+        : {
+            cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
+            advice: "Call 'store' inside this transaction by hand.",
+          },
     );
   const args = argumentsOf(links.at(-1)?.node ?? node);
   const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
@@ -164,10 +177,10 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
   const callback = callbackOfQuery(code, chain);
   const isWaitedFor = callback !== null && (frame.chain === node || settlesPromise(callback, frame));
   if (action !== 'transaction' && (passesCallback || hasCallback) && !isWaitedFor)
-    verdict.refuse(
-      'write-in-closure',
-      `${describe(node)} reports its result to a callback. Await its promise instead.`,
-    );
+    verdict.refuse('write-in-closure', {
+      cause: `${describe(node)} reports its result to a callback.`,
+      advice: 'Await its promise instead.',
+    });
   const root = rootOf(chain) ?? receiver;
   const step = {
     kind: 'query',
@@ -183,10 +196,10 @@ export function readQuery(code: Code, chain: Chain, frame: Frame, verdict: Verdi
   if (isHandle(code, root)) return { ...step, enlistment: 'handle' };
   if (rootOf(chain) === null && code.isJoined) return { ...step, enlistment: 'pool' };
   if (rootOf(chain) === null)
-    verdict.refuse(
-      'receiver-unknown',
-      `${describe(node)} does not start from an object that can join a transaction. Write the whole query in one expression, starting from the client, repository or model.`,
-    );
+    verdict.refuse('receiver-unknown', {
+      cause: `${describe(node)} does not start from an object that can join a transaction.`,
+      advice: 'Write the whole query in one expression, starting from the client, repository or model.',
+    });
   return { ...step, enlistment: 'needed' };
 }
 

@@ -198,10 +198,10 @@ export class Tracer {
     const builder = origin === undefined ? null : this.builderOf(unwrap(origin));
     if (builder !== null && this.code.isJoined) return this.visitBuilder(builder, node, frame);
     if (builder !== null)
-      this.verdict.refuse(
-        'query-builder-outside',
-        `${describe(node)} runs a query that is kept in a variable. Build and await it in one expression.`,
-      );
+      this.verdict.refuse('query-builder-outside', {
+        cause: `${describe(node)} runs a query that is kept in a variable.`,
+        advice: 'Build and await it in one expression.',
+      });
     const isFromThisFrame =
       origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
     if (
@@ -341,10 +341,10 @@ export class Tracer {
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
     // A subscriber's scope can hold a transaction in which a handler calls `store`.
     if (/^(?:isFirstDelivery|withInbox)$/.test(name) || (/^store(?:All)?$/.test(name) && !this.isSubscriber))
-      this.verdict.refuse(
-        'mixed-transactions',
-        `${describe(node)} uses the outbox or inbox in a transaction of its own. Store this handler's event there by hand.`,
-      );
+      this.verdict.refuse('mixed-transactions', {
+        cause: `${describe(node)} uses the outbox or inbox in a transaction of its own.`,
+        advice: "Store this handler's event there by hand.",
+      });
   }
 
   /** Adds a publish step and returns true if `call` can be captured for the outbox. `node` is `call` or the `captureCall` around it. */
@@ -399,15 +399,15 @@ export class Tracer {
     if (fn.asteriskToken === undefined && decorator === undefined) return;
     const inner = this.steps.slice(before);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
-      this.verdict.refuseHiddenWork(
-        'generator',
-        `${describe(site)} runs a generator that yields its promises. Make it async, and await them.`,
-      );
+      this.verdict.refuseHiddenWork('generator', {
+        cause: `${describe(site)} runs a generator that yields its promises.`,
+        advice: 'Make it async, and await them.',
+      });
     if (decorator !== undefined && !isAmbient && !startsLater && inner.some((step) => isQuery(step) || isPublish(step)))
-      this.verdict.refuse(
-        'helper-decorated',
-        `${describe(decorator)} changes when, or in which transaction, its function runs. Store the event in that function by hand.`,
-      );
+      this.verdict.refuse('helper-decorated', {
+        cause: `${describe(decorator)} changes when, or in which transaction, its function runs.`,
+        advice: 'Store the event in that function by hand.',
+      });
   }
 
   /** Listeners run inside the transaction only if one of them passes the event on to a broker. */
@@ -520,10 +520,10 @@ export class Tracer {
   }
 
   private refuseCallback(node: ts.CallExpression): void {
-    this.verdict.refuseHiddenWork(
-      'write-in-closure',
-      `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends. Move that work out of the callback.`,
-    );
+    this.verdict.refuseHiddenWork('write-in-closure', {
+      cause: `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends.`,
+      advice: 'Move that work out of the callback.',
+    });
   }
 
   private askAboutCallback(node: ts.CallExpression): void {
@@ -542,10 +542,10 @@ export class Tracer {
     const isAtCall = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
     if (this.ask((findings) => findings.some(isAtCall))) return;
-    this.verdict.refuse(
-      'unknown-call',
-      `${describe(node)} ${missed === 'query' ? 'uses the database' : 'publishes'} in a way that cannot be followed. Call the function directly.`,
-    );
+    this.verdict.refuse('unknown-call', {
+      cause: `${describe(node)} ${missed === 'query' ? 'uses the database' : 'publishes'} in a way that cannot be followed.`,
+      advice: 'Call the function directly.',
+    });
   }
 }
 

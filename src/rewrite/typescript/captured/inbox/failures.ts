@@ -46,7 +46,7 @@ export function checkFailures(state: PlanState, { bus, via }: Subscriber, around
   if (responds && code.isJoined && !canCommitSoFar(state))
     verdict.refuse(
       'no-inbox',
-      `The code in '${code.context.service.outbox}' is too old to keep a subscriber's work after an error. Run 'outboxify update --write'.`,
+      `The code in '${code.context.service.outbox}' is too old to keep a subscriber's work after an error. ${code.context.advise('update')}`,
     );
   for (const step of steps.filter(isPublish)) askAboutCompensation(state, step);
   const isHandled = via === undefined && CATCHING_BUSES.test(bus);

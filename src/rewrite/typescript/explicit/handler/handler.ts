@@ -138,7 +138,7 @@ function guardOneConnection(findings: HandlerFindings, context: CodemodContext):
     );
 }
 
-function guardCodemod(findings: HandlerFindings, { workspace, service }: CodemodContext): void {
+function guardCodemod(findings: HandlerFindings, { workspace, service, advise }: CodemodContext): void {
   const [{ handler }] = findings;
   if (isJavaScript(handler.file))
     refuse('no-codemod', `'${handler.file}' is JavaScript; the outbox code and the codemods are TypeScript.`);
@@ -151,7 +151,7 @@ function guardCodemod(findings: HandlerFindings, { workspace, service }: Codemod
   if (!hasTableCode(workspace, service, 'outbox') || outboxLanguage(workspace, service) !== 'ts')
     refuse(
       'no-outbox',
-      `${missingTableCode(service, 'outbox')}: there is no outbox to store the event in. Run 'outboxify migration outbox --write'.`,
+      `${missingTableCode(service, 'outbox')}: there is no outbox to store the event in. ${advise('outbox')}`,
     );
 }
 

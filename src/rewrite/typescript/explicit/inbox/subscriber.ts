@@ -82,7 +82,7 @@ export function readSubscriber(subscriber: Subscriber, context: CodemodContext):
   ) {
     refuse(
       'no-inbox',
-      `${missingTableCode(context.service, 'inbox')}: there is no inbox to ask. Run 'outboxify migration inbox --write'.`,
+      `${missingTableCode(context.service, 'inbox')}: there is no inbox to ask. ${context.advise('inbox')}`,
     );
   }
   const edits = new EditSet(context.workspace);
