@@ -76,7 +76,7 @@ async function press(wizard, key) {
 try {
   const wizard = startWizard();
   for (const [question, choice] of answers) {
-    await until(question, () => screenText().split(`? ${question}`)[1]?.includes(choice));
+    await until(question, () => screenText().split(`? ${question}`)[1]?.includes(choice), 600_000);
     if (question === 'Keep this change?') recordDiff();
     record(3);
     while (!screenText().includes(`❯ ${choice}`)) {

@@ -27,7 +27,11 @@ export function lineOfError(text: string): number {
 /** The text with a value at this path, or with one more item before the one that is there; all else stays as it is written. */
 export function editJson(text: string, path: JSONPath, value: unknown, { isInsertion = false } = {}): string {
   const json = withoutMark(text);
-  const edits = modify(json, path, value, { isArrayInsertion: isInsertion }).map((edit) => ({
+  // Package managers sort dependencies, and Yarn would do it at the next install.
+  const isDependency = path.length === 2 && /^(?:d|devD)ependencies$/.test(String(path[0]));
+  const getInsertionIndex = (keys: readonly string[]): number =>
+    isDependency ? keys.findLastIndex((key) => key < String(path[1])) + 1 : keys.length;
+  const edits = modify(json, path, value, { isArrayInsertion: isInsertion, getInsertionIndex }).map((edit) => ({
     ...edit,
     content: json.includes('\n') ? inStyle(json, edit) : edit.content,
   }));
@@ -55,6 +59,9 @@ function inStyle(json: string, { offset, length, content }: Edit): string {
       )
     : spaced;
   if (isLast) return `,${line}${item}`;
+  // A first property is inserted right after the brace, and a first item at the item that follows.
+  const gap = /^\s*/.exec(json.slice(offset))?.[0] ?? '';
+  if (isBefore && gap !== '') return `${gap}${item},`;
   if (isBefore) return `${item},${line}`;
   return isOnly ? `${line}${item}${eol}${outer}` : item;
 }

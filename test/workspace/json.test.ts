@@ -37,3 +37,9 @@ test.each([
 ])('the first mistake of %j is in line %i', (text, line) => {
   expect(lineOfError(text)).toBe(line);
 });
+
+test.each(['@a/b', 'm', 'z'])('adds the dependency %s where a package manager would', (name) => {
+  const manifest = (names: readonly string[]): string =>
+    JSON.stringify({ dependencies: Object.fromEntries(names.map((each) => [each, '1'])) }, null, 2);
+  expect(editJson(manifest(['b', 'p']), ['dependencies', name], '1')).toBe(manifest(['b', 'p', name].sort()));
+});
