@@ -45,7 +45,11 @@ export function connectionFollowUps(
 }
 
 /** True if a data source of another kind of database would load the entity. TypeORM rejects its column types there, and the service would not start. */
-export function isLoadedForOtherDatabase(workspace: Workspace, root: string, file: string, dialect: Dialect): boolean {
+export function isLoadedForOtherDatabase(
+  workspace: Workspace,
+  root: string,
+  { file, dialect }: { readonly file: string; readonly dialect: Dialect },
+): boolean {
   const isOther = ({ database }: Connection): boolean =>
     database !== null && database !== 'sqlite' && (database === 'postgresql') !== (dialect === 'postgresql');
   return connectionsIn(workspace, readDataSourceTexts(workspace, root), root)

@@ -54,7 +54,7 @@ export const typeormTool: MigrationTool = {
     const file = joinPath(outbox, `${name}${isTypeScript ? '.ts' : '.js'}`);
     const followUps = connectionFollowUps(workspace, root, { className, file });
     // TypeORM leaves a table alone that has no entity.
-    if (isLoadedForOtherDatabase(workspace, root, file, table.options.dialect))
+    if (isLoadedForOtherDatabase(workspace, root, { file, dialect: table.options.dialect }))
       return { refusals: [], changes: [], followUps: followUps.filter(({ code }) => code === 'register-migration') };
     const entity = adapt(
       entityText(table, { language: isTypeScript ? 'ts' : isEsm ? 'esm' : 'cjs', namesKeys: !isBefore03(project) }),
