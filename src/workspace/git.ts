@@ -21,6 +21,8 @@ export function queryGit(cwd: string, args: readonly string[]): string {
   return status === 0 ? stdout.trim() : '';
 }
 
+const HOOK_LINES = 10;
+
 function gitError(args: readonly string[], error: unknown): ToolError {
   const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
   if (isMissing) {
@@ -31,14 +33,15 @@ function gitError(args: readonly string[], error: unknown): ToolError {
     });
   }
   const said = error instanceof Error && 'stderr' in error ? String(error.stderr).trim() : String(error);
-  return new ToolError(
-    `'git ${args.find((word) => !word.startsWith('-')) ?? ''}' failed: ${said.split('\n').slice(0, 3).join(' ')}`,
-    {
-      code: 'git-failed',
-      hint: 'Fix what git reports, check the work tree, and run the command again.',
-      cause: error,
-    },
-  );
+  const command = args.find((word) => !word.startsWith('-')) ?? '';
+  const lines = said.split('\n').filter((line) => line.trim() !== '');
+  // git gives its own reason first. Hooks print what has passed, and then what has failed.
+  const reason = command === 'commit' ? lines.slice(-HOOK_LINES) : lines.slice(0, 3);
+  return new ToolError(`'git ${command}' failed: ${reason.join(' ')}`, {
+    code: 'git-failed',
+    hint: 'Fix what git reports, check the work tree, and run the command again.',
+    cause: error,
+  });
 }
 
 /** Whether `cwd` lies in the work tree of a git repository. */

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { pullRequestBody } from '../../src/cli/git/description.js';
 import type { Row } from '../../src/cli/rewrite/all-table.js';
 import { compareLink } from '../../src/workspace/forge.js';
+import { findRewriteCommit } from '../../src/cli/git/rewrite-commit.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject } from './project.js';
@@ -141,6 +142,20 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect(valueOf(calls()[1], '--base')).toBe(lower);
   });
 
+  test('a repository with commitlint gets a conventional message, which a proof finds again', async () => {
+    const { run, git, cwd } = await withOutbox();
+    writeFileSync(path.join(cwd, '.commitlintrc.json'), '{}');
+    git('add', '.');
+    git('commit', '--message=ci: check messages');
+    git('push');
+    await run(...place, '--branch');
+    const lines = git('log', '-1', '--format=%B').split('\n');
+    expect(lines[0]).toMatch(/^fix\(outbox\): dual-publish /);
+    expect(lines.filter((line) => line.length > 100)).toEqual([]);
+    const found = await findRewriteCommit(cwd, { name: 'OrderService.place', stage: 'dual-publish' }, null);
+    expect(found?.hash).toBe(git('rev-parse', 'HEAD'));
+  });
+
   test('what a hook formats and stages leaves the work tree clean', async () => {
     const { run, git, hook } = open();
     hook('for file in outboxify.json package.json; do echo >> $file; git add $file; done');
@@ -156,7 +171,7 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     for (const name of ['colleague', 'develop'])
       expect((await run(...place, '--pr', '--branch', name)).stderr).toContain('is a shared branch');
     expect((await run('status', '--commit')).stderr).toContain("only with '--record'");
-    hook('echo rejected >&2; exit 1');
+    hook('for check in 1 2 3 4; do echo passed >&2; done; echo rejected >&2; exit 1');
     expect((await run('rewrite', '--all', '--branch')).stderr).toContain('rejected');
     expect(state()).toEqual(before);
     appendFileSync(path.join(cwd, 'src/outbox/routes.ts'), '// mine\n');

@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { terminalAsker } from '../../dist/src/wizard/ask.js';
@@ -64,6 +64,20 @@ test('back from a new branch, scripts are neither analysed nor planned again', a
   expect(stdout).toContain('Back on main.');
   expect(workIn(stderr).analyses).toBe(1);
   expect(stderr.slice(stderr.indexOf('the change of'))).not.toMatch(/Planning|Checking|Parsing/);
+});
+
+test('a set-up whose commit a hook rejects leaves nothing behind', async () => {
+  const cwd = temporaryProject(orderProject);
+  const { env, git } = createRepository(cwd);
+  writeFileSync(path.join(cwd, '.git/hooks/commit-msg'), '#!/bin/sh\necho rejected >&2; exit 1\n', { mode: 0o755 });
+  const wanted = ['set-up'];
+  vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
+    if (message === 'What next?') return Promise.resolve(wanted.shift() ?? 'finish');
+    return Promise.resolve((choices.find(({ value }) => value === 'commit') ?? choices[0]).value);
+  });
+  pretendSlowTerminal();
+  expect((await outboxify(['--no-color'], { cwd, env })).stderr).toContain('rejected');
+  expect(git('status', '--porcelain')).toBe('');
 });
 
 test('--all analyses the branch with the table once for all handlers', async () => {

@@ -1,5 +1,6 @@
 import { branchPrefix, isMainBranch } from '../../workspace/branches.js';
 import { git, hasRevision } from '../../workspace/git.js';
+import { CONVENTIONAL_PREFIX, PLAIN_PREFIX } from './commitlint.js';
 import { parseCommitMessage, type Description } from './description.js';
 
 /** The commit of a rewrite that is not merged yet. */
@@ -30,7 +31,7 @@ export async function findRewriteCommit(
     '--no-show-signature',
     '--format=%H%n%B',
     '--fixed-strings',
-    `--grep=outbox: ${stage} ${name} (`,
+    ...[PLAIN_PREFIX, CONVENTIONAL_PREFIX].map((prefix) => `--grep=${prefix}${stage} ${name} (`),
   ];
   const [hash = '', ...lines] = (await git(cwd, ['log', ...flags, ...unmerged, '--'])).split(/\r?\n/);
   if (hash === '') return null;

@@ -14,6 +14,7 @@ import { diskSink, dryRunSink, type Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
 import type { GitOptions } from '../options.js';
 import { assertCanCommit } from './checks.js';
+import { fitToRepository } from './commitlint.js';
 import { commitMessage, type Description } from './description.js';
 import { wantsCommit } from './flags.js';
 import { publishBranch } from './pull-request.js';
@@ -25,6 +26,8 @@ export interface SaveOptions extends GitOptions {
   readonly stackedOn?: string;
   /** Files that are written already and belong in the commit. */
   readonly attached?: readonly string[];
+  /** A commit that fails leaves no file behind, even on the current branch. */
+  readonly takesBack?: boolean;
 }
 
 export interface Saved {
@@ -88,7 +91,8 @@ export async function applyChanges(
     changes,
     tracked,
     attached: options.attached ?? [],
-    message: commitMessage(description),
+    message: await fitToRepository(cwd, commitMessage(description)),
+    takesBack: branch !== null || options.takesBack === true,
   });
   notes.push(
     note('saved', `Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`),
@@ -133,29 +137,38 @@ interface Commit {
   readonly tracked: readonly string[];
   readonly attached: readonly string[];
   readonly message: string;
+  readonly takesBack: boolean;
 }
 
-/** A new branch whose commit fails, as when a hook rejects it, is taken back so that the command can be run again. */
+/** A change whose commit fails, as when a hook rejects it, is taken back so that the command can be run again, or else stays staged. */
 async function writeAndCommit(
   cwd: string,
   branch: string | null,
-  { changes, tracked, attached, message }: Commit,
+  { changes, tracked, attached, message, takesBack }: Commit,
 ): Promise<{ readonly outcome: ChangeOutcome; readonly hash: string }> {
   const [goBack, start] = [await rememberCheckout(cwd), await head(cwd)];
   if (branch !== null) await createBranch(cwd, branch);
   try {
     return { outcome: diskSink(cwd).apply(changes), hash: await commit(cwd, [...tracked, ...attached], message) };
   } catch (error) {
-    if (branch === null || start === null || (await head(cwd)) !== start) throw error;
+    if (start === null || (await head(cwd)) !== start) throw error;
+    if (!takesBack) throw withHint(error, 'The change is written. Fix what git reports, and commit it yourself.');
     await discard(cwd, tracked);
-    await goBack();
-    await git(cwd, ['branch', '--delete', '--force', branch]);
-    if (!(error instanceof ToolError) || error.code !== 'git-failed') throw error;
-    throw new ToolError(error.message, {
-      code: error.code,
-      hint: "The change and its branch were taken back. Fix what git reports and run the command again, or use '--write' to look at the files.",
-    });
+    if (branch !== null) {
+      await goBack();
+      await git(cwd, ['branch', '--delete', '--force', branch]);
+    }
+    const taken = branch === null ? 'The change was' : 'The change and its branch were';
+    throw withHint(
+      error,
+      `${taken} taken back. Fix what git reports and run the command again, or use '--write' to look at the files.`,
+    );
   }
+}
+
+function withHint(error: unknown, hint: string): unknown {
+  if (!(error instanceof ToolError) || error.code !== 'git-failed') return error;
+  return new ToolError(error.message, { code: error.code, hint });
 }
 
 /** These files were clean before they were written, so nothing of the user's is lost. */

@@ -11,6 +11,7 @@ import { branchPrefix, rememberCheckout } from '../../workspace/branches.js';
 import { commit, createBranch, currentBranch, git } from '../../workspace/git.js';
 import { projectFacts } from '../facts.js';
 import { assertCanCommit, uncommittedWork } from '../git/checks.js';
+import { fitToRepository } from '../git/commitlint.js';
 import { commitMessage, pullRequestBody, type Description } from '../git/description.js';
 import { publishBranch } from '../git/pull-request.js';
 import { findRewriteCommit, type RewriteCommit } from '../git/rewrite-commit.js';
@@ -85,7 +86,8 @@ async function commitAndPublish(cwd: string, options: RewriteOptions, proof: Pro
   const goBack = await rememberCheckout(cwd);
   if (branch !== null) await createBranch(cwd, branch);
   try {
-    const hash = files.length === 0 ? null : await commit(cwd, files, commitMessage(description));
+    const message = await fitToRepository(cwd, commitMessage(description));
+    const hash = files.length === 0 ? null : await commit(cwd, files, message);
     const place = branch === null ? '' : ` on '${branch}'`;
     const notes = hash === null ? [] : [note('saved', `Committed ${hash.slice(0, 9)}${place}: ${description.subject}`)];
     if (options.pr !== true) return { outcome, notes };

@@ -120,7 +120,8 @@ async function runTask(
 async function commitSetUp(context: CommandContext, { saving, branch }: SetUpRequest, setUp: SetUp): Promise<boolean> {
   const start = await currentBranch(context.cwd);
   const base = saving !== 'commit' && start?.startsWith(branchPrefix) === true ? start : null;
-  const flags = saving === 'commit' ? { commit: true } : { branch: true as const, pr: saving === 'pr' };
+  const flags =
+    saving === 'commit' ? { commit: true, takesBack: true } : { branch: true as const, pr: saving === 'pr' };
   try {
     await saveWithAttachments(context, flags, { ...setUp, description: describeSetUp(setUp, branch, base) });
     return true;

@@ -4,6 +4,7 @@ import { count } from '../../report/figures.js';
 import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
 import { isLockFile } from '../../workspace/lock-files.js';
 import { isInFolder } from '../../workspace/paths.js';
+import { packageName } from '../../workspace/runtime-package.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Attachment } from '../embedding.js';
 import { quoteMarkup, quoteProse, type Description, type Quote, type Section } from '../git/description.js';
@@ -37,6 +38,7 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
         lines: [
           ...setUp.titles.map((title) => quoteMarkup(`${title}.`, quote)),
           ...describeJoins(setUp, quote),
+          ...describeDependency(setUp, quote),
           ...describeRuntime(setUp, quote),
           scope,
         ],
@@ -69,6 +71,17 @@ function describeJoins({ services, changes }: SetUp, quote: Quote): readonly str
   return [
     `${named} now ${files.length === 1 ? 'passes' : 'pass'} the database client to ${quote('joinPool')}, so that a rewritten handler's queries join its transaction. That may hook private members of the ORM or driver: test again when you upgrade it.`,
   ];
+}
+
+function describeDependency({ changes }: SetUp, quote: Quote): readonly string[] {
+  const isAdded = changes.some(
+    ({ file, before, after }) => file.endsWith('package.json') && hasPackage(after) && !hasPackage(before),
+  );
+  return isAdded ? [`It adds the dependency ${quote(packageName)}, from a tarball in this repository.`] : [];
+}
+
+function hasPackage(manifest: string | null): boolean {
+  return manifest?.includes(`"${packageName}": "file:`) === true;
 }
 
 /** Git lists the files, so the description names only those that nobody has to read. */
