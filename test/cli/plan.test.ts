@@ -332,7 +332,10 @@ describe('check', () => {
     await run(root, ['check', '--update-baseline']);
     expect(await run(root, ['check'])).toMatch(/^No problem; \d+ rules checked\.\n$/);
     expect(await run(root, ['check', '--base', 'main'], 1)).toContain('new-dual-write');
+    await run(root, ['check', '--base', 'without-baseline'], 1);
+    await run(root, ['ci', '--provider', 'github', '--write']);
     await run(root, ['check', '--base', 'without-baseline']);
+    await run(root, ['check', '--base', 'main'], 1);
     await run(root, ['check', '--base', 'no-such-branch'], 2);
     await run(root, ['check', '--base', 'main', '--update-baseline'], 2);
   });

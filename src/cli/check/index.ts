@@ -31,6 +31,8 @@ import { assertProject, hasTables, isPhpProject, isProject, openContext, type Co
 import { withExemptions } from '../exemptions.js';
 import { readProject } from '../facts.js';
 import { saveChanges } from '../git/save.js';
+import { workflowFile } from '../ci/github.js';
+import { templateFile } from '../ci/gitlab.js';
 import { baselineSummary } from '../git/summaries.js';
 import { withoutSubscriberFiles } from '../subscribers.js';
 import type { CheckOptions } from '../options.js';
@@ -159,8 +161,12 @@ async function readBaseline({ cwd, workspace }: CommandContext, base: string | u
       code: 'unknown-revision',
       hint: 'Fetch it first: a shallow clone has one commit only.',
     });
-  // The branch that adds the first baseline has no other to be checked against.
-  return (await fileAt(cwd, base, baselineFile)) ?? workspace.read(baselineFile);
+  const ofBase = await fileAt(cwd, base, baselineFile);
+  if (ofBase !== null) return ofBase;
+  // The branch that adds the CI job with the first baseline has no other to be checked against.
+  const job = [workflowFile, templateFile].find((file) => workspace.read(file) !== null);
+  const addsJob = job !== undefined && (await fileAt(cwd, base, job)) === null;
+  return addsJob ? workspace.read(baselineFile) : null;
 }
 
 /** Without a database, what the migrations add up to, and what the ORM would make of them. */

@@ -60,7 +60,7 @@ export async function runCi(options: CiOptions): Promise<ExitCode> {
   if (outcome.outcome === 'written' && provider === 'gitlab')
     out.note(`Next: add to .gitlab-ci.yml:\n  include:\n    - local: ${templateFile}`);
   if (outcome.outcome === 'written' && workspace.read(baselineFile) === null)
-    out.note("Next: run 'outboxify check --update-baseline' and commit the baseline: without one, the job fails.");
+    out.note("Next: run 'outboxify check --update-baseline' and merge the baseline before or with the job.");
   if (outcome.outcome === 'written' && prove !== null)
     out.note(
       "The job for 'prove' starts no database or broker, so your command has to. It fails until a handler is proved.",

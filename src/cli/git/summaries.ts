@@ -44,7 +44,7 @@ export function ciSummary(
     `${quote(file)} runs ${quote('outboxify check')}.`,
     ...(proves ? [`A second job runs ${quote('outboxify prove')} with the project's tests.`] : []),
     ...(provider === 'gitlab' ? [`It takes effect once ${quote('.gitlab-ci.yml')} includes it.`] : []),
-    "The job uses the target branch's baseline, once that has one.",
+    "Merge the baseline before or with this: later runs use the target branch's.",
     ...warnings.map((warning) => quoteProse(warning, quote)),
   ]);
   return {
