@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { createRepository, valueOf } from '../cli/repository.js';
 import { temporaryProject } from '../project.js';
-import { freshDatabase } from './service.js';
-import { loadDemo, type Context } from './shop-demo.js';
+import { freshDatabase } from '../services/service.js';
+import { loadDemo, type Context } from '../services/shop-demo.js';
 
 const demo = await loadDemo();
 const [orders, payments, notifications] = await Promise.all([freshDatabase(), freshDatabase(), freshDatabase()]);

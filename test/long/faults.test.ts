@@ -1,8 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { isLong } from '../repetitions.js';
-import { service } from './service.js';
+import { service } from '../services/service.js';
 
 const [postgres, mariadb, rabbitmq] = [await service('postgres'), await service('mariadb'), await service('rabbitmq')];
 
@@ -16,16 +15,13 @@ describe.skipIf(!postgres.available || !mariadb.available || !rabbitmq.available
         OUTBOXIFY_TEST_RABBITMQ_URL: rabbitmq.url,
       };
       const harness = fileURLToPath(new URL('../../bench/faults.mjs', import.meta.url));
-      // The demo, recovery-outages.test.ts and symfony-cut-over.test.ts also have the faults of recovery and the cut-over.
-      const only = isLong() ? [] : ['--point', 'relay'];
-      const { stdout, stderr, status } = spawnSync(process.execPath, [harness, '--quick', ...only], {
+      const { stdout, stderr, status } = spawnSync(process.execPath, [harness, '--quick'], {
         env: { PATH: process.env['PATH'], ...servers },
         encoding: 'utf8',
       });
       expect(stdout, stderr).toContain('2 runs: nothing lost, nothing twice, nothing stuck.');
       expect(stdout).toMatch(/without outbox and inbox.* [1-9]\d* lost, [1-9]\d* twice/);
       expect(status).toBe(0);
-      if (!isLong()) return;
       expect(stdout).toMatch(/broker down at dual-publish, then cut-over .* 300 events: 0 lost, 0 twice/);
       expect(stdout).toMatch(/then cut-over, without notes .* 300 events: 100 lost/);
       expect(stdout).toMatch(/recovery: killed after the commit.* [1-9]\d* faults, \d+ events: 0 lost/);

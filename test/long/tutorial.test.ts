@@ -4,9 +4,9 @@ import path from 'node:path';
 import { onTestFinished, test } from 'vitest';
 import { requireKept } from '../../scripts/services/npm-packages.mjs';
 import { tarball } from '../cli/tarball.js';
-import { linkPackages } from './example-app.js';
-import { service } from './service.js';
-import { TutorialReader } from './tutorial-reader.js';
+import { linkPackages } from '../services/example-app.js';
+import { service } from '../services/service.js';
+import { TutorialReader } from '../services/tutorial-reader.js';
 
 const prisma = await service('prisma');
 

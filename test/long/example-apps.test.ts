@@ -5,10 +5,9 @@ import amqp from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
 import { query } from '../release/fixture.js';
-import { repetitions } from '../repetitions.js';
-import { ExampleApp, type Started } from './example-app.js';
-import { eventually } from './relay-kit.js';
-import { freshDatabase, service } from './service.js';
+import { ExampleApp, type Started } from '../services/example-app.js';
+import { eventually } from '../services/relay-kit.js';
+import { freshDatabase, service } from '../services/service.js';
 import { compile } from '../templates/problems.js';
 
 const [rabbitmq, redis, kafka, prisma] = await Promise.all([
@@ -242,8 +241,7 @@ sender.${sendMethod} = function (...args) {
   }
 }
 
-// The others repeat the library's walk on a further ORM and broker. tutorial.test.ts takes the tickets to dual-publish.
-for (const example of examples.flatMap((each) => (each.name === 'library' ? [each] : repetitions(each)))) {
+for (const example of examples) {
   const database = await freshDatabase();
 
   it.skipIf(!example.isAvailable || !database.available)(
