@@ -92,7 +92,8 @@ function nodeEnvironment({ id, home, port, distribution, mapper }) {
     RABBITMQ_ADVANCED_CONFIG_FILE: path.join(home, 'advanced.config'),
     RABBITMQ_ENABLED_PLUGINS_FILE: path.join(home, 'enabled_plugins'),
     RABBITMQ_GENERATED_CONFIG_DIR: path.join(home, 'generated'),
-    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '-kernel inet_dist_use_interface {127,0,0,1}',
+    // One scheduler is enough for a test, and starts with less work.
+    RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS: '+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}',
   };
 }
 

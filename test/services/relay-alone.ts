@@ -4,7 +4,6 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import path from 'node:path';
-import ts from 'typescript';
 import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../src/core/config.js';
 import { withConnection } from '../../src/check/schema/connection.js';
@@ -79,7 +78,7 @@ export function buildAlone(stack: Stack, queue: string): string {
     writeFileSync(
       target,
       transpile(text, {
-        compilerOptions: { module: ts.ModuleKind.CommonJS, target: ts.ScriptTarget.ES2022, esModuleInterop: true },
+        compilerOptions: { module: 'commonjs', target: 'es2022', esModuleInterop: true },
       }),
     );
   }

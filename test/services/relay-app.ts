@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
 import { afterAll } from 'vitest';
 import type { ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/sql/tables.js';
@@ -22,11 +22,10 @@ const service: ServiceConfig = {
   databaseUrlEnv: 'DATABASE_URL',
 };
 
-const routes = `import type { Route } from './types';
-export const routes = {
-  'order.placed': { transport: 'amqp', queue: 'placed' },
+const routes = `export const routes = {
+  'order.placed': { transport: 'amqp', queue: process.env.QUEUES + '-placed' },
   'order.paid': { transport: 'nest', client: 'ORDERS_CLIENT', pattern: 'order.paid' },
-} satisfies Record<string, Route>;
+};
 `;
 
 /** Dies where FAULT says; that is all that differs from a user's application. */
@@ -46,7 +45,7 @@ const logger: Logger = {
 let marked = false;
 
 @Module({
-  imports: [ClientsModule.register([{ name: 'ORDERS_CLIENT', transport: Transport.RMQ, options: { urls: [process.env.AMQP_URL!], queue: 'paid', queueOptions: { durable: true } } }])],
+  imports: [ClientsModule.register([{ name: 'ORDERS_CLIENT', transport: Transport.RMQ, options: { urls: [process.env.AMQP_URL!], queue: process.env.QUEUES + '-paid', queueOptions: { durable: true } } }])],
   providers: [{ provide: DataSource, useFactory: () => new DataSource({ type: 'postgres', url: process.env.DATABASE_URL, logger, logging: true }).initialize() }],
 })
 export class AppModule {}
@@ -124,18 +123,21 @@ export function buildRelayApp() {
     ...renderRelayFiles(service, defaultTables, plan),
   ];
   const files = new Map(rendered.map(({ file, content }) => [file, content]));
-  files.set('src/outbox/routes.ts', routes.replace("import type { Route } from './types';\n", ''));
+  files.set('src/outbox/routes.ts', routes);
   files.set('src/app.module.ts', appModule);
   files.set('src/outbox/relay/publishers.ts', publishers);
   files.set('src/service.ts', inService);
   for (const [file, text] of files) compile(directory, file, text);
 
+  const prefix = randomBytes(5).toString('hex');
   const running = new Set<ChildProcess>();
   afterAll(() => {
     for (const child of running) child.kill('SIGKILL');
     rmSync(directory, { recursive: true, force: true });
   });
   return {
+    /** The queues of 'order.placed' and 'order.paid'. No other test file has them, so all can share a broker. */
+    queues: [`${prefix}-placed`, `${prefix}-paid`] as const,
     start(
       env: Readonly<Record<string, string>>,
       entry: 'outbox/relay/main' | 'service' = 'outbox/relay/main',
@@ -143,6 +145,7 @@ export function buildRelayApp() {
       const child = spawn(process.execPath, [path.join(directory, 'src', `${entry}.js`)], {
         env: {
           PATH: process.env['PATH'] ?? '',
+          QUEUES: prefix,
           OUTBOX_MONITORING_PORT: '0',
           OUTBOX_IDLE_MAX_MS: '100',
           OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
@@ -163,8 +166,8 @@ export function buildRelayApp() {
 function compile(directory: string, file: string, text: string): void {
   const outputText = transpile(text, {
     compilerOptions: {
-      module: ts.ModuleKind.CommonJS,
-      target: ts.ScriptTarget.ES2022,
+      module: 'commonjs',
+      target: 'es2022',
       experimentalDecorators: true,
       emitDecoratorMetadata: true,
       esModuleInterop: true,

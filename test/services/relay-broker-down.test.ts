@@ -26,7 +26,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
     broker = await ownBroker();
     dataSource = await connectWithTables(database.url);
     await onBroker(async (channel) => {
-      for (const queue of ['placed', 'paid']) await channel.assertQueue(queue, { durable: true });
+      for (const queue of app.queues) await channel.assertQueue(queue, { durable: true });
     });
   });
   afterAll(async () => {
@@ -91,7 +91,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
       expect(await relay.ended).toBe(0);
       const arrived = new Set<string>();
       await onBroker(async (channel) => {
-        for (const queue of ['placed', 'paid']) {
+        for (const queue of app.queues) {
           for (
             let message = await channel.get(queue, { noAck: true });
             message !== false;

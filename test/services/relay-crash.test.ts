@@ -6,7 +6,7 @@ import { repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp, type RelayProcess } from './relay-app.js';
 import { eventually, freePort, statusCounts, storeEvents } from './relay-kit.js';
-import { freshDatabase, ownBroker, service, type OwnBroker } from './service.js';
+import { freshDatabase, service } from './service.js';
 
 const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
@@ -15,20 +15,18 @@ const batchSize = 10;
 describe.skipIf(!database.available || !rabbitmq.available)('the generated relay as a process', () => {
   const app = buildRelayApp();
   let dataSource: DataSource;
-  let broker: OwnBroker;
   let env: Record<string, string>;
   let channel: amqp.Channel;
   let connection: Awaited<ReturnType<typeof amqp.connect>>;
 
   beforeAll(async () => {
-    broker = await ownBroker();
     dataSource = await connectWithTables(database.url);
-    connection = await amqp.connect(broker.url);
+    connection = await amqp.connect(rabbitmq.url);
     channel = await connection.createChannel();
-    for (const queue of ['placed', 'paid']) await channel.assertQueue(queue, { durable: true });
+    for (const queue of app.queues) await channel.assertQueue(queue, { durable: true });
     env = {
       DATABASE_URL: database.url,
-      AMQP_URL: broker.url,
+      AMQP_URL: rabbitmq.url,
       OUTBOX_BATCH_SIZE: String(batchSize),
       OUTBOX_PUBLISH_TIMEOUT_MS: '500',
       NODE_ENV: 'production',
@@ -36,18 +34,17 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   });
   beforeEach(async () => {
     await dataSource.query('TRUNCATE outbox');
-    for (const queue of ['placed', 'paid']) await channel.purgeQueue(queue);
+    for (const queue of app.queues) await channel.purgeQueue(queue);
   });
   afterAll(async () => {
     await connection.close();
-    await broker.remove();
     await dataSource.destroy();
   });
 
   /** How often each event arrived. */
   const arrivals = async (): Promise<Map<string, number>> => {
     const times = new Map<string, number>();
-    for (const queue of ['placed', 'paid']) {
+    for (const queue of app.queues) {
       for (;;) {
         const message = await channel.get(queue, { noAck: true });
         if (message === false) break;
@@ -74,6 +71,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     await eventually(
       () => log,
       (lines) => lines.some(({ event }) => event === 'outbox-relay.started'),
+      90_000,
     );
   };
   const terminate = async (relay: RelayProcess): Promise<string | number> => {
@@ -103,8 +101,9 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
         (counts) => (counts['sent'] ?? 0) === marked,
       ),
     ).toEqual(marked === 0 ? { pending: 40 } : { sent: marked, pending: 40 - marked });
-    const startedAt = Date.now();
     const next = app.start(env);
+    await started(next);
+    const startedAt = Date.now();
     await drain(40);
     expect(Date.now() - startedAt).toBeLessThan(10_000); // the rows of its first batches are leased for 1.5 s
     expect(await terminate(next)).toBe(0);

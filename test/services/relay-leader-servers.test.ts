@@ -116,16 +116,14 @@ describe.skipIf(!database.available || !available.redis || !rabbitmq.available)(
   };
 
   it('is the leader no more when it stood still for longer than its lease', async () => {
-    const [server, broker] = await Promise.all([ownBroker('redis'), ownBroker()]);
-    onTestFinished(async () => {
-      await Promise.all([server.remove(), broker.remove()]);
-    });
-    const connection = await amqp.connect(broker.url);
-    await (await connection.createChannel()).assertQueue('placed', { durable: true });
+    const server = await ownBroker('redis');
+    onTestFinished(() => server.remove());
+    const connection = await amqp.connect(rabbitmq.url);
+    await (await connection.createChannel()).assertQueue(app.queues[0], { durable: true });
     await connection.close();
     const env = {
       DATABASE_URL: database.url,
-      AMQP_URL: broker.url,
+      AMQP_URL: rabbitmq.url,
       OUTBOX_PUBLISH_TIMEOUT_MS: '500',
       OUTBOX_LEADER: 'redis',
       OUTBOX_LEADER_URL: server.url,

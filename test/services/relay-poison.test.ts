@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectWithTables, outboxRows } from './generated-tables.js';
 import { buildRelayApp } from './relay-app.js';
 import { storeEvents } from './relay-kit.js';
-import { freshDatabase, ownBroker, service, type OwnBroker } from './service.js';
+import { freshDatabase, service } from './service.js';
 
 const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
@@ -14,18 +14,15 @@ describe.skipIf(!database.available || !rabbitmq.available)(
   () => {
     const app = buildRelayApp();
     let dataSource: DataSource;
-    let broker: OwnBroker;
 
     beforeAll(async () => {
-      broker = await ownBroker();
       dataSource = await connectWithTables(database.url);
-      const connection = await amqp.connect(broker.url);
+      const connection = await amqp.connect(rabbitmq.url);
       const channel = await connection.createChannel();
-      for (const queue of ['placed', 'paid']) await channel.assertQueue(queue, { durable: true });
+      for (const queue of app.queues) await channel.assertQueue(queue, { durable: true });
       await connection.close();
     });
     afterAll(async () => {
-      await broker.remove();
       await dataSource.destroy();
     });
 
@@ -35,7 +32,7 @@ describe.skipIf(!database.available || !rabbitmq.available)(
       const after = await storeEvents(dataSource, 20);
       const env = {
         DATABASE_URL: database.url,
-        AMQP_URL: broker.url,
+        AMQP_URL: rabbitmq.url,
         NODE_ENV: 'production',
         OUTBOX_PUBLISH_TIMEOUT_MS: '300',
         OUTBOX_MAX_ATTEMPTS: '3',

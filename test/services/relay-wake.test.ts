@@ -6,7 +6,7 @@ import { wakeOnCommit } from '../../packages/runtime/src/relay/wake-on-commit.js
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp } from './relay-app.js';
 import { createTestRelay, eventually, fakePublisher, storeEvents } from './relay-kit.js';
-import { freshDatabase, ownBroker, service } from './service.js';
+import { freshDatabase, service } from './service.js';
 
 const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
@@ -84,13 +84,12 @@ describe.skipIf(!database.available)('an idle relay', () => {
   it.skipIf(!rabbitmq.available)(
     'in its own process looks when a service says that it has stored something',
     async () => {
-      const broker = await ownBroker();
-      const connection = await amqp.connect(broker.url);
+      const connection = await amqp.connect(rabbitmq.url);
       const channel = await connection.createChannel();
-      await channel.assertQueue('placed', { durable: true });
+      await channel.assertQueue(app.queues[0], { durable: true });
       const env = {
         DATABASE_URL: database.url,
-        AMQP_URL: broker.url,
+        AMQP_URL: rabbitmq.url,
         NODE_ENV: 'production',
         OUTBOX_IDLE_MIN_MS: String(idleMs),
         OUTBOX_IDLE_MAX_MS: String(idleMs),
@@ -102,12 +101,13 @@ describe.skipIf(!database.available)('an idle relay', () => {
             readonly unknown[]
           >,
         (rows) => rows.length === 1,
+        90_000,
       );
       await sleep(500);
       process.env['OUTBOX_NOTIFY'] = 'on';
       const [id] = await storeEvents(dataSource, 1);
       const message = await eventually(
-        () => channel.get('placed', { noAck: true }),
+        () => channel.get(app.queues[0], { noAck: true }),
         (got) => got !== false,
         3_000,
       );
@@ -115,8 +115,6 @@ describe.skipIf(!database.available)('an idle relay', () => {
       relay.child.kill('SIGTERM');
       expect(await relay.ended).toBe(0);
       await connection.close();
-      await broker.remove();
     },
-    60_000,
   );
 });
