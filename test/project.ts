@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll } from 'vitest';
 import { scratchFolder } from '../scripts/scratch-folder.mjs';
@@ -14,6 +14,13 @@ export function temporaryProject(files: Readonly<Record<string, string | Buffer>
     mkdirSync(path.dirname(path.join(root, file)), { recursive: true });
     writeFileSync(path.join(root, file), content);
   }
+  return root;
+}
+
+/** A copy of a project, such as one whose set-up several tests share. */
+export function copyOfProject(original: string): string {
+  const root = temporaryProject({});
+  cpSync(original, root, { recursive: true });
   return root;
 }
 

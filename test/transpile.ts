@@ -11,9 +11,16 @@ const folder = fileURLToPath(new URL('../node_modules/.cache/transpiled', import
 
 /** The output of `ts.transpileModule`. Many tests run the same generated files, so their processes share it on disk. */
 export function transpile(text: string, options: Pick<ts.TranspileOptions, 'compilerOptions' | 'fileName'>): string {
-  const file = path.join(folder, hash('sha256', JSON.stringify([version, options, text])));
+  return cachedText([version, options, text], () => {
+    return (require('typescript') as typeof ts).transpileModule(text, options).outputText;
+  });
+}
+
+/** Makes a text once for all processes. `inputs` has everything that it depends on. */
+export function cachedText(inputs: readonly unknown[], make: () => string): string {
+  const file = path.join(folder, hash('sha256', JSON.stringify(inputs)));
   if (existsSync(file)) return readFileSync(file, 'utf8');
-  const { outputText } = (require('typescript') as typeof ts).transpileModule(text, options);
+  const outputText = make();
   const partial = `${file}.${randomUUID()}`;
   mkdirSync(folder, { recursive: true });
   writeFileSync(partial, outputText);

@@ -1,11 +1,11 @@
 import { appendFileSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { openContext } from '../../src/cli/context.js';
 import { readProject } from '../../src/cli/facts.js';
 import { saveProofs } from '../../src/cli/prove/save.js';
 import type { HandlerProof } from '../../src/core/proof.js';
-import { temporaryProject } from '../project.js';
+import { copyOfProject, temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { createRepository, valueOf } from './repository.js';
 
@@ -37,11 +37,18 @@ const seen = 'in 14 calls the transaction was open for at most 3 ms, made no HTT
 const place = ['rewrite', 'place', '--to', 'dual-publish'];
 const branch = 'outboxify/dual-publish-place';
 
-async function open() {
-  const cwd = temporaryProject({
-    'package.json': JSON.stringify({ name: 'orders', dependencies: { pg: '^8.0.0', ioredis: '^5.0.0' } }),
-    'src/orders.js': source,
-  });
+const withOutbox = temporaryProject({
+  'package.json': JSON.stringify({ name: 'orders', dependencies: { pg: '^8.0.0', ioredis: '^5.0.0' } }),
+  'src/orders.js': source,
+});
+
+beforeAll(async () => {
+  const setUp = await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd: withOutbox });
+  expect(setUp).toMatchObject({ code: 0 });
+});
+
+function open() {
+  const cwd = copyOfProject(withOutbox);
   const repository = createRepository(cwd);
   const attempt = (...args: string[]) => outboxify(args, { cwd, env: repository.env });
   const run = async (...args: string[]): Promise<string> => {
@@ -69,14 +76,12 @@ async function open() {
     const { handlers } = JSON.parse((await attempt('status', '--format', 'json')).stdout);
     return handlers.find(({ name }: HandlerProof) => name === 'place').proof;
   };
-  await run('migration', 'outbox', '--tool', 'sql', '--commit');
-  repository.git('push');
   return { ...repository, cwd, attempt, run, read, edit, prove, proof };
 }
 
 describe.skipIf(process.platform === 'win32')('the result of prove', () => {
   test('is outdated by a change to the code that it ran on, and by nothing else', async () => {
-    const { run, read, edit, prove, proof, git } = await open();
+    const { run, read, edit, prove, proof, git } = open();
     expect(await run(...place, '--commit')).toContain('outboxify prove place --');
     await prove();
     await run('rewrite', 'pay', '--to', 'dual-publish', '--commit');
@@ -100,7 +105,7 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
   });
 
   test('is replaced only by a run that shows something, and holds no secret', async () => {
-    const { cwd, run, edit, prove, proof } = await open();
+    const { cwd, run, edit, prove, proof } = open();
     await run(...place, '--commit');
     await prove({}, ['PASSWORD=secret npm test']);
     await prove({ verdict: 'not-proved', observed: { ...observed, calls: 0 } });
@@ -117,7 +122,7 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
   });
 
   test('is in the description of a pull request that is opened afterwards', async () => {
-    const { run, prove, calls, git } = await open();
+    const { run, prove, calls, git } = open();
     await run(...place, '--branch');
     await prove();
     expect(await run('rewrite', 'place', '--pr')).not.toContain('not pushed yet');
@@ -137,7 +142,7 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
     ['gh', 'a pull request already exists: https://example.org/pull/1', 'comment'],
     ['glab', 'Another open merge request already exists: !1', 'note'],
   ])('reaches an open pull request through %s, once that is asked for', async (tool, error, verb) => {
-    const { bin, run, attempt, edit, prove, calls, git } = await open();
+    const { bin, run, attempt, edit, prove, calls, git } = open();
     git('config', 'remote.origin.pushurl', git('config', 'remote.origin.url'));
     if (tool === 'glab') git('config', 'remote.origin.url', 'https://gitlab.example.org/team/orders.git');
     await run(...place, '--pr');
@@ -156,7 +161,7 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
   });
 
   test('is never pushed to a shared branch', async () => {
-    const { run, prove, calls, git } = await open();
+    const { run, prove, calls, git } = open();
     await run(...place, '--commit');
     await prove();
     await run('rewrite', 'place', '--pr');
@@ -165,7 +170,7 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
   });
 
   test('outlasts an undo, and is committed with the same rewrite', async () => {
-    const { run, attempt, prove, calls, git } = await open();
+    const { run, attempt, prove, calls, git } = open();
     await run(...place, '--write');
     await prove();
     expect((await attempt(...place, '--pr', '--allow-dirty')).stderr).toContain('--undo --write');
@@ -176,7 +181,7 @@ describe.skipIf(process.platform === 'win32')('the result of prove', () => {
   });
 
   test('is shown beside a question, and does not answer it', async () => {
-    const { run, attempt, edit, prove } = await open();
+    const { run, attempt, edit, prove } = open();
     await run(...place, '--write');
     await prove();
     await run('rewrite', 'place', '--undo', '--write');

@@ -1,8 +1,8 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { hash } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
 import type { OrmId, ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { inLanguage } from '../../src/scaffold/node/javascript/convert.js';
@@ -15,7 +15,7 @@ import type * as Inbox from '../../packages/runtime/src/with-inbox.js';
 import { linkPackages, type InstalledTool } from '../tools/link.js';
 import type { Engine } from './server.js';
 import { forgetRuntimes } from '../new-process.js';
-import { transpile } from '../transpile.js';
+import { cachedText, transpile } from '../transpile.js';
 
 export const repository = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -56,8 +56,8 @@ export function createFolder(tool?: InstalledTool): string {
 
 export function toCommonJs(text: string): string {
   const compilerOptions = {
-    module: ts.ModuleKind.CommonJS,
-    target: ts.ScriptTarget.ES2022,
+    module: 'commonjs',
+    target: 'es2022',
     esModuleInterop: true,
     experimentalDecorators: true,
     useDefineForClassFields: false,
@@ -65,7 +65,14 @@ export function toCommonJs(text: string): string {
   return transpile(text, { compilerOptions });
 }
 
-const compiled = new Map<string, string>();
+const converterFolder = path.join(repository, 'dist/src/scaffold/node/javascript');
+/** Changes with the code that makes JavaScript of the run time, and with its compiler. */
+const converter = hash(
+  'sha256',
+  [...readdirSync(converterFolder), path.join(repository, 'package-lock.json')]
+    .map((file) => readFileSync(path.resolve(converterFolder, file), 'utf8'))
+    .join(),
+);
 
 /** The files are those that a JavaScript service gets. */
 export function placeRuntime(
@@ -81,8 +88,8 @@ export function placeRuntime(
   const names = ['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', 'join.ts', 'recovery/start.ts'];
   for (const name of ['pool', 'recovery', 'relay']) mkdirSync(path.join(folder, name));
   for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {
-    compiled.set(content, compiled.get(content) ?? inLanguage([{ file, content }], style)[0]?.content ?? '');
-    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), compiled.get(content) ?? '');
+    const text = cachedText([converter, content], () => inLanguage([{ file, content }], style)[0]?.content ?? '');
+    writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);
   }
   forgetRuntimes();
   const load = createRequire(path.join(folder, 'package.json'));

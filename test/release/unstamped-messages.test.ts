@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { runOk } from './command-line.js';
 import { copyProject, editFile, symfonyRelease as release } from './fixture.js';
 

@@ -4,6 +4,7 @@ import { analyse } from '../../src/analysis/analyse.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
+import { isLong } from '../repetitions.js';
 
 const manifest = {
   'package.json': JSON.stringify({ name: 'bees', dependencies: { typeorm: '^0.3.20', amqplib: '^0.10.4' } }),
@@ -281,12 +282,14 @@ describe('programs that are hard to follow', () => {
   });
 
   it('follows calls that branch at every step', () => {
+    // There are over three billion paths through twenty steps.
+    const steps = isLong() ? 40 : 20;
     const tree = lines(
-      40,
+      steps,
       (i) =>
         `  async go${i}(x: number): Promise<void> { if (x > ${i}) await this.go${i + 1}(x); else await this.go${i + 1}(x - 1); await this.go${i + 1}(0); }`,
     );
-    const source = `import { Hive } from './hive';\nexport class Tree {\n  constructor(private readonly hive: Hive) {}\n${tree}\n  async go40(_x: number): Promise<void> { await this.hive.seal('z'); }\n}\n`;
+    const source = `import { Hive } from './hive';\nexport class Tree {\n  constructor(private readonly hive: Hive) {}\n${tree}\n  async go${steps}(_x: number): Promise<void> { await this.hive.seal('z'); }\n}\n`;
     expect(handlers(scan({ ...manifest, 'src/hive.ts': hive, 'src/tree.ts': source }))).toContain('Hive.seal');
   });
 
@@ -297,10 +300,11 @@ describe('programs that are hard to follow', () => {
   });
 
   it('gives up on functions that all call each other with something new', () => {
+    const count = isLong() ? 150 : 50;
     const all = lines(
-      150,
+      count,
       (i) =>
-        `export function f${i}(hive: Hive, x: unknown): unknown { return [${Array.from({ length: 12 }, (_, k) => `f${(i * 7 + k * 13 + 1) % 150}(hive, { x, at: ${i} })`).join(', ')}]; }`,
+        `export function f${i}(hive: Hive, x: unknown): unknown { return [${Array.from({ length: 12 }, (_, k) => `f${(i * 7 + k * 13 + 1) % count}(hive, { x, at: ${i} })`).join(', ')}]; }`,
     );
     expect(
       handlers(scan({ ...manifest, 'src/hive.ts': hive, 'src/all.ts': `import { Hive } from './hive';\n${all}\n` })),

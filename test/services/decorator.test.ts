@@ -6,6 +6,7 @@ import { outboxify } from '../cli/in-process.js';
 import { repository } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
 import { temporaryProject } from '../project.js';
+import { compile } from '../templates/problems.js';
 import { service } from './service.js';
 
 const [postgres, redis] = await Promise.all([service('postgres'), service('redis')]);
@@ -87,7 +88,7 @@ test.skipIf(!postgres.available || !redis.available)(
     const file = path.join(cwd, 'src/items.ts');
     writeFileSync(file, reordered(readFileSync(file, 'utf8')));
     symlinkSync(path.join(repository, 'node_modules'), path.join(cwd, 'node_modules'));
-    execFileSync(process.execPath, ['node_modules/typescript/bin/tsc'], { cwd, stdio: 'inherit' });
+    compile(cwd);
     const database = await createDatabase('postgresql', postgres.url);
     try {
       const env = { DATABASE_URL: database.url, REDIS_URL: redis.url, QUEUE: path.basename(cwd) };
@@ -104,5 +105,4 @@ test.skipIf(!postgres.available || !redis.available)(
       await database.drop();
     }
   },
-  180_000,
 );

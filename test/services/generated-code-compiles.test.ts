@@ -88,13 +88,13 @@ const cases: readonly Case[] = [
     style: { importExtension: '', quotes: 'single' },
     transports: ['amqp'],
   }),
-  {
+  ...repetitions<Case>({
     name: 'CommonJS with Nest 10, without null checks',
     compilerOptions: nest10,
     style: { importExtension: '', quotes: 'single' },
     transports: ['nest', 'amqp'],
     leaders: ['redis'],
-  },
+  }),
   ...repetitions<Case>({
     name: 'CommonJS with kafkajs and BullMQ',
     compilerOptions: nestStarter,

@@ -203,7 +203,7 @@ describe('MikroORM, by its own migrator', () => {
     );
   }
 
-  it.each([5, ...repetitions(6), 7] as const)(
+  it.each([...repetitions(5, 6), 7] as const)(
     '%i: the compiler accepts what is written',
     async (major) => {
       const forms = major === 5 ? ['decorators', 'schema'] : ['decorators', 'schema', 'define'];

@@ -21,13 +21,13 @@ interface Variant {
 
 /** Versions 0.3 and 1 on PostgreSQL are in schema-migration.test.ts, with the code that stores events. */
 const variants: readonly Variant[] = [
-  { typeorm: 'typeorm-0.2', dialect: 'postgresql', language: 'TypeScript' },
-  { typeorm: 'typeorm', dialect: 'sqlite', language: 'CommonJS' },
+  { typeorm: 'typeorm-0.2', dialect: 'sqlite', language: 'CommonJS' },
   { typeorm: 'typeorm-1', dialect: 'mariadb', language: 'ES modules' },
   ...repetitions<Variant>(
     { typeorm: 'typeorm', dialect: 'mysql', language: 'TypeScript' },
     { typeorm: 'typeorm-0.2', dialect: 'mariadb', language: 'TypeScript' },
-    { typeorm: 'typeorm-0.2', dialect: 'sqlite', language: 'CommonJS' },
+    { typeorm: 'typeorm-0.2', dialect: 'postgresql', language: 'TypeScript' },
+    { typeorm: 'typeorm', dialect: 'sqlite', language: 'CommonJS' },
     { typeorm: 'typeorm', dialect: 'mariadb', language: 'TypeScript' },
     { typeorm: 'typeorm', dialect: 'postgresql', language: 'ES modules' },
     { typeorm: 'typeorm-1', dialect: 'sqlite', language: 'TypeScript' },

@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { nest, nestPackages, project, save, script } from '../codemods/publish-kit.js';
 import { linkPackages } from './example-app.js';
 

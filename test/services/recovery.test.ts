@@ -25,6 +25,6 @@ const prismas = client.available ? [prisma(client.url)] : [];
 const onSamePools = repetitions(drizzle(), kysely(), mikroOrm(6));
 for (const stack of [pg, typeorm(), knex, sequelize, ...prismas, drizzle(true), ...onSamePools])
   describeRecovery(stack, 'postgresql', postgres);
-for (const stack of [mysql2, ...prismas, ...repetitions(typeorm(), knex, sequelize)])
+for (const stack of [mysql2, ...repetitions(...prismas, typeorm(), knex, sequelize)])
   describeRecovery(stack, 'mariadb', mariadb);
 for (const stack of [mongodb(6), mongoose(9)]) describeRecovery(stack, 'mongodb', mongo);

@@ -8,6 +8,7 @@ import { checkUrl } from '../../src/check/schema/check.js';
 import { createStatements } from '../../src/sql/create.js';
 import { tableSpecs, type Dialect } from '../../src/sql/tables.js';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
+import { isLong } from '../repetitions.js';
 import { isHere, mariadb, target } from './target.js';
 
 const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-check-'));
@@ -64,8 +65,14 @@ async function mend(
   await mend(left, target, rounds - 1);
 }
 
+/** MySQL runs the fixtures of MariaDB in the long tests. */
+function fixturesOf(dialect: Dialect): ReturnType<typeof fixtureTexts> {
+  const repeated = dialect === 'mysql' && !isLong() ? fixtureTexts('schema', 'mariadb').map(([, text]) => text) : [];
+  return fixtureTexts('schema', dialect).filter(([, text]) => !repeated.includes(text));
+}
+
 describe.each(['mysql', 'mariadb', 'sqlite'] as const)('the schema check on %s, on each fixture', (dialect) => {
-  it.skipIf(!isHere[dialect]).each(fixtureTexts('schema', dialect))('%s', async (_, text) => {
+  it.skipIf(!isHere[dialect]).each(fixturesOf(dialect))('%s', async (_, text) => {
     const expected = /^-- expect: (.+)\n/.exec(text)?.[1]?.split(' ') ?? [];
     expect(expected).not.toEqual([]);
     const target = await fresh(dialect);

@@ -128,6 +128,14 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
       'No changes in database schema were found',
     );
     expect(await schemaLog(root, url)).toEqual({ up: [], down: [] });
+
+    // That command does notice a difference.
+    await withConnection(url, (connection) =>
+      connection.execute(`CREATE INDEX by_hand ON ${variant.schema ?? 'public'}.${variant.outbox} (status)`),
+    );
+    await expect(typeorm('migration:generate', '--check', 'src/migrations/anything')).rejects.toMatchObject({
+      stdout: expect.stringContaining('by_hand'),
+    });
   });
 });
 
@@ -165,29 +173,6 @@ describe.skipIf(!database.available).each(['typeorm', ...repetitions('typeorm-1'
     });
   },
 );
-
-describe.skipIf(!database.available)('the proof itself', () => {
-  it('notices what TypeORM would change', async () => {
-    const variant: Variant = {
-      name: 'proof',
-      schema: null,
-      outbox: 'outbox',
-      inbox: 'inbox',
-      twoColumns: false,
-      typeorm: 'typeorm',
-    };
-    const url = await databaseOf(variant);
-    const root = temporaryProject(projectFiles(variant));
-    linkDependencies(root, variant);
-    await runMigration({ cwd: root, table: 'outbox', write: true, quiet: true, format: 'json' }, clock);
-    compile(root);
-    await runTypeorm(root, url, ['migration:run']);
-    await withConnection(url, (connection) => connection.execute('CREATE INDEX by_hand ON outbox (message_type)'));
-    await expect(
-      runTypeorm(root, url, ['migration:generate', '--check', 'src/migrations/anything']),
-    ).rejects.toMatchObject({ stdout: expect.stringContaining('by_hand') });
-  });
-});
 
 /** A database per variant: TypeORM keeps its own table of migrations in it. */
 async function databaseOf({ name, schema }: Variant): Promise<string> {

@@ -4,9 +4,10 @@ import { readFigures } from '../../src/ops/figures.js';
 import { purgeOutbox } from '../../src/ops/purge.js';
 import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
+import { isLong } from '../repetitions.js';
 import { createTables, operatedDatabases, store, type Operated } from './operated.js';
 
-const databases = await operatedDatabases();
+const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mariadb');
 const day = 86_400;
 
 /** The plans of all statements on the outbox that the work has asked, as text. */

@@ -9,6 +9,7 @@ import { withConnection } from '../../src/check/schema/connection.js';
 import { readFigures } from '../../src/ops/figures.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
+import { isLong } from '../repetitions.js';
 import {
   createTables,
   operatedDatabases,
@@ -19,7 +20,7 @@ import {
   type Operated,
 } from './operated.js';
 
-const databases = await operatedDatabases();
+const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mysql');
 const printed: string[] = [];
 const [minute, hour, day] = [60, 3600, 86_400];
 const none = { count: 0, isCapped: false };

@@ -32,7 +32,7 @@ const onPostgres = [
 ];
 
 for (const stack of [...everywhere, ...onPostgres]) describeDriver(stack, 'postgresql', postgres, 'joinPool');
-for (const stack of [mysql2, ...(isLong() ? everywhere : [typeorm(), ...prismas])])
+for (const stack of [mysql2, ...(isLong() ? everywhere : prismas)])
   describeDriver(stack, 'mariadb', mariadb, 'joinPool');
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mysql', mysql, 'joinPool');
 for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])

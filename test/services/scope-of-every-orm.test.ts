@@ -24,7 +24,7 @@ const prismas = client.available ? [prisma(client.url)] : [];
 const builders = [objection, sequelize, drizzle(), kysely()];
 
 // test/database/scope.test.ts has TypeORM, Knex and pg on PostgreSQL. scope-joined.test.ts runs the same drivers on the other
-// versions, and on MariaDB.
+// versions, and mysql2 on MariaDB.
 for (const stack of [
   ...builders,
   mikroOrm(7),

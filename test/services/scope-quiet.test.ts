@@ -27,7 +27,7 @@ const otherVersions = repetitions(typeorm('typeorm-0.2'), typeorm('typeorm-1'), 
 
 for (const stack of [pg, typeorm(), ...builders, ...prismas, mikroOrm(6), drizzle(true), ...otherVersions])
   describeQuiet(stack, 'postgresql', postgres);
-for (const stack of [mysql2, typeorm(), ...prismas, ...repetitions(...builders)])
+for (const stack of [mysql2, ...repetitions(typeorm(), ...prismas, ...builders)])
   describeQuiet(stack, 'mariadb', mariadb);
 for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])
   describeQuiet(stack, 'mongodb', mongo);

@@ -2,6 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { repetitions } from '../repetitions.js';
 import { php, Shop, type ShopOptions } from './symfony-runtime/shop.js';
 import { isHere, type Dialect } from './target.js';
 
@@ -37,7 +38,9 @@ return static function (Symfony\Component\DependencyInjection\Loader\Configurato
   );
 }
 
-const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
+type Project = readonly [name: string, dialect: Dialect, options: ShopOptions];
+
+const projects: readonly Project[] = [
   ['PHP configuration', 'postgresql', { prepare: toPhpConfig }],
   [
     'no resource for the outbox folder',
@@ -48,26 +51,20 @@ const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
     },
   ],
   [
-    'public services',
+    "public services, its own schema and table names, and Debezium's columns",
     'postgresql',
     {
       prepare: (root) =>
         edit(root, 'config/services.yaml', (text) =>
           text.replace('autowire: true', 'autowire: true\n        public: true'),
         ),
-    },
-  ],
-  [
-    "its own schema and table names, and Debezium's columns",
-    'postgresql',
-    {
       flags: {
         outbox: ['--schema', 'events', '--table', 'Outgoing', '--columns', 'debezium'],
         inbox: ['--table', 'received'],
       },
     },
   ],
-  ['MySQL', 'mysql', {}],
+  ...repetitions<Project>(['MySQL', 'mysql', {}]),
   ['SQLite', 'sqlite', {}],
 ];
 

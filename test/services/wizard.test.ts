@@ -2,12 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, test } from 'vitest';
+import { getOrMake } from '../../src/core/memo.js';
 import { createRepository, valueOf } from '../cli/repository.js';
 import { outboxify } from '../cli/in-process.js';
 import { orderProject as plainProject, safeProject } from '../cli/project.js';
 import { withoutOrigin } from '../cli/run.js';
 import { unusedTarball } from '../cli/tarball.js';
-import { temporaryProject } from '../project.js';
+import { copyOfProject, temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
 import { createDatabase } from '../drivers/server.js';
 import { query } from '../release/fixture.js';
@@ -38,12 +39,17 @@ function committed(root) {
   return root;
 }
 
+const setUps = new Map<string, Promise<string>>();
+
 /** A project whose set-up is done and committed. */
 async function prepared(files, ...more) {
-  const root = temporaryProject(files);
-  for (const args of [['init'], ['migration', 'outbox', '--write'], ['check', '--update-baseline'], ...more])
-    expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
-  return committed(root);
+  const setUp = async () => {
+    const root = temporaryProject(files);
+    for (const args of [['init'], ['migration', 'outbox', '--write'], ['check', '--update-baseline'], ...more])
+      expect(await outboxify(args, { cwd: root })).toMatchObject({ code: 0 });
+    return root;
+  };
+  return committed(copyOfProject(await getOrMake(setUps, JSON.stringify([files, more]), setUp)));
 }
 
 const withBody = (lines) => ({
@@ -413,11 +419,11 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   const toSetUp = ['What next?', 'Set up'];
 
   test.each([
-    { prompt: 'What next?', project: fresh, before: [] },
     { prompt: 'Set it up?', project: fresh, before: [toSetUp] },
-    { prompt: 'Your answer?', project: () => prepared(asking), before: [toRewrite] },
     { prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] },
     ...repetitions(
+      { prompt: 'What next?', project: fresh, before: [] },
+      { prompt: 'Your answer?', project: () => prepared(asking), before: [toRewrite] },
       {
         prompt: 'Which CI',
         project: () => committed(temporaryProject({ ...orderProject, ...withTool })),

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { createRepository } from '../cli/repository.js';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { readTree } from '../codemods/harness.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';

@@ -1,3 +1,4 @@
+import { getOrMake } from '../../../src/core/memo.js';
 import { loadPhpParser } from '../../../src/frontends/php/parse.js';
 import { breakRules } from './compare-quiet.js';
 import { faultsOf, findBrokenRule, type Rule, type Runs } from './compare.js';
@@ -75,8 +76,8 @@ async function shrink(host: Host, batch: Batch, failure: Failure): Promise<Failu
 
 const WEAKEST_FIRST = ['gap', 'last-write'] as const;
 
-async function check(host: Host, batch: Batch): Promise<Report> {
-  const { programs, by, form = 'default', hasOutages = false, sabotage = (text) => text } = batch;
+/** Rewrites the programs, and runs the old code. No sabotage changes either. */
+async function prepare(host: Host, { programs, by, form = 'default', hasOutages = false }: Batch) {
   const base = baseFiles();
   const { files, rewrites } = (by === 'tool' ? byTool : byHand)(withOutbox(base), programs, form);
   const accepted = programs.filter((program) => rewrites.get(program)?.refusal === null);
@@ -86,6 +87,17 @@ async function check(host: Host, batch: Batch): Promise<Report> {
     runBefore,
     hasOutages ? baseline.map((each) => ({ ...each, outcome: each.old })) : [],
   );
+  return { files, rewrites, baseline, oldBreaks };
+}
+
+/** Several sabotages start from the same batch. */
+const sabotaged = new Map<string, ReturnType<typeof prepare>>();
+
+async function check(host: Host, batch: Batch): Promise<Report> {
+  const { hasOutages = false, sabotage = (text) => text } = batch;
+  const { files, rewrites, baseline, oldBreaks } = await (batch.sabotage === undefined
+    ? prepare(host, batch)
+    : getOrMake(sabotaged, JSON.stringify(batch), () => prepare(host, batch)));
   let comparisons = 2 * baseline.length;
   const failures = new Map<Program, Failure>();
   for (const stage of ['dual-publish', 'outbox-only'] satisfies RewriteStage[]) {
