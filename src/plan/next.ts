@@ -191,7 +191,7 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   },
   'dual-publish': {
     title: 'Rewrite to dual-publish',
-    why: 'The write and the event are stored in one transaction. The handler still publishes directly.',
+    why: 'The handler stores its event in the outbox, and still publishes it directly.',
   },
   recovery: {
     title: 'Add recovery',

@@ -226,6 +226,34 @@ it('leaves the write and the call in the way outside a scope with a gap', async 
   expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await withOutbox\(/);
 });
 
+it('takes a cache of clients for no outside call, unlike a cache of rows', async () => {
+  const provider = `import { Queue } from 'bullmq';
+const db = require('knex')({ client: 'pg' });
+class Jobs {
+  private queues: Record<string, Queue> = {};
+  private cache: Record<number, boolean> = {};
+  submit(name: string, id: number): void {
+    const queue = this.getQueue(name);
+    queue.add('lent', { id });
+  }
+  getQueue(name: string): Queue {
+    if (!this.queues[name]) this.queues[name] = new Queue(name);
+    return this.queues[name];
+  }
+  async lend(id: number) {
+    await db('loans').insert({ id });
+    this.submit('loans', id);
+  }
+  async remember(id: number) {
+    await db('loans').insert({ id });
+    delete this.cache[id];
+    this.submit('loans', id);
+  }
+}
+export const jobs = new Jobs();`;
+  expect(await protectionsOf({ 'src/jobs.ts': provider }, [])).toEqual({ lend: 'all-writes', remember: 'gap' });
+});
+
 it('takes a client that is made on first use for no outside call', async () => {
   const helpers = `${head}
 let late;
@@ -248,7 +276,13 @@ it('explains the options of a scope in its patch, once, and takes the comments b
   const before = read('src/loans.js');
   await rewrite('lend');
   await rewrite('renew');
-  expect(read('src/loans.js').match(/(?<=\/\/ .*\n +)\S+/g)).toEqual(['quiet:', 'defer:', 'quiet:']);
+  expect(read('src/loans.js').match(/(?<=\/\/ .*\n +)\S+/g)).toEqual([
+    'quiet:',
+    'defer:',
+    'recover:',
+    'quiet:',
+    'recover:',
+  ]);
   for (const name of ['lend', 'renew']) await run('rewrite', name, '--undo', '--write');
   expect(read('src/loans.js')).toBe(before);
 });

@@ -1,7 +1,6 @@
 /** Fits a commit message to commitlint's conventional rules, where the repository's hook would otherwise reject it. */
-import { git } from '../../workspace/git.js';
+import { fileAt, git } from '../../workspace/git.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
-import { readFromDisk } from '../package/lock-file.js';
 
 /** For the subject and for each line of the body. https://commitlint.js.org/reference/rules.html */
 const MAX_LENGTH = 100;
@@ -19,7 +18,8 @@ export async function fitToRepository(cwd: string, message: string): Promise<str
 async function usesCommitlint(cwd: string): Promise<boolean> {
   const root = await git(cwd, ['rev-parse', '--show-toplevel']);
   const configurations = await git(root, ['ls-files', '--', 'commitlint.config.*', '.commitlintrc*']);
-  return configurations !== '' || 'commitlint' in toObject(parseLooseJson(readFromDisk(root, 'package.json') ?? ''));
+  if (configurations !== '') return true;
+  return 'commitlint' in toObject(parseLooseJson((await fileAt(root, 'HEAD', 'package.json')) ?? ''));
 }
 
 function shorten(subject: string): string {

@@ -304,7 +304,7 @@ function decisions(prepared: Prepared, quote: Quote, force: string | undefined):
 function rollBack(command: string, afterwards: string, quote: Quote): Section {
   return {
     title: 'How to roll back',
-    lines: [afterwards, `Run ${quote('git revert')} on this commit or, if later rewrites share its generated files:`],
+    lines: [afterwards, `Run ${quote('git revert')} or, if later rewrites share generated files:`],
     block: [`${invocation} ${command} --undo --commit`],
   };
 }

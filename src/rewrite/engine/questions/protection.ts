@@ -83,5 +83,5 @@ export function describeOtherGap(cause: string | null): Note {
 /** The first thing to know about a scope with `recover`. */
 export const OUTAGE_FAILS_NO_REQUEST = note(
   'outage',
-  'An outage of the broker does not fail this request: the error is logged, the handler goes on as after a successful send, and recovery sends the event later. It comes twice if the failed send arrives after all.',
+  'An outage of the broker does not fail this request or job: the error is logged, the handler goes on, and recovery sends the event later. It comes twice if the failed send arrives after all.',
 );

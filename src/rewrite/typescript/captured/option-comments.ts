@@ -9,6 +9,9 @@ import type { Workspace } from '../../../workspace/workspace.js';
 /** By the option's name, or its name and value. The first argument of `sendAs` counts as an option. */
 const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['quiet', 'Stores the event, and never rolls a write back.'],
+  ['protection=gap', 'A crash before the event is stored still loses it.'],
+  ['protection=last-write', 'Only the last write commits together with the event.'],
+  ['recover', 'Recovery sends the event if the broker is down.'],
   ['holds=none', 'No write commits together with the event.'],
   ['holds=until-send', 'Writes after the first send commit by themselves.'],
   ['send', 'No caller gets the error of this send, so it is logged.'],

@@ -40,8 +40,11 @@ export function withSharedState(state: PlanState): readonly Step[] {
   const writes = steps.filter(isWrite);
   const { releases, marks } = findSharedChanges(code, span.statements, new Set(writes.map(({ node }) => node)));
   const frames = [...framesOf(steps.filter((step) => isWrite(step) || isPublish(step)))];
+  // A getter that keeps its clients in a map fills no cache that depends on a write.
+  const cacheChanges = findCacheChanges(state).flatMap((change) => locate(change, frames));
   const levels = [
-    ...[...releases, ...marks, ...findCacheChanges(state)].flatMap((change) => locate(change, frames)),
+    ...[...releases, ...marks].flatMap((change) => locate(change, frames)),
+    ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
     ...frames.flatMap((frame) => (isReleasedScope(frame) ? { frame, node: frame.fn.body ?? frame.fn } : [])),
   ];
   const needsCommit = (step: Step): boolean => {
