@@ -1,4 +1,4 @@
-import { dualPublishScope } from '../../src/rewrite/typescript/quiet/quiet-scope.js';
+import { dualPublishScope } from '../../src/rewrite/typescript/dual-publish-scope.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { dualPublishScope };

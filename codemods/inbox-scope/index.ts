@@ -1,4 +1,4 @@
-import { inboxScope } from '../../src/rewrite/typescript/captured/inbox-scope.js';
+import { inboxScope } from '../../src/rewrite/typescript/inbox/inbox-scope.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { inboxScope };

@@ -1,4 +1,4 @@
-import { outboxOnly } from '../../src/rewrite/typescript/outbox-only/outbox-only.js';
+import { outboxOnly } from '../../src/rewrite/typescript/outbox-only.js';
 import { standalone } from '../../src/rewrite/jscodeshift.js';
 
 export { outboxOnly };

@@ -1,6 +1,6 @@
 import { isStorable, type Finding } from '../core/finding.js';
 import type { SavingFlag } from '../core/invocation.js';
-import { hasCodemod } from '../rewrite/typescript/stacks/supported.js';
+import { hasCodemod } from '../rewrite/typescript/shared/stacks/supported.js';
 import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { CommandContext } from './context.js';
 

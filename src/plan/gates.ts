@@ -3,7 +3,7 @@ import { invocation, shellWord, type SavingFlag } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
 import { subscriberSubject } from '../core/subject.js';
-import { hasInboxCodemod } from '../rewrite/typescript/stacks/supported.js';
+import { hasInboxCodemod } from '../rewrite/typescript/shared/stacks/supported.js';
 import {
   connectorProblem,
   consumerFigures,

@@ -35,7 +35,7 @@ export interface Target {
 }
 
 /** Something that can be done now. */
-export interface Step {
+export interface NextStep {
   readonly id: StepId;
   readonly title: string;
   readonly why: string;
@@ -69,7 +69,7 @@ export function describeRest({ handlers }: ProjectFacts): string {
 const secondHalf: readonly StepId[] = ['inbox-table', 'inbox', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
 
 /** All that can be done now, in the order of the work; the first is what comes next. None: everything is done, or waits for people. */
-export function nextSteps(progress: Progress): readonly Step[] {
+export function nextSteps(progress: Progress): readonly NextStep[] {
   return [...eachStep(progress)];
 }
 
@@ -94,10 +94,10 @@ export function nextLine(progress: Progress): string | null {
 }
 
 /** Yields the steps of `nextSteps`. The rewrites of a step are planned only when it is reached. */
-export function* eachStep(progress: Progress): Generator<Step, undefined> {
+export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
   const { facts, hasConfig, hasPlan, hasBaseline } = progress;
   const services = byPain(facts);
-  const finders: readonly (() => Step | null)[] = [
+  const finders: readonly (() => NextStep | null)[] = [
     () => step('init', hasConfig ? [] : [whole('init')]),
     () => step('plan', hasPlan ? [] : [whole('plan')]),
     () => step('baseline', hasBaseline ? [] : [whole('check', '--update-baseline')]),
@@ -167,7 +167,7 @@ export function* eachStep(progress: Progress): Generator<Step, undefined> {
   }
 }
 
-function asOptional({ targets: [first, ...rest], ...other }: Step): Step {
+function asOptional({ targets: [first, ...rest], ...other }: NextStep): NextStep {
   const mark = (target: Target): Target => ({ ...target, isOptional: true });
   return { ...other, targets: [mark(first), ...rest.map(mark)] };
 }
@@ -223,7 +223,7 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   },
 };
 
-function step(id: StepId, targets: readonly Target[]): Step | null {
+function step(id: StepId, targets: readonly Target[]): NextStep | null {
   const [first, ...rest] = targets;
   return first === undefined ? null : { id, ...texts[id], targets: [first, ...rest] };
 }

@@ -1,10 +1,10 @@
 import type { ProjectFacts } from './facts.js';
-import type { Step, StepId, Target } from './next.js';
+import type { NextStep, StepId, Target } from './next.js';
 
 const readsSubscribers: readonly StepId[] = ['plan', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
 
 /** Repeats `--subscribers` in the commands of a step: without it, they would not see the same gates. */
-export function withSubscriberArgs(step: Step, { subscriberArgs }: ProjectFacts): Step {
+export function withSubscriberArgs(step: NextStep, { subscriberArgs }: ProjectFacts): NextStep {
   if (!readsSubscribers.includes(step.id)) return step;
   const extend = (target: Target): Target => ({ ...target, args: [...target.args, ...subscriberArgs] });
   const [first, ...rest] = step.targets;

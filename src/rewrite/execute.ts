@@ -1,29 +1,29 @@
-import { note, toNote, type Note } from '../core/note.js';
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/finding.js';
+import { note, toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
-import type { Change } from '../workspace/sink.js';
-import { toPatch } from '../workspace/patch.js';
-import type { Workspace } from '../workspace/workspace.js';
-import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from './engine/codemod.js';
-import { dualPublishScope } from './typescript/quiet/quiet-scope.js';
-import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
 import { encodingProblems } from '../editing/encoding.js';
 import { formatChanges, formatNewChanges, lintChanges } from '../editing/format.js';
-import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
-import { verifyPhp } from './php/verify.js';
-import { hasTests, noteExactAssertions } from './typescript/outbox-only/publish-tests.js';
-import { withLessRecovery } from './typescript/recovery/plan-recovery.js';
-import { verifyTypescript } from './typescript/verify.js';
-import { isPhp } from './engine/languages.js';
+import { toPatch } from '../workspace/patch.js';
+import type { Change } from '../workspace/sink.js';
+import type { Workspace } from '../workspace/workspace.js';
+import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from './engine/codemod.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
+import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
+import { isPhp } from './engine/languages.js';
 import { changed, toChanges, type Promised } from './engine/verification.js';
-import { breakLongLines as breakLongPhpLines } from './php/source/long-lines.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
-import { GAINS_ID } from './typescript/captured/finish.js';
-import { breakLongLines } from './typescript/captured/long-lines.js';
-import { explainOptions } from './typescript/captured/option-comments.js';
+import { breakLongLines as breakLongPhpLines } from './php/shared/source/long-lines.js';
+import { verifyPhp } from './php/verify.js';
+import { findingsOfHandler, planInbox, planRewrite } from './planner.js';
+import { dualPublishScope } from './typescript/dual-publish-scope.js';
+import { GAINS_ID } from './typescript/shared/edits/finish.js';
+import { breakLongLines } from './typescript/shared/edits/long-lines.js';
+import { explainOptions } from './typescript/shared/edits/option-comments.js';
+import { hasTests, noteExactAssertions } from './typescript/shared/project-tests/publish-tests.js';
+import { withLessRecovery } from './typescript/shared/recovery/plan-recovery.js';
+import { verifyTypescript } from './typescript/verify.js';
 
 /** A rewrite that is verified, or the reasons why there is none. */
 export interface Prepared {
@@ -140,7 +140,7 @@ export async function prepareInbox(
   });
 }
 
-interface Step {
+interface RewriteTask {
   readonly planned: Planned;
   readonly subject: Finding['handler'] | Subscriber;
   readonly service: ServiceConfig;
@@ -149,7 +149,7 @@ interface Step {
   again(analysis: Analysis, workspace: Workspace): Planned | null;
 }
 
-async function prepare(input: RewriteInput, step: Step): Promise<Prepared> {
+async function prepare(input: RewriteInput, step: RewriteTask): Promise<Prepared> {
   try {
     return await verify(input, step);
   } catch (error) {
@@ -163,7 +163,7 @@ function openQuestions({ reasons, questions }: CodemodResult & { readonly kind: 
   return reasons.length > 0 ? [] : questions;
 }
 
-async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
+async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared> {
   const { result, codemod } = step.planned;
   if (result.kind === 'blocked') {
     const { snippet } = result;
@@ -209,7 +209,7 @@ async function verify(input: RewriteInput, step: Step): Promise<Prepared> {
 
 function checkChanges(
   input: RewriteInput,
-  step: Step,
+  step: RewriteTask,
   changes: readonly Change[],
 ): Pick<Prepared, 'changes' | 'reasons' | 'typesChecked'> {
   const { problems, analysis, typesChecked } = (isPhp(step.subject.file) ? verifyPhp : verifyTypescript)({

@@ -1,6 +1,6 @@
 import type { Question as RewriteQuestion, Reason } from '../core/outcome.js';
 import type { ProjectFacts } from '../plan/facts.js';
-import type { Step, Target } from '../plan/next.js';
+import type { NextStep, Target } from '../plan/next.js';
 import type { Figures } from '../report/figures.js';
 import type { TextStyle } from '../report/text.js';
 import type { Asker } from './question.js';
@@ -54,7 +54,7 @@ export interface ProjectView {
   readonly figures: Figures;
   readonly facts: ProjectFacts;
   /** What can be done now, in order. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly NextStep[];
   /** Handlers and subscribers that have to be changed by hand. */
   readonly refused: readonly Rewrite[];
   /** `ask`: the project shows no CI provider, or both. `cannot-run`: a runner could not install outboxify. */
@@ -66,9 +66,9 @@ export interface ProjectView {
   /** Branches that hold a rewrite and are not merged yet. */
   readonly inFlight: readonly string[];
   /** Returns the code that shows how a handler can lose its event, or where a subscriber is. */
-  describe(step: Step['id'], target: Target): string;
+  describe(step: NextStep['id'], target: Target): string;
   /** Plans and verifies a rewrite. Writes nothing. */
-  prepare(step: Step['id'], target: Target, answers: Readonly<Record<string, string>>): Promise<Proposal>;
+  prepare(step: NextStep['id'], target: Target, answers: Readonly<Record<string, string>>): Promise<Proposal>;
   /** Returns the environment variable for a service's connection string if it is not set. */
   missingUrl(service: string): string | null;
 }

@@ -1,4 +1,4 @@
-import type { Step, StepId } from '../plan/next.js';
+import type { NextStep, StepId } from '../plan/next.js';
 import { DATABASES } from './question.js';
 import { chooseSaving, placeOf } from './saving.js';
 import type { ProjectView, Session } from './session.js';
@@ -14,7 +14,7 @@ interface Task {
   readonly args: readonly string[];
 }
 
-export function isSetUp({ id }: Step): boolean {
+export function isSetUp({ id }: NextStep): boolean {
   return SET_UP.includes(id);
 }
 

@@ -1,5 +1,5 @@
 import { countUnnoted, unnotedTexts } from '../plan/cut-over.js';
-import type { Step, Target } from '../plan/next.js';
+import type { NextStep, Target } from '../plan/next.js';
 import { count } from '../report/figures.js';
 import { printable } from '../report/text.js';
 import { chooseAmong, commandLine, type Choice } from './question.js';
@@ -88,7 +88,7 @@ function actionsOf(session: Session, view: ProjectView, tried: ReadonlySet<strin
 function stepActions(
   session: Session,
   view: ProjectView,
-  { step, tried }: { readonly step: Step; readonly tried: ReadonlySet<string> },
+  { step, tried }: { readonly step: NextStep; readonly tried: ReadonlySet<string> },
 ): readonly Action[] {
   const { id, title, why, targets } = step;
   const isRewrite = id === 'dual-publish' || id === 'inbox' || id === 'outbox-only';
@@ -154,7 +154,7 @@ function alwaysOffered(session: Session, view: ProjectView): readonly Action[] {
 async function runStep(
   session: Session,
   view: ProjectView,
-  { step, target }: { readonly step: Step; readonly target: Target },
+  { step, target }: { readonly step: NextStep; readonly target: Target },
 ): Promise<void> {
   const variable = target.database === null ? null : view.missingUrl(target.database);
   const prompt = `Connection string for '${target.database ?? ''}' ($${variable ?? ''} is not set; leave empty to go back)`;

@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
 import { applyEdits } from '../../src/core/edit.js';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
-import { checkMovable, planCaptures, wrapRegion } from '../../src/rewrite/php/source/closure.js';
-import { findAll, isCall, nameOf } from '../../src/rewrite/php/source/nodes.js';
-import { parseFile } from '../../src/rewrite/php/source/project.js';
-import { findRegion } from '../../src/rewrite/php/source/region.js';
+import { checkMovable, planCaptures, wrapRegion } from '../../src/rewrite/php/shared/source/closure.js';
+import { findAll, isCall, nameOf } from '../../src/rewrite/php/shared/source/nodes.js';
+import { parseFile } from '../../src/rewrite/php/shared/source/project.js';
+import { findRegion } from '../../src/rewrite/php/shared/source/region.js';
 import { Verdict } from '../../src/rewrite/engine/verdict.js';
 import { service } from './service.js';
 

@@ -1,10 +1,10 @@
 import type { Expression, Step } from '../../ir/facts.js';
 import { allSteps, boundNames } from '../../ir/visit.js';
-import type { Frame } from './send-failures.js';
+import type { SendingFunction } from './send-failures.js';
 import { contains, dottedName, isExpression, lastName, type SyntaxNode, type SyntaxTree } from './syntax-tree.js';
 
 /** Returns whether an error handler can pass the failure on, itself or through a function that it calls. */
-export function rethrows(handler: readonly Step[], { tree, unit, units, fact }: Frame): boolean {
+export function rethrows(handler: readonly Step[], { tree, unit, units, fact }: SendingFunction): boolean {
   const parameters = fact.parameters.flatMap(({ binding }) => boundNames(binding));
   return tree.descendants(handler).some((node) => {
     if (node.kind !== 'call') return node.kind === 'throw';
@@ -23,7 +23,7 @@ export function rethrows(handler: readonly Step[], { tree, unit, units, fact }: 
 }
 
 /** Returns whether the function can throw between a `try` and the mark, as it does after the last round of a retry loop. */
-export function throwsAfter(step: Step, { tree, fact, mark }: Frame): boolean {
+export function throwsAfter(step: Step, { tree, fact, mark }: SendingFunction): boolean {
   const start = Math.max(
     ...tree
       .descendants([step])
@@ -37,7 +37,7 @@ export function throwsAfter(step: Step, { tree, fact, mark }: Frame): boolean {
 }
 
 /** Returns whether the steps record the outcome in a variable or object on which the mark can depend. */
-export function isRecorded(steps: readonly Step[], { tree, fact, mark }: Frame): boolean {
+export function isRecorded(steps: readonly Step[], { tree, fact, mark }: SendingFunction): boolean {
   const written = tree.descendants(steps).flatMap((node): readonly string[] => {
     if (node.kind === 'assign') return rootName(node.target);
     const isCollected = node.kind === 'call' && /^(?:push|add|set|delete|splice|mark\w*)$/.test(lastName(node));

@@ -19,7 +19,7 @@ export type SendFault = 'not-awaited' | 'observable' | 'unconfirmed' | 'caught' 
 type Signal = SendFault | 'promise' | 'thrown' | 'unsubscribed' | 'handled';
 
 /** The function through which a failure is followed. */
-export interface Frame {
+export interface SendingFunction {
   readonly unit: Unit;
   readonly units: Units;
   readonly tree: SyntaxTree;
@@ -43,7 +43,7 @@ const MAX_DEPTH = 4;
 export function findSendFault(
   send: ResolvedCall,
   mark: ResolvedCall,
-  { unit, units }: Pick<Frame, 'unit' | 'units'>,
+  { unit, units }: Pick<SendingFunction, 'unit' | 'units'>,
 ): SendFault | null {
   const tree = units.treeOf(unit);
   const start = Math.min(send.span.start, mark.span.start);
@@ -56,7 +56,7 @@ export function findSendFault(
 }
 
 /** Follows the failure from a call outwards, to the statement before the mark or to the end of the function. */
-function follow(send: ResolvedCall, frame: Frame): Signal {
+function follow(send: ResolvedCall, frame: SendingFunction): Signal {
   const { tree, fact, mark } = frame;
   const call = tree.findCall(send.span);
   if (call === undefined) return 'handled';
@@ -90,7 +90,7 @@ function follow(send: ResolvedCall, frame: Frame): Signal {
 }
 
 /** A later wait for the broker's confirmation reports the failure in place of the send. */
-function throughConfirmation(signal: Signal, send: CallFact, frame: Frame): Signal {
+function throughConfirmation(signal: Signal, send: CallFact, frame: SendingFunction): Signal {
   const { unit, fact, mark } = frame;
   const end = mark?.start ?? fact.end;
   const confirm = unit.calls.find(
@@ -100,7 +100,7 @@ function throughConfirmation(signal: Signal, send: CallFact, frame: Frame): Sign
   return waitsForConfirms(frame) ? 'handled' : signal;
 }
 
-function signalOf(send: ResolvedCall, call: CallFact, frame: Frame): Signal {
+function signalOf(send: ResolvedCall, call: CallFact, frame: SendingFunction): Signal {
   const { callee } = send;
   if (callee.kind === 'project') return signalOfHelper(callee.functions, frame);
   if (call.args.some(({ kind }) => kind === 'function')) return 'handled';
@@ -115,7 +115,7 @@ function signalOf(send: ResolvedCall, call: CallFact, frame: Frame): Signal {
 }
 
 /** Returns what the caller of a helper sees of a failed send, if all implementations and sends agree. */
-function signalOfHelper(functions: readonly Pick<ResolvedCall, 'span'>[], { units, depth }: Frame): Signal {
+function signalOfHelper(functions: readonly Pick<ResolvedCall, 'span'>[], { units, depth }: SendingFunction): Signal {
   if (depth >= MAX_DEPTH) return 'promise';
   const signals = functions.flatMap(({ span }): readonly Signal[] => {
     const unit = units.at(span);
@@ -139,7 +139,7 @@ export function isFallback({ span }: ResolvedCall, tree: SyntaxTree): boolean {
   return call !== undefined && tree.isInCatch(call);
 }
 
-function throughExpression(signal: Signal, { node, child }: Edge<Expression>, frame: Frame): Signal {
+function throughExpression(signal: Signal, { node, child }: Edge<Expression>, frame: SendingFunction): Signal {
   if (node.kind === 'await') return signal === 'promise' ? 'thrown' : signal;
   if (node.kind === 'function') return signal === 'thrown' ? 'promise' : signal;
   if (node.kind === 'call') return throughCall(signal, { node, child }, frame);
@@ -149,7 +149,7 @@ function throughExpression(signal: Signal, { node, child }: Edge<Expression>, fr
   return signal === 'thrown' || (signal === 'unconfirmed' && node.kind !== 'new') ? signal : 'handled';
 }
 
-function throughCall(signal: Signal, { node: call, child }: Edge<CallFact>, frame: Frame): Signal {
+function throughCall(signal: Signal, { node: call, child }: Edge<CallFact>, frame: SendingFunction): Signal {
   const name = lastName(call);
   const isReceiver = call.callee === child;
   if (signal === 'thrown' || signal === 'unconfirmed' || signal === 'not-awaited') return signal;
@@ -175,7 +175,7 @@ function throughCall(signal: Signal, { node: call, child }: Edge<CallFact>, fram
   return /^(?:all|race|map|flatMap|then)$/.test(name) ? signal : 'handled';
 }
 
-function throughCallback(signal: Signal, handler: Expression | undefined, frame: Frame): Signal {
+function throughCallback(signal: Signal, handler: Expression | undefined, frame: SendingFunction): Signal {
   if (handler === undefined || (signal !== 'promise' && signal !== 'observable')) return signal;
   const { functions } = frame.tree.facts;
   const fact =
@@ -186,7 +186,7 @@ function throughCallback(signal: Signal, handler: Expression | undefined, frame:
 }
 
 /** Applies the statement that consumes the value. */
-function throughStatement(signal: Signal, step: Step, frame: Frame): Signal {
+function throughStatement(signal: Signal, step: Step, frame: SendingFunction): Signal {
   if (['thrown', 'unconfirmed', 'not-awaited', 'unsubscribed'].includes(signal) || step.kind === 'return')
     return signal;
   if (step.kind === 'declare') {
@@ -196,7 +196,7 @@ function throughStatement(signal: Signal, step: Step, frame: Frame): Signal {
   return signal === 'observable' ? 'unsubscribed' : signal;
 }
 
-function throughTry(step: Extract<Step, { kind: 'try' }>, frame: Frame): Signal {
+function throughTry(step: Extract<Step, { kind: 'try' }>, frame: SendingFunction): Signal {
   const { tree, mark } = frame;
   const markPath = mark === null ? [] : tree.ancestors(mark);
   const hasMark = (steps: readonly Step[] | null): boolean => (steps ?? []).some((each) => markPath.includes(each));
@@ -210,13 +210,13 @@ function throughTry(step: Extract<Step, { kind: 'try' }>, frame: Frame): Signal 
   return isRecorded(steps, frame) ? 'handled' : 'caught';
 }
 
-function isUsed(names: readonly string[], { tree, fact }: Frame): boolean {
+function isUsed(names: readonly string[], { tree, fact }: SendingFunction): boolean {
   return tree
     .descendants(fact.body)
     .some((node) => node.kind === 'name' && names.includes(node.name) && !isLogged(node, tree));
 }
 
-function waitsForConfirms({ unit, units, tree, fact, mark }: Frame): boolean {
+function waitsForConfirms({ unit, units, tree, fact, mark }: SendingFunction): boolean {
   // A helper that builds its own promise settles it from a delivery report.
   const buildsPromise = tree
     .descendants(fact.body)

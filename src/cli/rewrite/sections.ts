@@ -5,7 +5,7 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand } from '../../plan/recovery.js';
 import type { Prepared } from '../../rewrite/execute.js';
-import { needsOnlyTransaction } from '../../rewrite/php/rules/own-database.js';
+import { needsOnlyTransaction } from '../../rewrite/php/shared/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
 

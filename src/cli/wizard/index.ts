@@ -2,7 +2,7 @@ import { CancelledError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import { invocation } from '../../core/invocation.js';
 import type { ProjectFacts } from '../../plan/facts.js';
-import { noStep, describeRest, eachStep, type Step } from '../../plan/next.js';
+import { noStep, describeRest, eachStep, type NextStep } from '../../plan/next.js';
 import { commandLine } from '../../wizard/question.js';
 import type { Session } from '../../wizard/session.js';
 import { runSession } from '../../wizard/wizard.js';
@@ -68,13 +68,13 @@ export async function runWizard(options: WizardOptions): Promise<ExitCode> {
 
 interface Next {
   readonly out: Ui;
-  readonly steps: Iterable<Step>;
+  readonly steps: Iterable<NextStep>;
   readonly flags: readonly string[];
   readonly facts: ProjectFacts;
 }
 
 function sayNext({ format }: WizardOptions, { out, steps, flags, facts }: Next): void {
-  const commands = (step: Step): readonly string[] =>
+  const commands = (step: NextStep): readonly string[] =>
     step.targets.map(({ args }) => commandLine({ args: [...args, ...flags] }));
   if (format === 'json') {
     const next = [...steps].map((step) => ({ step: step.id, title: step.title, commands: commands(step) }));

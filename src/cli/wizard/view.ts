@@ -4,7 +4,14 @@ import { onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { findPackageObstacle } from '../../generate/sharing/runtime-dependency.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import type { HandlerState } from '../../plan/handlers.js';
-import { handlerTarget, nextSteps, subscriberTarget, type Progress, type Step, type Target } from '../../plan/next.js';
+import {
+  handlerTarget,
+  nextSteps,
+  subscriberTarget,
+  type Progress,
+  type NextStep,
+  type Target,
+} from '../../plan/next.js';
 import { countFigures, figuresSentence, statsSentence } from '../../report/figures.js';
 import { renderWitnesses } from '../../report/pretty.js';
 import { printable } from '../../report/text.js';
@@ -87,7 +94,7 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
 
 type Subject = HandlerState | Subscriber;
 
-function subjectOf({ handlers, subscribers }: ProjectFacts, step: Step['id'], { name }: Target): Subject {
+function subjectOf({ handlers, subscribers }: ProjectFacts, step: NextStep['id'], { name }: Target): Subject {
   const found =
     step === 'inbox'
       ? subscribers.find((each) => subscriberSubject(each, subscribers) === name)
@@ -96,7 +103,7 @@ function subjectOf({ handlers, subscribers }: ProjectFacts, step: Step['id'], { 
   return found;
 }
 
-function withoutPending(step: Step, facts: ProjectFacts, pending: readonly PendingRewrite[]): readonly Step[] {
+function withoutPending(step: NextStep, facts: ProjectFacts, pending: readonly PendingRewrite[]): readonly NextStep[] {
   const ofStep = pending.filter(({ stage }) => stage === step.id);
   const [first, ...rest] = step.targets.filter((target) =>
     ofStep.every(({ file, name }) => {
@@ -107,7 +114,7 @@ function withoutPending(step: Step, facts: ProjectFacts, pending: readonly Pendi
   return first === undefined ? [] : [{ ...step, targets: [first, ...rest] }];
 }
 
-function withQuestionsLast(step: Step, asks: (target: Target) => boolean): Step {
+function withQuestionsLast(step: NextStep, asks: (target: Target) => boolean): NextStep {
   const [first, ...rest] = [...step.targets.filter((each) => !asks(each)), ...step.targets.filter(asks)];
   return first === undefined ? step : { ...step, targets: [first, ...rest] };
 }
@@ -144,7 +151,7 @@ function describe({ workspace, out: { style } }: CommandContext, subject: Subjec
 }
 
 interface Request {
-  readonly step: Step['id'];
+  readonly step: NextStep['id'];
   readonly subject: Subject;
   readonly answers: Readonly<Record<string, string>>;
 }

@@ -6,8 +6,8 @@ import { contextFor } from '../../rewrite/engine/context.js';
 import { toChanges } from '../../rewrite/engine/verification.js';
 import { guarded } from '../../rewrite/engine/refusal.js';
 import { Verdict } from '../../rewrite/engine/verdict.js';
-import { ScopeEdits } from '../../rewrite/typescript/captured/scope-edits.js';
-import { Code } from '../../rewrite/typescript/trace/code.js';
+import { ScopeEdits } from '../../rewrite/typescript/shared/edits/scope-edits.js';
+import { Code } from '../../rewrite/typescript/shared/trace/code.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { addCall } from './add-call.js';
@@ -17,11 +17,11 @@ import { findTestSites } from './test-sites.js';
 import { findSharing, findSitesOfRunner } from './sharing.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
-import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
-import { findScopes } from '../../rewrite/typescript/trace/other-scopes.js';
-import { choosePool, findUnjoinedReplicas } from '../../rewrite/typescript/trace/pool-choice.js';
-import { findOtherKindOf } from '../../rewrite/typescript/trace/pool-kinds.js';
-import { findTenantDatabases } from '../../rewrite/typescript/trace/tenant-pools.js';
+import { describe, fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
+import { findScopes } from '../../rewrite/typescript/shared/trace/other-scopes.js';
+import { choosePool, findUnjoinedReplicas } from '../../rewrite/typescript/shared/trace/pool-choice.js';
+import { findOtherKindOf } from '../../rewrite/typescript/shared/trace/pool-kinds.js';
+import { findTenantDatabases } from '../../rewrite/typescript/shared/trace/tenant-pools.js';
 import { isRuntimeFile } from '../../workspace/layout.js';
 
 interface Project {

@@ -1,13 +1,13 @@
 import { canImportOutbox, findLibrary } from '../../workspace/libraries.js';
-import { importOf } from '../../rewrite/typescript/trace/client-source.js';
-import type { Code } from '../../rewrite/typescript/trace/code.js';
-import { isJoinedAt } from '../../rewrite/typescript/trace/pool-choice.js';
-import { sourcesOf } from '../../rewrite/typescript/trace/sources.js';
-import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
+import { importOf } from '../../rewrite/typescript/shared/trace/client-source.js';
+import type { Code } from '../../rewrite/typescript/shared/trace/code.js';
+import { isJoinedAt } from '../../rewrite/typescript/shared/trace/pool-choice.js';
+import { sourcesOf } from '../../rewrite/typescript/shared/trace/sources.js';
+import { describe, fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
 import { joinPath } from '../../workspace/paths.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import { findSites, type Site } from './sites.js';
-import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/trace/peers.js';
+import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/shared/trace/peers.js';
 
 interface Sharing {
   /** Null if the service has its pool to itself. */

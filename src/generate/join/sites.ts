@@ -1,10 +1,10 @@
 import { posix } from 'node:path';
 import { ts } from '../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../editing/ast.js';
-import type { Code } from '../../rewrite/typescript/trace/code.js';
-import { calleeFunctions, endsOf } from '../../rewrite/typescript/trace/origins.js';
-import { choosePool } from '../../rewrite/typescript/trace/pool-choice.js';
-import type { PoolInstance } from '../../rewrite/typescript/trace/pool-instances.js';
+import type { Code } from '../../rewrite/typescript/shared/trace/code.js';
+import { calleeFunctions, endsOf } from '../../rewrite/typescript/shared/trace/origins.js';
+import { choosePool } from '../../rewrite/typescript/shared/trace/pool-choice.js';
+import type { PoolInstance } from '../../rewrite/typescript/shared/trace/pool-instances.js';
 import {
   isNamedConnection,
   nameOf,
@@ -12,9 +12,9 @@ import {
   tokenOf,
   type Maker,
   type Token,
-} from '../../rewrite/typescript/trace/pool-makers.js';
-import { findInSources } from '../../rewrite/typescript/trace/sources.js';
-import { describe, fileOf } from '../../rewrite/typescript/trace/trace.js';
+} from '../../rewrite/typescript/shared/trace/pool-makers.js';
+import { findInSources } from '../../rewrite/typescript/shared/trace/sources.js';
+import { describe, fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
 import { outboxLanguage } from '../../scaffold/common/language.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { forOldTypeorm, hasOldTypeorm } from '../../scaffold/node/old-typeorm.js';

@@ -7,7 +7,7 @@ import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { withoutLintHeader } from '../../editing/lint-header.js';
 import { isSource, projectOf } from '../../editing/project.js';
 import { isAsRecorded, withLf } from '../../editing/same-code.js';
-import { generatedSpecifier } from '../../rewrite/typescript/trace/generated-imports.js';
+import { generatedSpecifier } from '../../rewrite/typescript/shared/trace/generated-imports.js';
 import { codeStyleOf } from '../../scaffold/node/code-style.js';
 import { hasScope } from '../../scaffold/node/delivery.js';
 import { entryFile, planEntry, withRouteSection, type Exported } from '../../scaffold/node/entry.js';

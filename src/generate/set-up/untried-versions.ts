@@ -1,7 +1,7 @@
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatVersion } from '../../core/version-range.js';
-import { triedVersions } from '../../rewrite/typescript/stacks/tried-versions.js';
+import { triedVersions } from '../../rewrite/typescript/shared/stacks/tried-versions.js';
 import { findRange } from '../../workspace/ranges.js';
 import { ormPackages } from '../../workspace/stacks.js';
 import { findVersion } from '../../workspace/versions.js';

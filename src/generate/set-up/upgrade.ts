@@ -8,7 +8,7 @@ import { nullableKeys, unknownConsumer } from '../../check/schema/inbox-unique.j
 import { isLive, type LiveTable } from '../../sql/live.js';
 import { debeziumOutbox, specFor } from '../../sql/tables.js';
 import { compareTable } from '../../check/schema/upgrade/compare.js';
-import type { Step } from '../../check/schema/upgrade/step.js';
+import type { TableChange } from '../../check/schema/upgrade/step.js';
 import type { MigrationRequest } from './plan.js';
 
 /** What is to be done about a table that is there. */
@@ -167,12 +167,12 @@ function isOfDebezium({ role, columns }: LiveTable, { spec }: NewTable): boolean
   return specFor(role, columns) === debeziumOutbox && spec.columns.every(({ name }) => name !== 'aggregatetype');
 }
 
-function joined(steps: readonly Step[]): Step {
+function joined(steps: readonly TableChange[]): TableChange {
   return { up: steps.flatMap(({ up }) => up), down: steps.toReversed().flatMap(({ down }) => down) };
 }
 
 /** A file that goes to the database as one batch is one transaction there: each statement needs its own. */
-function split(step: Step, { runsWholeFiles }: MigrationTool): readonly Step[] {
+function split(step: TableChange, { runsWholeFiles }: MigrationTool): readonly TableChange[] {
   if (runsWholeFiles !== true) return [step];
   return step.up.map((statement, index) => ({
     up: [statement],

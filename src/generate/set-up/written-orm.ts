@@ -1,7 +1,7 @@
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { isForOutbox } from '../../core/finding.js';
 import type { ScanResult } from '../../core/report.js';
-import { ormRewriters } from '../../rewrite/typescript/stacks/orms.js';
+import { ormRewriters } from '../../rewrite/typescript/shared/stacks/orms.js';
 import { generatedFile } from '../../workspace/generated.js';
 import { completeServices, ormsOf, serviceOf } from '../../workspace/services.js';
 import type { Workspace } from '../../workspace/workspace.js';

@@ -49,7 +49,7 @@ interface States {
   readonly theirs: string | null;
 }
 
-interface Step {
+interface FileUpdate {
   /** What the file becomes; missing: it stays. */
   readonly after?: string | null;
   /** What the next update starts from; missing: there is no such file to follow. */
@@ -75,7 +75,7 @@ export async function planUpdate(
   const [changes, files, notes]: [
     Change[],
     Map<string, string>,
-    { readonly file: string; readonly note: Step['note'] }[],
+    { readonly file: string; readonly note: FileUpdate['note'] }[],
   ] = [[], new Map(), []];
   const conflicts: Reason[] = [];
   const sharers = sharersOf(workspace, context.config.services, service).map((other) => ({
@@ -165,7 +165,7 @@ function missingPublishers(workspace: Workspace, service: ServiceConfig): readon
 }
 
 /** A file of the run time is never merged. */
-function replace({ file, base, yours, theirs }: States, overwrite: boolean): Step {
+function replace({ file, base, yours, theirs }: States, overwrite: boolean): FileUpdate {
   const next = theirs === null ? {} : { base: theirs };
   if (yours === null) return theirs === null ? {} : { ...next, after: theirs };
   if (theirs !== null && isSameCode(file, yours, theirs)) return next;
@@ -177,7 +177,7 @@ function replace({ file, base, yours, theirs }: States, overwrite: boolean): Ste
   return { ...(base === null ? {} : { base }), note: 'runtime-edited' };
 }
 
-async function bringUp(workspace: Workspace, { file, base, yours, theirs }: States): Promise<Step> {
+async function bringUp(workspace: Workspace, { file, base, yours, theirs }: States): Promise<FileUpdate> {
   const isSame = (one: string, other: string): boolean => isSameCode(file, one, other);
   if (theirs === null) {
     if (yours === null || base === null) return {};
@@ -217,7 +217,7 @@ async function formattedLike(
   return own?.content === yours ? (formatted?.content ?? text) : text;
 }
 
-const explanations: Readonly<Record<NonNullable<Step['note']>, string>> = {
+const explanations: Readonly<Record<NonNullable<FileUpdate['note']>, string>> = {
   deleted:
     "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' writes it afresh; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
   'runtime-edited':
@@ -228,7 +228,7 @@ const explanations: Readonly<Record<NonNullable<Step['note']>, string>> = {
     'is not part of the generated code any more. It has edits of yours, so it stays: delete it when nothing needs it.',
 };
 
-function toReasons(notes: readonly { readonly file: string; readonly note: Step['note'] }[]): readonly Reason[] {
+function toReasons(notes: readonly { readonly file: string; readonly note: FileUpdate['note'] }[]): readonly Reason[] {
   return notes.flatMap(({ file, note }) =>
     note === undefined ? [] : [{ code: note, message: `'${file}' ${explanations[note]}` }],
   );

@@ -2,17 +2,20 @@ import type { Edit } from '../../core/edit.js';
 import type { Finding } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import { classNameOf } from '../../frontends/php/names.js';
-import { shortName } from '../../ir/php.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../frontends/php/syntax.js';
+import { shortName } from '../../ir/php.js';
+import { supports } from '../../scaffold/api-level.js';
 import type { HandlerFindings } from '../engine/codemod.js';
 import { refuse } from '../engine/refusal.js';
-import { describeSubject, type Plan } from './rules/plan-state.js';
-import { anchorOf, findOutboxCalls } from './trace/regions.js';
-import { hasOwnMiddleware, isAlsoSynchronous } from './trace/routing.js';
-import { blocked, readFunction } from './scoped/scope.js';
-import { isBlock } from './source/flow.js';
-import { dropImport } from './source/imports.js';
-import { deleteStatement, lineStart, replace, startsLine } from './source/layout.js';
+import { planScoped } from './one-transaction/one-transaction-scope.js';
+import { planQuiet } from './quiet/quiet-scope.js';
+import { isThroughPort } from './shared/capture/ports.js';
+import { blocked, readFunction } from './shared/capture/scope.js';
+import { describeSubject, type Plan } from './shared/rules/plan-state.js';
+import { canHoldCommits } from './shared/rules/run-time.js';
+import { isBlock } from './shared/source/flow.js';
+import { dropImport } from './shared/source/imports.js';
+import { deleteStatement, lineStart, replace, startsLine } from './shared/source/layout.js';
 import {
   argumentsOf,
   argumentValues,
@@ -23,14 +26,11 @@ import {
   findOwn,
   nameOf,
   type Located,
-} from './source/nodes.js';
-import { classAround, isTestFile } from './source/project.js';
-import { assignedValues, ENVELOPE } from './trace/types.js';
-import { isThroughPort } from './scoped/ports.js';
-import { planScoped } from './scoped/dual-publish.js';
-import { planQuiet } from './quiet/dual-publish.js';
-import { canHoldCommits } from './rules/run-time.js';
-import { supports } from '../../scaffold/api-level.js';
+} from './shared/source/nodes.js';
+import { classAround, isTestFile } from './shared/source/project.js';
+import { anchorOf, findOutboxCalls } from './shared/trace/regions.js';
+import { hasOwnMiddleware, isAlsoSynchronous } from './shared/trace/routing.js';
+import { assignedValues, ENVELOPE } from './shared/trace/types.js';
 import { removeBus } from './unused-bus/remove-bus.js';
 
 const ONLY_THE_RELAY =

@@ -2,22 +2,22 @@ import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/findin
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { findHookObstacle } from '../engine/php-hooks.js';
-import { guarded, refuse } from '../engine/refusal.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
+import { guarded, refuse } from '../engine/refusal.js';
 import { questionId, Verdict } from '../engine/verdict.js';
-import { PhpCode } from './trace/code.js';
 import { planExplicit } from './explicit/dual-publish.js';
-import { planScoped } from './scoped/dual-publish.js';
-import { planInboxScope } from './scoped/inbox.js';
-import { planOutboxOnly } from './outbox-only.js';
-import { planQuiet } from './quiet/dual-publish.js';
-import { planReleased } from './quiet/released.js';
-import { idOf, type Plan } from './rules/plan-state.js';
-import { canHoldCommits } from './rules/run-time.js';
-import { withProtection } from './scoped/scope.js';
 import { planTransaction } from './explicit/transaction.js';
-import { needsOnlyTransaction } from './rules/own-database.js';
-import { isAfterFlush } from './scoped/flush-listener.js';
+import { planInboxScope } from './inbox/inbox-scope.js';
+import { isAfterFlush } from './one-transaction/flush-listener.js';
+import { planScoped } from './one-transaction/one-transaction-scope.js';
+import { planOutboxOnly } from './outbox-only.js';
+import { planQuiet } from './quiet/quiet-scope.js';
+import { planReleased } from './quiet/released-scopes.js';
+import { withProtection } from './shared/capture/scope.js';
+import { needsOnlyTransaction } from './shared/rules/own-database.js';
+import { idOf, type Plan } from './shared/rules/plan-state.js';
+import { canHoldCommits } from './shared/rules/run-time.js';
+import { PhpCode } from './shared/trace/code.js';
 
 /** The one codemod whose result calls no generated code. */
 export const PLAIN_TRANSACTION = 'symfony-transaction';

@@ -1,21 +1,21 @@
 /** Finds the PHP rewrites of earlier releases that may differ from the code that they replaced. */
 import type { Place } from '../../core/place.js';
+import { Refusal } from '../../editing/refusal.js';
 import { fieldOf, lineOf, sourceOf } from '../../frontends/php/syntax.js';
+import { shortName } from '../../ir/php.js';
 import { resolveServices } from '../../workspace/services.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
-import { Refusal } from '../../editing/refusal.js';
 import { questionId } from '../engine/verdict.js';
 import { explainLoss } from './quiet/failure-notices.js';
-import { methodAround } from './rules/callers.js';
-import { findReaction, findThrownSendReaction } from './rules/reactions.js';
-import { contains, describe, nameOf, type Located } from './source/nodes.js';
-import { classAround, isTestFile } from './source/project.js';
-import { isQuietScope } from './trace/actions.js';
-import { PhpCode } from './trace/code.js';
-import { findOutboxCalls } from './trace/regions.js';
-import { publishesAmong, rootOf } from './trace/steps.js';
-import { surveyOf } from './trace/traces.js';
-import { shortName } from '../../ir/php.js';
+import { methodAround } from './shared/rules/callers.js';
+import { findReaction, findThrownSendReaction } from './shared/rules/reactions.js';
+import { contains, describe, nameOf, type Located } from './shared/source/nodes.js';
+import { classAround, isTestFile } from './shared/source/project.js';
+import { isQuietScope } from './shared/trace/actions.js';
+import { PhpCode } from './shared/trace/code.js';
+import { findOutboxCalls } from './shared/trace/regions.js';
+import { publishesAmong, rootOf } from './shared/trace/steps.js';
+import { surveyOf } from './shared/trace/traces.js';
 
 export interface RewriteToRedo extends Place {
   readonly reason: string;

@@ -6,14 +6,14 @@ import type { ScanResult } from '../../core/report.js';
 import { sourceOf } from '../../frontends/php/syntax.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import { shortName } from '../../ir/php.js';
-import { PhpProject } from './source/project.js';
+import { readClass, type Placed } from '../../scaffold/common/php-layout.js';
+import { settingFile } from '../../scaffold/legacy/flat-php.js';
+import { symfonyLayout } from '../../workspace/layout.js';
 import { isInFolder } from '../../workspace/paths.js';
+import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isPhp } from '../engine/languages.js';
-import { findOuterUsers, outerFolders } from '../../workspace/php-sources.js';
-import { symfonyLayout } from '../../workspace/layout.js';
-import { settingFile } from '../../scaffold/legacy/flat-php.js';
-import { readClass, type Placed } from '../../scaffold/common/php-layout.js';
+import { PhpProject } from './shared/source/project.js';
 
 export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;

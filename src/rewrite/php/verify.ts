@@ -1,13 +1,13 @@
 import { analyseState } from '../../analysis/recent.js';
 import type { Reason } from '../../core/outcome.js';
 import type { Change } from '../../workspace/sink.js';
-import type { RefusalCode } from '../engine/reasons.js';
-import { findAll, isCall, nameOf } from './source/nodes.js';
-import { parseFile } from './source/project.js';
 import { isPhp } from '../engine/languages.js';
-import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
+import type { RefusalCode } from '../engine/reasons.js';
 import { compareRewrite } from '../engine/scan-comparison.js';
-import { checkSyntax } from './source/syntax-check.js';
+import { changed, type Promised, type Verification, type VerificationInput } from '../engine/verification.js';
+import { findAll, isCall, nameOf } from './shared/source/nodes.js';
+import { parseFile } from './shared/source/project.js';
+import { checkSyntax } from './shared/source/syntax-check.js';
 
 /** Verifies a PHP rewrite in memory: it parses, passes `php -l`, loses no call, and a scan shows what was promised. */
 export function verifyPhp({

@@ -1,24 +1,24 @@
 /** Hands the routes of the scopes that an earlier release wrote to recovery. */
-import { note, toSentence } from '../../core/note.js';
 import type { Edit } from '../../core/edit.js';
+import { note, toSentence } from '../../core/note.js';
 import type { NewFile } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { findIn } from '../../editing/ast.js';
 import { identifiersIn } from '../../editing/scope.js';
 import { readRouteFiles, type RouteFile } from '../../scaffold/node/captured-routes.js';
+import { readHeldClient } from '../../scaffold/node/route-file.js';
 import { serviceOf } from '../../workspace/services.js';
 import type { CodemodContext } from '../engine/codemod.js';
 import { Verdict } from '../engine/verdict.js';
-import { destinationsOf } from './captured/event-types.js';
-import { ScopeEdits } from './captured/scope-edits.js';
-import { Code } from './trace/code.js';
-import { findDecoratorOptions } from './trace/scope-decorator.js';
-import { describe, fileOf, isPublish, type PublishStep } from './trace/trace.js';
+import { destinationsOf } from './shared/capture/event-types.js';
+import { ScopeEdits } from './shared/edits/scope-edits.js';
+import { writeOffers, type Offer } from './shared/recovery/offer.js';
+import { planRecovery, type RouteToRecover } from './shared/recovery/plan-recovery.js';
+import { clientName } from './shared/recovery/ways.js';
+import { Code } from './shared/trace/code.js';
+import { findDecoratorOptions } from './shared/trace/scope-decorator.js';
+import { describe, fileOf, isPublish, type PublishStep } from './shared/trace/trace.js';
 import { findScopes, traceScope, workOf } from './undo/other-scopes.js';
-import { writeOffers, type Offer } from './recovery/offer.js';
-import { planRecovery, type RouteToRecover } from './recovery/plan-recovery.js';
-import { clientName } from './recovery/ways.js';
-import { readHeldClient } from '../../scaffold/node/route-file.js';
 
 type Route = RouteToRecover['route'] & { readonly file: string; readonly destinations: readonly string[] };
 

@@ -4,9 +4,9 @@ import { ts } from '../../core/typescript.js';
 import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../editing/ast.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
-import { Code } from './trace/code.js';
-import { findDecoratorOptions } from './trace/scope-decorator.js';
-import { describe, fileOf } from './trace/trace.js';
+import { Code } from './shared/trace/code.js';
+import { findDecoratorOptions } from './shared/trace/scope-decorator.js';
+import { describe, fileOf } from './shared/trace/trace.js';
 import { findScopes, reachedFrom, workOf } from './undo/other-scopes.js';
 
 /** Closing a client and answering have to follow the send. They were never a matter of choice. */

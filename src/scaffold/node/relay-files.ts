@@ -4,7 +4,7 @@ import type { NewFile } from '../../core/outcome.js';
 import type { AppModule } from './app-module.js';
 import { withBrokerVariables, type BrokerVariables } from './broker-variables.js';
 import { whitelistName, withRouteFiles, type RouteFile } from './captured-routes.js';
-import { type CodeStyle } from './code-style.js';
+import type { CodeStyle } from './code-style.js';
 import { readTemplate } from '../common/files.js';
 import { inLanguage, withFileNames } from './javascript/convert.js';
 import { inLayout } from './layout.js';
@@ -22,7 +22,7 @@ import { layoutOf } from '../legacy/layouts.js';
 const SET_UP_FILES = /^(?:\.\.|routes|check|database|rows|types)[./]/;
 
 /** A relay runs in a Nest application with its database and clients, with its clients alone, or by itself. */
-type Frame = 'nest' | 'nest-clients' | 'standalone';
+type RelayHost = 'nest' | 'nest-clients' | 'standalone';
 
 /** What the relay's files need to know besides the service. */
 export interface RelayPlan {
@@ -46,7 +46,7 @@ export interface RelayPlan {
 }
 
 /** Only TypeORM's connection can be taken from a Nest application; for any other ORM the relay opens its own. */
-export function relayFrame(service: Pick<ServiceConfig, 'orm' | 'database'>, appModule: AppModule | null): Frame {
+export function relayFrame(service: Pick<ServiceConfig, 'orm' | 'database'>, appModule: AppModule | null): RelayHost {
   if (appModule === null) return 'standalone';
   return dataLayerOf(service) === 'typeorm' ? 'nest' : 'nest-clients';
 }
@@ -108,7 +108,7 @@ function placeRelayFile(
   }
 }
 
-function templateOf(service: ServiceConfig, frame: Frame, target: string): string {
+function templateOf(service: ServiceConfig, frame: RelayHost, target: string): string {
   const name = variantOf(target === 'relay/check-database.ts' ? 'open-database.ts' : path.posix.basename(target), {
     ...service,
     orm: relayDriver(service) ?? service.orm,

@@ -3,7 +3,7 @@ import type { CallFact, Expression } from '../../ir/facts.js';
 import { classesOf } from './classes.js';
 import { ofFiles, placeOf, urlOf } from './files.js';
 import { ofLanguage } from './language.js';
-import { call, closureOf, runSteps, type Frame, type Module, type Runner } from './run.js';
+import { call, closureOf, runSteps, type ScriptFrame, type Module, type Runner } from './run.js';
 import { chainOf, unknown, type Chain, type Closure, type Link, type Scope, type Value } from './values.js';
 
 /** What a CommonJS module gives as a whole. */
@@ -16,7 +16,7 @@ const words: Readonly<Record<string, Value>> = {
 };
 
 /** What an expression comes to. Calls on the tool are performed where their chain ends. */
-export function evaluate(runner: Runner, e: Expression, frame: Frame): Value {
+export function evaluate(runner: Runner, e: Expression, frame: ScriptFrame): Value {
   const value = (part: Expression): Value => evaluate(runner, part, frame);
   const { module } = frame;
   const place =
@@ -79,7 +79,7 @@ export function evaluate(runner: Runner, e: Expression, frame: Frame): Value {
 }
 
 /** `sql += 'DROP …'`, `const isPostgres = client === 'pg'`, and the words of the language. */
-function otherValue(runner: Runner, e: Expression, frame: Frame): Value {
+function otherValue(runner: Runner, e: Expression, frame: ScriptFrame): Value {
   const { module } = frame;
   const parts = e.kind === 'other' ? e.parts.map((part) => evaluate(runner, part, frame)) : [];
   const operator = e.kind === 'other' ? e.operator : undefined;
@@ -141,7 +141,11 @@ function fieldsOf(entries: readonly (readonly [string | null, Value])[]): Value 
   return { kind: 'fields', fields, isOpen };
 }
 
-function assign(e: Extract<Expression, { readonly kind: 'assign' }>, value: Value, { module, scope }: Frame): Value {
+function assign(
+  e: Extract<Expression, { readonly kind: 'assign' }>,
+  value: Value,
+  { module, scope }: ScriptFrame,
+): Value {
   const name =
     e.target.kind === 'name' ? e.target.name : sourceOf(module, e.target).replace(/^module\.(?=exports\.)/, '');
   if (e.target.kind === 'name' || name === WHOLE || /^exports\.\w+$/.test(name)) setName(scope, name, value);
@@ -154,7 +158,7 @@ function setName(scope: Scope, name: string, value: Value): void {
   holder.names.set(name, value);
 }
 
-function choose(runner: Runner, e: Extract<Expression, { readonly kind: 'choice' }>, frame: Frame): Value {
+function choose(runner: Runner, e: Extract<Expression, { readonly kind: 'choice' }>, frame: ScriptFrame): Value {
   const first = evaluate(runner, e.first, frame);
   const answer = e.arms.length === 2 ? runner.ask(e.first, frame.module) : null;
   if (typeof answer === 'boolean') return evaluate(runner, e.arms[answer ? 0 : 1] as Expression, frame);
@@ -169,7 +173,7 @@ function choose(runner: Runner, e: Extract<Expression, { readonly kind: 'choice'
     : unknown(sourceOf(frame.module, e));
 }
 
-function nameValue(runner: Runner, name: string, { module, scope }: Frame): Value {
+function nameValue(runner: Runner, name: string, { module, scope }: ScriptFrame): Value {
   for (let around: Scope | null = scope; around !== null; around = around.parent) {
     const known = around.names.get(name);
     if (known !== undefined) return known;
@@ -226,7 +230,7 @@ function exported(runner: Runner, from: Module, name: string, hands = 0): Value 
 }
 
 /** What a class keeps: `this.table`, `self::TABLE`, `CreateOutbox.table`. */
-function ownField(runner: Runner, object: Value, name: string, { module }: Frame): Value | null {
+function ownField(runner: Runner, object: Value, name: string, { module }: ScriptFrame): Value | null {
   if (object.kind !== 'chain' || object.links.length > 0) return null;
   for (const own of classesOf(runner, object.root, module)) {
     const value = own.fact.fields.find((each) => each.name === name)?.value;
@@ -244,7 +248,7 @@ function memberValue(object: Value, name: string, at: Pick<Link, 'line' | 'text'
 /** A value that a call gives, and how many links of it are new. */
 type Called = { readonly value: Value; readonly from: number };
 
-function callValue(runner: Runner, e: CallFact, frame: Frame): Called {
+function callValue(runner: Runner, e: CallFact, frame: ScriptFrame): Called {
   const { module } = frame;
   const { callee } = e;
   const value = (part: Expression): Value => evaluate(runner, part, frame);
@@ -331,7 +335,7 @@ function filledIn(name: string, [text, ...values]: readonly Value[]): Value | nu
 }
 
 /** `this.createIndexes(queryRunner)`, `IndexHelper.drop(queryRunner)`, where the class or one that it extends has such a method. */
-function ownMethod(runner: Runner, object: Value, name: string, { module }: Frame): Closure | null {
+function ownMethod(runner: Runner, object: Value, name: string, { module }: ScriptFrame): Closure | null {
   if (object.kind !== 'chain' || object.links.length > 0) return null;
   for (const own of classesOf(runner, object.root, module)) {
     const method = own.fact.methods.find((each) => each.name === name);

@@ -68,13 +68,13 @@ export function call(runner: Runner, { fact, module, scope }: Closure, args: rea
   return result ?? unknown();
 }
 
-export interface Frame {
+export interface ScriptFrame {
   readonly module: Module;
   readonly scope: Scope;
 }
 
 /** Null: the steps return nothing. */
-export function runSteps(runner: Runner, steps: readonly Step[], frame: Frame): Value | null {
+export function runSteps(runner: Runner, steps: readonly Step[], frame: ScriptFrame): Value | null {
   for (const step of steps) {
     const result = runStep(runner, step, frame);
     if (result !== null) return result;
@@ -82,7 +82,7 @@ export function runSteps(runner: Runner, steps: readonly Step[], frame: Frame): 
   return null;
 }
 
-function runStep(runner: Runner, step: Step, frame: Frame): Value | null {
+function runStep(runner: Runner, step: Step, frame: ScriptFrame): Value | null {
   const value = (e: Expression): Value => evaluate(runner, e, frame);
   const inner = (steps: readonly Step[]): Value | null =>
     runSteps(runner, steps, { ...frame, scope: { names: new Map(), parent: frame.scope } });
@@ -115,7 +115,7 @@ function runStep(runner: Runner, step: Step, frame: Frame): Value | null {
 }
 
 /** A function that is hoisted, and what another module gives, are found by their facts. */
-function declare(binding: BindingFact, value: Value | undefined, { module, scope }: Frame): void {
+function declare(binding: BindingFact, value: Value | undefined, { module, scope }: ScriptFrame): void {
   if (value === undefined && binding.kind === 'name' && module.facts.declarations[binding.name]?.kind === 'function')
     return;
   if (value?.kind !== 'chain' || value.root !== 'require') bind(binding, value, scope);
@@ -124,7 +124,7 @@ function declare(binding: BindingFact, value: Value | undefined, { module, scope
 function runIf(
   runner: Runner,
   { test, then, otherwise }: Extract<Step, { readonly kind: 'if' }>,
-  frame: Frame,
+  frame: ScriptFrame,
   inner: (steps: readonly Step[]) => Value | null,
 ): Value | null {
   const asked = runner.ask(test, frame.module, gotBy(test, frame.scope));
@@ -140,13 +140,13 @@ function runIf(
 }
 
 /** `if (isPostgres)`, `if (!isPostgres)`, where that is a constant: a variable may be set in a way that is not followed. */
-function isConstant(test: Expression, { module }: Frame): boolean {
+function isConstant(test: Expression, { module }: ScriptFrame): boolean {
   const of = test.kind === 'other' && test.operator === '!' ? test.parts[0] : test;
   return of?.kind === 'name' && new RegExp(String.raw`\bconst\s+${of.name.replaceAll('$', '\\$')}\b`).test(module.text);
 }
 
 /** Whether a test holds of what is known: `if (statement.trim())`. */
-function truthOf(runner: Runner, test: Expression, frame: Frame): boolean | null {
+function truthOf(runner: Runner, test: Expression, frame: ScriptFrame): boolean | null {
   if (test.kind === 'other' && test.operator === '!' && test.parts[0] !== undefined) {
     const inner = truthOf(runner, test.parts[0], frame);
     return inner === null ? null : !inner;
@@ -172,7 +172,7 @@ function gotBy(test: Expression, scope: Scope): string {
 function chosenCases(
   runner: Runner,
   { labels, cases }: Extract<Step, { readonly kind: 'switch' }>,
-  { module }: Frame,
+  { module }: ScriptFrame,
 ): readonly (readonly Step[])[] {
   const answers = labels.map((label) => (label === null ? null : runner.ask(label, module)));
   if (!answers.some((answer) => typeof answer === 'boolean')) return cases;
@@ -183,7 +183,7 @@ function chosenCases(
 function runLoop(
   runner: Runner,
   { binding, over, head, body }: Extract<Step, { readonly kind: 'loop' }>,
-  frame: Frame,
+  frame: ScriptFrame,
 ): void {
   const list = over === null ? null : evaluate(runner, over, frame);
   for (const e of head) evaluate(runner, e, frame);
@@ -207,6 +207,6 @@ export function bind(binding: BindingFact, value: Value | undefined, scope: Scop
     );
 }
 
-export function closureOf(fact: FunctionFact, { module, scope }: Frame): Closure {
+export function closureOf(fact: FunctionFact, { module, scope }: ScriptFrame): Closure {
   return { kind: 'closure', fact, module, scope };
 }

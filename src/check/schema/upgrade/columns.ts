@@ -3,11 +3,11 @@ import { qualifiedFor, quoteFor } from '../../../sql/identifiers.js';
 import type { LiveColumn, LiveTable } from '../../../sql/live.js';
 import type { ColumnSpec } from '../../../sql/tables.js';
 import { fitOf } from './fit.js';
-import type { Step } from './step.js';
+import type { TableChange } from './step.js';
 
 /** Columns that are missing, too narrow or of a type that has to change. Rows that are there keep all that they have. */
-export function columnSteps(live: LiveTable, wanted: NewTable): Step[] {
-  return wanted.spec.columns.flatMap((column): Step[] => {
+export function columnSteps(live: LiveTable, wanted: NewTable): TableChange[] {
+  return wanted.spec.columns.flatMap((column): TableChange[] => {
     const present = live.columns.find(({ name }) => name === column.name);
     if (present === undefined) return [addition(live, wanted, column)];
     // MySQL has type, collation and NOT NULL in one: the key sees to that.
@@ -21,7 +21,7 @@ export function columnSteps(live: LiveTable, wanted: NewTable): Step[] {
 const tableOf = ({ options: { dialect, schema, name } }: NewTable): string => qualifiedFor(dialect, schema, name);
 
 /** Adds a column to a table that has the given ones. */
-export function addition(live: Pick<LiveTable, 'columns'>, wanted: NewTable, column: ColumnSpec): Step {
+export function addition(live: Pick<LiveTable, 'columns'>, wanted: NewTable, column: ColumnSpec): TableChange {
   const { dialect } = wanted.options;
   const table = tableOf(wanted);
   const name = quoteFor(dialect, column.name);
@@ -47,7 +47,7 @@ function alreadySent({ columns }: Pick<LiveTable, 'columns'>, table: string): st
     : [];
 }
 
-function retype(wanted: NewTable, column: ColumnSpec, present: LiveColumn): Step {
+function retype(wanted: NewTable, column: ColumnSpec, present: LiveColumn): TableChange {
   const { dialect } = wanted.options;
   const table = tableOf(wanted);
   const name = quoteFor(dialect, column.name);
@@ -60,7 +60,7 @@ function retype(wanted: NewTable, column: ColumnSpec, present: LiveColumn): Step
   return { up: [to(column.type.postgresql)], down: isWider ? [] : [to(present.type)] };
 }
 
-function requireTime(wanted: NewTable, column: ColumnSpec, present: LiveColumn): Step {
+function requireTime(wanted: NewTable, column: ColumnSpec, present: LiveColumn): TableChange {
   const { dialect } = wanted.options;
   const table = tableOf(wanted);
   const fill = `UPDATE ${table} SET occurred_at = ${column.default?.[dialect] ?? 'CURRENT_TIMESTAMP'} WHERE occurred_at IS NULL`;

@@ -6,13 +6,13 @@ import { columnSteps } from './columns.js';
 import { fitOf } from './fit.js';
 import { indexStep, type IndexStep } from './index-step.js';
 import { keySteps } from './keys.js';
-import type { Step } from './step.js';
+import type { TableChange } from './step.js';
 
 /** What a table that is there is to the one that is wanted. */
 export type Comparison =
   | { readonly kind: 'same' }
   /** An older or incomplete one of ours. `index` stands by itself, as it can be made while others write. */
-  | { readonly kind: 'older'; readonly steps: readonly Step[]; readonly index: IndexStep | null }
+  | { readonly kind: 'older'; readonly steps: readonly TableChange[]; readonly index: IndexStep | null }
   /** Another table that has the name, or one that can't be changed in place. */
   | { readonly kind: 'other'; readonly differences: readonly string[] };
 

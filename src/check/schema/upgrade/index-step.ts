@@ -3,11 +3,11 @@ import { qualifiedFor, quoteFor } from '../../../sql/identifiers.js';
 import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { nearestIndex } from '../outbox-index.js';
 import { indexName, isMysql, type Dialect } from '../../../sql/tables.js';
-import type { Step } from './step.js';
+import type { TableChange } from './step.js';
 
-export interface IndexStep extends Step {
+export interface IndexStep extends TableChange {
   /** The same for a table that others write to meanwhile; null where the database has no such way, or needs none. */
-  readonly concurrently: Step | null;
+  readonly concurrently: TableChange | null;
 }
 
 /** The index that the relay needs, where none does its work; one that has its name goes. */

@@ -5,15 +5,15 @@ import type { LiveIndex, LiveTable } from '../../../sql/live.js';
 import { keyName, type ColumnSpec } from '../../../sql/tables.js';
 import { fitOf } from './fit.js';
 import { definitionOf } from './index-step.js';
-import type { Step } from './step.js';
+import type { TableChange } from './step.js';
 
 /** The key that the table lives by, where it is missing or weaker than it must be. */
-export function keySteps(live: LiveTable, wanted: NewTable): Step[] {
+export function keySteps(live: LiveTable, wanted: NewTable): TableChange[] {
   return live.role === 'outbox' ? outboxKey(live, wanted) : inboxKey(live, wanted);
 }
 
 /** `id`, unless the table has another primary key: then its own unique key tells one event from another. */
-function outboxKey(live: LiveTable, wanted: NewTable): Step[] {
+function outboxKey(live: LiveTable, wanted: NewTable): TableChange[] {
   const known = live.indexes.some(
     ({ isPrimary, isUnique, isValid, predicate, keys }) =>
       isValid &&
@@ -26,7 +26,7 @@ function outboxKey(live: LiveTable, wanted: NewTable): Step[] {
   return [exchange([], wanted, { columns, isPrimary: !live.indexes.some(({ isPrimary }) => isPrimary) })];
 }
 
-function inboxKey(live: LiveTable, wanted: NewTable): Step[] {
+function inboxKey(live: LiveTable, wanted: NewTable): TableChange[] {
   const nearest = nearestUnique(live);
   const strict = tooStrict(live);
   const nullable = nullableKeys(live).columns;
@@ -79,7 +79,7 @@ function cleanKeys(
   live: LiveTable,
   wanted: NewTable,
   nullable: readonly string[],
-): Required<Pick<Step, 'up' | 'rows'>> {
+): Required<Pick<TableChange, 'up' | 'rows'>> {
   const { dialect, schema, name } = wanted.options;
   const table = qualifiedFor(dialect, schema, name);
   const hasUnique = live.indexes.some(
@@ -100,7 +100,7 @@ function cleanKeys(
   };
 }
 
-function requireKeys(wanted: NewTable, nullable: readonly string[], live: LiveTable): Step {
+function requireKeys(wanted: NewTable, nullable: readonly string[], live: LiveTable): TableChange {
   const { dialect, schema, name } = wanted.options;
   const table = qualifiedFor(dialect, schema, name);
   const { up: clean, rows } = cleanKeys(live, wanted, nullable);
@@ -162,7 +162,7 @@ function exchange(
   gone: readonly LiveIndex[],
   { spec, options: { dialect, schema, name } }: NewTable,
   key: Key | null,
-): Step {
+): TableChange {
   const table = qualifiedFor(dialect, schema, name);
   const quote = (column: string): string => quoteFor(dialect, column);
   const isPostgresql = dialect === 'postgresql';

@@ -2,7 +2,7 @@
 import type { ServiceConfig } from '../../../core/config.js';
 import type { Reason } from '../../../core/outcome.js';
 import { loadPhpParser } from '../../../frontends/php/parse.js';
-import { renameClasses, type Renames } from '../../../rewrite/php/source/rename-classes.js';
+import { renameClasses, type Renames } from '../../../rewrite/php/shared/source/rename-classes.js';
 import { generatedClassName } from '../../../scaffold/common/php-application.js';
 import { classFile, isRuntimeClass, placedName, readClass } from '../../../scaffold/common/php-layout.js';
 import { testClasses } from '../../../scaffold/symfony/optional-parts.js';

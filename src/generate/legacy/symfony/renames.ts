@@ -2,7 +2,7 @@
 import type { ServiceConfig } from '../../../core/config.js';
 import type { Reason } from '../../../core/outcome.js';
 import { recordText, textAfter, toUndoFile, undoRecords } from '../../../rewrite/engine/undo-records.js';
-import { renameClasses, type Renames } from '../../../rewrite/php/source/rename-classes.js';
+import { renameClasses, type Renames } from '../../../rewrite/php/shared/source/rename-classes.js';
 import { outboxNamespace } from '../../../scaffold/common/php-application.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { outerFolders } from '../../../workspace/php-sources.js';

@@ -4,7 +4,7 @@ import { shortName } from '../../../ir/php.js';
 import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { readMappings } from '../../../workspace/symfony-mappings.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { PhpProject } from '../source/project.js';
+import { PhpProject } from '../shared/source/project.js';
 import { hasLocator, LOCATOR_PREFIX } from './locators.js';
 import { instanceProperties } from './shape.js';
 

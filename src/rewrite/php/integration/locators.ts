@@ -1,7 +1,7 @@
 import type { Edit } from '../../../core/edit.js';
 import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { refuse } from '../../engine/refusal.js';
-import type { PhpCode } from '../trace/code.js';
+import type { PhpCode } from '../shared/trace/code.js';
 
 export const LOCATOR_PREFIX = 'outbox.mapping_locator.';
 

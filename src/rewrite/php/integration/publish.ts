@@ -1,22 +1,22 @@
-import { note } from '../../../core/note.js';
 import type { Edit } from '../../../core/edit.js';
+import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { childOfType } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import { renderSymfonyIntegration } from '../../../scaffold/symfony/place.js';
+import { supports } from '../../../scaffold/api-level.js';
 import { readClass } from '../../../scaffold/common/php-layout.js';
+import { renderSymfonyIntegration } from '../../../scaffold/symfony/place.js';
 import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import { IS_PUBLISHED, readMappings } from '../../../workspace/symfony-mappings.js';
 import type { CodemodContext, HandlerFindings, Planned } from '../../engine/codemod.js';
+import { integrationEventQuestion } from '../../engine/questions/messages.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { questionId, Verdict } from '../../engine/verdict.js';
-import { describeSubject, type Plan } from '../rules/plan-state.js';
-import { PhpCode } from '../trace/code.js';
-import { hasOwnMiddleware, transportsOf } from '../trace/routing.js';
+import { describeSubject, type Plan } from '../shared/rules/plan-state.js';
+import { PhpCode } from '../shared/trace/code.js';
+import { hasOwnMiddleware, transportsOf } from '../shared/trace/routing.js';
 import { renderIntegrationEvent } from './classes.js';
 import { decorateLocators } from './locators.js';
-import { integrationEventQuestion } from '../../engine/questions/messages.js';
-import { supports } from '../../../scaffold/api-level.js';
 
 /** Adds integration events to the rewrite of a handler. One that is at dual-publish already gets only those. */
 export function withIntegrationEvents(planned: Planned, findings: HandlerFindings, context: CodemodContext): Planned {

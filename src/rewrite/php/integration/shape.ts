@@ -1,7 +1,7 @@
 import { childOfType, docCommentOf, fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { refuse } from '../../engine/refusal.js';
-import { bodyOf, nameOf, parametersOf } from '../source/nodes.js';
+import { bodyOf, nameOf, parametersOf } from '../shared/source/nodes.js';
 import {
   findMethod,
   membersOf,
@@ -11,9 +11,9 @@ import {
   type PhpClass,
   type PhpProject,
   type Property,
-} from '../source/project.js';
-import type { PhpCode } from '../trace/code.js';
-import { isEntity } from '../trace/entities.js';
+} from '../shared/source/project.js';
+import type { PhpCode } from '../shared/trace/code.js';
+import { isEntity } from '../shared/trace/entities.js';
 
 /** A property of an integration event. */
 export interface Field {

@@ -1,17 +1,16 @@
 /** Finds the steps before which a quiet scope has to commit, because others could notice its open transaction. */
 import { sourceOf } from '../../../frontends/php/syntax.js';
-import { findMiddlewareRelease } from '../rules/locks.js';
-import { isFlushObserved } from '../rules/observing-bundles.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
-import type { ScopePlan } from '../rules/plan-state.js';
-import { findBlindReads } from '../rules/shared-transaction.js';
-import { isSetting } from '../rules/tenants.js';
-import { needsOwnTransaction } from '../rules/transaction.js';
-import { nameOf } from '../source/nodes.js';
-import { isUnknownCall, mayWriteUnseen } from '../trace/external-calls.js';
-import { ownMiddleware } from '../trace/middleware.js';
-import { outsideEffectOf } from '../trace/outside-effects.js';
-import { isLockingRead } from '../trace/row-changes.js';
+import { findBlindReads } from '../shared/rules/blind-reads.js';
+import { needsOwnTransaction } from '../shared/rules/connection.js';
+import { findMiddlewareRelease } from '../shared/rules/lock-middleware.js';
+import { isToOwnDatabase } from '../shared/rules/own-database.js';
+import type { ScopePlan } from '../shared/rules/plan-state.js';
+import { isSetting } from '../shared/rules/tenants.js';
+import { nameOf } from '../shared/source/nodes.js';
+import { isUnknownCall, mayWriteUnseen } from '../shared/trace/external-calls.js';
+import { ownMiddleware } from '../shared/trace/middleware.js';
+import { outsideEffectOf } from '../shared/trace/outside-effects.js';
+import { isLockingRead } from '../shared/trace/row-changes.js';
 import {
   isSameUnit,
   isWrite,
@@ -20,15 +19,16 @@ import {
   picking,
   rootOf,
   type Level,
-  type Step,
-} from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+  type TraceStep,
+} from '../shared/trace/steps.js';
+import { surveyOf } from '../shared/trace/traces.js';
 import { isDeclaredRead } from './declared-reads.js';
+import { isFlushObserved } from './observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
 
 /** `publishes` are those that the scope stores. A step whose index is not whole stands for what a call does unseen. */
-export function findBarriers(plan: ScopePlan, publishes: readonly Step[]): readonly Step[] {
+export function findBarriers(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
   const blind = new Set(findBlindReads(plan));
   return [
     ...plan.steps.filter((step) => !publishes.includes(step) && (blind.has(step) || isBarrier(plan, step))),
@@ -42,11 +42,11 @@ export function findBarriers(plan: ScopePlan, publishes: readonly Step[]): reado
 }
 
 /** The trace counts a step as in a transaction also if a branch has skipped the begin, or has rolled back. */
-function mayBeOutsideTransaction(steps: readonly Step[], step: Step): boolean {
+function mayBeOutsideTransaction(steps: readonly TraceStep[], step: TraceStep): boolean {
   const isInDoubt = (opening: Level): boolean => {
     const begin = controlsAmong(steps).find(({ frame, node }) => frame === opening.frame && node === opening.node);
     if (begin === undefined) return false;
-    const rollsBack = (each: Step): boolean =>
+    const rollsBack = (each: TraceStep): boolean =>
       each.kind === 'rollback' && each.index > begin.index && leadsTo(each, step);
     return !runsWith(begin, step) || controlsAmong(steps).some(rollsBack);
   };
@@ -56,28 +56,28 @@ function mayBeOutsideTransaction(steps: readonly Step[], step: Step): boolean {
 const controlsAmong = picking('begin', 'rollback');
 
 /** Returns the steps that change rows. The end of a transaction does so only if it flushes a change. */
-export function findRowWrites(steps: readonly Step[]): readonly Step[] {
+export function findRowWrites(steps: readonly TraceStep[]): readonly TraceStep[] {
   return steps.filter((step) => changesRows(step) && (!endsTransaction(step) || flushesChange(steps, step)));
 }
 
 /** Whether a step is a call that may write unseen. The run time holds and counts that write like any other. */
-export function isUnresolved(plan: ScopePlan, step: Step): boolean {
+export function isUnresolved(plan: ScopePlan, step: TraceStep): boolean {
   const { code } = plan;
   if (step.kind !== 'library' && step.kind !== 'external') return false;
   return outsideEffectOf(code, step) === 'unknown' && mayWriteUnseen(code, step) && !isDeclaredRead(plan, step);
 }
 
-function endsTransaction({ file, node }: Step): boolean {
+function endsTransaction({ file, node }: TraceStep): boolean {
   return /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node));
 }
 
-function flushesChange(steps: readonly Step[], end: Step): boolean {
+function flushesChange(steps: readonly TraceStep[], end: TraceStep): boolean {
   const last = steps.findLast(({ kind, index }) => index < end.index && (kind === 'change' || kind === 'flush'));
   return nameOf(end.file, end.node) === 'wrapInTransaction' && last?.kind === 'change';
 }
 
 /** The run time commits before each transaction of the code's own, also before one that then writes nothing. */
-function findEmptyTransactions(steps: readonly Step[]): readonly Step[] {
+function findEmptyTransactions(steps: readonly TraceStep[]): readonly TraceStep[] {
   const writes = findRowWrites(steps);
   const ends = steps.filter(
     (step) => step.transactions.length === 0 && (step.kind === 'begin' || (isWrite(step) && endsTransaction(step))),
@@ -90,8 +90,8 @@ function findEmptyTransactions(steps: readonly Step[]): readonly Step[] {
 }
 
 /** The run time commits these at once: a function that a query calls, and a transaction that a bundle tells others of. */
-function findUnheldWrites({ code, steps }: ScopePlan): readonly Step[] {
-  const isUnheld = (step: Step): boolean => {
+function findUnheldWrites({ code, steps }: ScopePlan): readonly TraceStep[] {
+  const isUnheld = (step: TraceStep): boolean => {
     if (step.kind === 'commit') return step.transactions.length === 1 && isFlushObserved(code);
     if (step.transactions.length > 0) return false;
     if (step.kind === 'flush') return isFlushObserved(code);
@@ -103,11 +103,11 @@ function findUnheldWrites({ code, steps }: ScopePlan): readonly Step[] {
 }
 
 /** Whether a step changes rows, and is not only a setting or a change of the schema. */
-function changesRows(step: Step): boolean {
+function changesRows(step: TraceStep): boolean {
   return isWrite(step) && !isSetting(step) && !(step.kind === 'statement' && needsOwnTransaction(step));
 }
 
-function isBarrier(plan: ScopePlan, step: Step): boolean {
+function isBarrier(plan: ScopePlan, step: TraceStep): boolean {
   switch (step.kind) {
     case 'external':
       return outsideEffectOf(plan.code, step) !== 'none' && !isDeclaredRead(plan, step);
@@ -134,12 +134,12 @@ function isBarrier(plan: ScopePlan, step: Step): boolean {
 }
 
 /** Such a loop may be waiting for what another process does with the write. */
-function mayWait(read: Step): boolean {
+function mayWait(read: TraceStep): boolean {
   return loopsAround(read).some(({ node }) => node.type === 'while_statement' || node.type === 'do_statement');
 }
 
 /** On MySQL, the run time commits a transaction that has read before it reads again. */
-function mayBeStale({ code, steps }: ScopePlan, read: Step): boolean {
+function mayBeStale({ code, steps }: ScopePlan, read: TraceStep): boolean {
   return (
     code.isOnMysql &&
     steps.some(
@@ -150,7 +150,7 @@ function mayBeStale({ code, steps }: ScopePlan, read: Step): boolean {
 }
 
 /** A lock that a callee or a middleware takes around a write may be released when that call returns. */
-function findHiddenReleases(plan: ScopePlan): readonly Step[] {
+function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
   const { steps } = plan;
   const inMiddleware = findMiddlewareRelease(plan);
   return steps.filter(isWrite).flatMap((write) => {
@@ -166,13 +166,13 @@ function findHiddenReleases(plan: ScopePlan): readonly Step[] {
 }
 
 /** The bus runs its middleware between the write and the store. */
-function findMiddlewareCalls(plan: ScopePlan, publishes: readonly Step[]): readonly Step[] {
+function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
   const { code } = plan;
   const leavesProcess = ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
     .flatMap((handle) => surveyOf(code, handle))
     .some((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
-  const isDispatch = (step: Step): boolean => nameOf(step.file, step.node) === 'dispatch';
+  const isDispatch = (step: TraceStep): boolean => nameOf(step.file, step.node) === 'dispatch';
   return leavesProcess
     ? publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }))
     : [];

@@ -1,11 +1,11 @@
 /** Decides where one quiet scope commits: before its barriers, and at which of its publishes. */
 import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
-import { alwaysFollows } from '../rules/flushes.js';
-import type { ScopePlan } from '../rules/plan-state.js';
-import type { Captures } from '../source/closure.js';
-import { ancestorsOf, contains, findAll } from '../source/nodes.js';
-import type { Region } from '../source/region.js';
-import { assignedProperty } from '../trace/entity-changes.js';
+import { alwaysFollows } from '../shared/rules/flushes.js';
+import type { ScopePlan } from '../shared/rules/plan-state.js';
+import type { Captures } from '../shared/source/closure.js';
+import { ancestorsOf, contains, findAll } from '../shared/source/nodes.js';
+import type { Region } from '../shared/source/region.js';
+import { assignedProperty } from '../shared/trace/entity-changes.js';
 import {
   isInside,
   isWrite,
@@ -15,8 +15,8 @@ import {
   rootOf,
   triesAround,
   type Level,
-  type Step,
-} from '../trace/steps.js';
+  type TraceStep,
+} from '../shared/trace/steps.js';
 import { isUnresolved } from './barriers.js';
 import { isResultUsed } from './failed-sends.js';
 import { leadsTo } from './order.js';
@@ -30,7 +30,7 @@ export interface Commits {
   /** The statements before which `commitSoFar()` goes. */
   readonly statements: readonly PhpNode[];
   /** A barrier before which no commit can go, so that the scope holds no write at all. */
-  readonly obstacle: Step | undefined;
+  readonly obstacle: TraceStep | undefined;
 }
 
 export function isIn(region: Region, step: Level): boolean {
@@ -46,7 +46,7 @@ export function repeats({ publish, earlier }: Span): boolean {
 export function planCommits(
   plan: ScopePlan,
   region: Region,
-  all: { readonly spans: readonly Span[]; readonly barriers: readonly Step[]; readonly captures: Captures },
+  all: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[]; readonly captures: Captures },
 ): Commits {
   const spans = all.spans.filter(({ publish }) => isIn(region, publish));
   const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
@@ -60,7 +60,7 @@ export function planCommits(
       canWait(plan, { region, captures: all.captures }, publish, [...barriers, ...writes]),
     );
   // A dispatch that fails in a middleware commits nothing, so one that a `try` guards does not count.
-  const isCommitted = (write: Step, barrier: Step): boolean =>
+  const isCommitted = (write: TraceStep, barrier: TraceStep): boolean =>
     senders.some(
       ({ publish }) =>
         publish.frame.caller === null &&
@@ -88,14 +88,14 @@ export function planCommits(
 }
 
 /** Whether one run of a statement can write and then reach a barrier, so that a commit before it does not help. */
-function isHeldWithin(statement: PhpNode, write: Step, barrier: Step): boolean {
+function isHeldWithin(statement: PhpNode, write: TraceStep, barrier: TraceStep): boolean {
   if (!contains(statement, rootOf(write).node)) return false;
   const isRepeatedWithin = loopsAround(write).some((loop) => contains(statement, rootOf(loop).node));
   return write.index < barrier.index || isRepeatedWithin;
 }
 
 /** A loop around the scope does not count, since each round has a scope of its own. */
-function isBefore(region: Region, first: Step, second: Step): boolean {
+function isBefore(region: Region, first: TraceStep, second: TraceStep): boolean {
   return (
     (first.index < second.index && mayPrecede(first, second)) ||
     loopsAround(first).some((loop) => isIn(region, loop) && isInside(second, loop))
@@ -106,8 +106,8 @@ function isBefore(region: Region, first: Step, second: Step): boolean {
 function canWait(
   { steps }: ScopePlan,
   { region, captures }: { readonly region: Region; readonly captures: Captures },
-  publish: Step,
-  effects: readonly Step[],
+  publish: TraceStep,
+  effects: readonly TraceStep[],
 ): boolean {
   const root = rootOf(publish).node;
   const isCaught = triesAround(publish).some(

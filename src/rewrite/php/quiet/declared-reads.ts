@@ -1,13 +1,13 @@
 /** The owner's declarations that a method of a library only reads. */
 import { libraryReadId, ONLY_READS, type LibraryCall } from '../../engine/questions/protection.js';
-import type { Plan } from '../rules/plan-state.js';
-import { nameOf } from '../source/nodes.js';
-import type { PhpCode } from '../trace/code.js';
-import { findUnknownLibrary } from '../trace/external-calls.js';
-import { outsideEffectOf } from '../trace/outside-effects.js';
-import type { Step } from '../trace/steps.js';
+import type { Plan } from '../shared/rules/plan-state.js';
+import { nameOf } from '../shared/source/nodes.js';
+import type { PhpCode } from '../shared/trace/code.js';
+import { findUnknownLibrary } from '../shared/trace/external-calls.js';
+import { outsideEffectOf } from '../shared/trace/outside-effects.js';
+import type { TraceStep } from '../shared/trace/steps.js';
 
-function findLibraryCall(code: PhpCode, step: Step): LibraryCall | null {
+function findLibraryCall(code: PhpCode, step: TraceStep): LibraryCall | null {
   if (step.kind !== 'external' && step.kind !== 'library') return null;
   if (outsideEffectOf(code, step) !== 'unknown' || code.isPublish(step)) return null;
   // A bundle's write, whose hooks run the project's own code.
@@ -17,14 +17,14 @@ function findLibraryCall(code: PhpCode, step: Step): LibraryCall | null {
 }
 
 /** Returns the methods that some steps call, each once. Empty unless all are of unknown libraries. */
-export function listLibraryCalls(code: PhpCode, steps: readonly Step[]): readonly LibraryCall[] {
+export function listLibraryCalls(code: PhpCode, steps: readonly TraceStep[]): readonly LibraryCall[] {
   const calls = steps.map((step) => findLibraryCall(code, step));
   if (!calls.every((call) => call !== null)) return [];
   return [...new Map(calls.map((call) => [libraryReadId(call), call])).values()];
 }
 
 /** Whether the owner has declared that a step only reads. If so, the plan rests on that answer. */
-export function isDeclaredRead({ code, verdict }: Plan, step: Step): boolean {
+export function isDeclaredRead({ code, verdict }: Plan, step: TraceStep): boolean {
   const call = findLibraryCall(code, step);
   if (call === null) return false;
   const id = libraryReadId(call);

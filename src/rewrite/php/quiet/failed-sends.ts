@@ -1,11 +1,11 @@
 /** Chooses the one outcome of a failed send: recovery sends the event, or the code gets the error and the row is withdrawn. */
 import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
-import { findSendReaction } from '../rules/reactions.js';
-import { sendsStoredMessages } from '../rules/run-time.js';
-import { useOf } from '../rules/sends.js';
-import { describe, type Located } from '../source/nodes.js';
-import type { PhpCode } from '../trace/code.js';
+import { findSendReaction } from '../shared/rules/reactions.js';
+import { sendsStoredMessages } from '../shared/rules/run-time.js';
+import { useOf } from '../shared/rules/sends.js';
+import { describe, type Located } from '../shared/source/nodes.js';
+import type { PhpCode } from '../shared/trace/code.js';
 
 export interface SendOutcome {
   /** The option of `quiet()`. */

@@ -1,15 +1,15 @@
 /** Finds the messages that tell of a failure. They announce no write, so a write that fails must not drop them. */
 import { fieldOf } from '../../../frontends/php/syntax.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
-import type { ScopePlan } from '../rules/plan-state.js';
-import { describe } from '../source/nodes.js';
-import { catchAround, finallyAround, isInside, isWrite, type Level, type Step } from '../trace/steps.js';
+import { isToOwnDatabase } from '../shared/rules/own-database.js';
+import type { ScopePlan } from '../shared/rules/plan-state.js';
+import { describe } from '../shared/source/nodes.js';
+import { catchAround, finallyAround, isInside, isWrite, type Level, type TraceStep } from '../shared/trace/steps.js';
 import { leadsTo, mustFollow } from './order.js';
 
 /** Whether a publish that precedes a write may tell of a failure instead of that write. */
-export function isNoticeBefore(steps: readonly Step[], publish: Step, write: Step): boolean {
+export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, write: TraceStep): boolean {
   const isApart = (clause: Level | undefined): boolean => clause !== undefined && !isInside(write, clause);
-  const throwsFirst = (step: Step): boolean =>
+  const throwsFirst = (step: TraceStep): boolean =>
     step.kind === 'throw' && step.index < write.index && leadsTo(publish, step) && mustFollow(publish, step);
   return (
     leadsTo(publish, write) &&
@@ -21,7 +21,7 @@ export function isNoticeBefore(steps: readonly Step[], publish: Step, write: Ste
  * Refuses a notice from inside a transaction, since its row would be rolled back with the work.
  * `plan` has the steps of the whole handler. `hasOuter` says whether a caller may have a transaction open.
  */
-export function checkFailureNotice(plan: ScopePlan, publish: Step, hasOuter: boolean): void {
+export function checkFailureNotice(plan: ScopePlan, publish: TraceStep, hasOuter: boolean): void {
   const reason = isToOwnDatabase(plan, publish) ? null : explainLoss(plan.steps, publish, hasOuter);
   if (reason !== null)
     plan.verdict.refuse(
@@ -31,7 +31,7 @@ export function checkFailureNotice(plan: ScopePlan, publish: Step, hasOuter: boo
 }
 
 /** Returns why a publish announces no write that commits, or null if it does. */
-export function explainLoss(steps: readonly Step[], publish: Step, hasOuter: boolean): string | null {
+export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, hasOuter: boolean): string | null {
   const isInTransaction = hasOuter || publish.transactions.length > 0;
   const clause = catchAround(publish);
   const later = steps.filter((step) => leadsTo(publish, step));
@@ -49,7 +49,7 @@ export function explainLoss(steps: readonly Step[], publish: Step, hasOuter: boo
 }
 
 /** Whether a publish runs in a `finally`, or in the `catch` of a write, while the transaction around the `try` is open. */
-function isInFailedTransaction(steps: readonly Step[], publish: Step, hasOuter: boolean): boolean {
+function isInFailedTransaction(steps: readonly TraceStep[], publish: TraceStep, hasOuter: boolean): boolean {
   const isAround = (clause: Level): boolean =>
     hasOuter || publish.transactions.some((opening) => !isInside(opening, clause));
   const ending = finallyAround(publish);

@@ -1,9 +1,9 @@
 /** What the owner hears of a gap: a question, or a refusal if no scope would save an event. */
 import { describeUseless, gapQuestion, type LibraryCall } from '../../engine/questions/protection.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
-import { describeSubject, idOf, type ScopePlan } from '../rules/plan-state.js';
-import { describe } from '../source/nodes.js';
-import { rootOf, viaText, type Step } from '../trace/steps.js';
+import { isToOwnDatabase } from '../shared/rules/own-database.js';
+import { describeSubject, idOf, type ScopePlan } from '../shared/rules/plan-state.js';
+import { describe } from '../shared/source/nodes.js';
+import { rootOf, viaText, type TraceStep } from '../shared/trace/steps.js';
 import { isIn, type Commits } from './commits.js';
 import type { SendOutcome } from './failed-sends.js';
 import type { MessageProtection } from './protection.js';
@@ -24,7 +24,7 @@ interface PlannedScope {
 export function askAboutGap(
   plan: ScopePlan,
   scopes: readonly Commits[],
-  places: readonly Step[],
+  places: readonly TraceStep[],
   libraryCalls: readonly LibraryCall[],
 ): void {
   const question = gapQuestion(idOf(plan, 'gap'), [...new Set(places.map(describeWithWay))], null, libraryCalls);
@@ -67,7 +67,10 @@ export function refuseUseless(
   plan.verdict.refuse('nothing-to-protect', describeUseless(gap, `${cause}.`, `${move} ${close}`));
 }
 
-function explainGap({ publish, later: [flush], position }: Span, places: readonly Step[]): [gap: string, move: string] {
+function explainGap(
+  { publish, later: [flush], position }: Span,
+  places: readonly TraceStep[],
+): [gap: string, move: string] {
   const send = describe(rootOf(publish));
   if (position === 'between' && flush !== undefined)
     return [`${send} is sent before ${describe(flush)}.`, 'Move the publish to directly after its write.'];
@@ -80,6 +83,6 @@ function explainGap({ publish, later: [flush], position }: Span, places: readonl
   ];
 }
 
-function describeWithWay(step: Step): string {
+function describeWithWay(step: TraceStep): string {
   return `${describe(step)}${viaText(step).replace(/,$/, '')}`;
 }

@@ -1,7 +1,7 @@
 /** The order of the steps within one round of a handler. */
-import { isJump, leavesFunction } from '../source/flow.js';
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
-import { ancestorsOf, contains, findOwn, isClosure, isLoop } from '../source/nodes.js';
+import { isJump, leavesFunction } from '../shared/source/flow.js';
+import { ancestorsOf, contains, findOwn, isClosure, isLoop } from '../shared/source/nodes.js';
 import {
   catchAround,
   finallyAround,
@@ -10,15 +10,15 @@ import {
   mayPrecede,
   rethrows,
   rootOf,
-  type Step,
-} from '../trace/steps.js';
+  type TraceStep,
+} from '../shared/trace/steps.js';
 
 /** Whether `second` may run after `first`, without going round a loop. */
-export function leadsTo(first: Step, second: Step): boolean {
+export function leadsTo(first: TraceStep, second: TraceStep): boolean {
   return first.index < second.index && mayPrecede(first, second) && !leavesBefore(first, second);
 }
 
-function leavesBefore(first: Step, second: Step): boolean {
+function leavesBefore(first: TraceStep, second: TraceStep): boolean {
   const clause = catchAround(first);
   if (clause === undefined || isInside(second, clause) || (catchAround(second) ?? finallyAround(second))) return false;
   return clause.frame.caller === null
@@ -29,19 +29,19 @@ function leavesBefore(first: Step, second: Step): boolean {
 const BRANCHES = /^(?:(?:if|switch)_statement|catch_clause|(?:conditional|match|binary)_expression)$/;
 
 /** Whether `first` has run whenever `second` does, unless something throws. */
-export function alwaysPrecedes(first: Step, second: Step): boolean {
+export function alwaysPrecedes(first: TraceStep, second: TraceStep): boolean {
   return leadsTo(first, second) && runsWith(first, second);
 }
 
 /** Whether `first` is in no branch that `second` is not in. A function that it calls is taken to run to its end. */
-export function runsWith(first: Step, second: Step): boolean {
+export function runsWith(first: TraceStep, second: TraceStep): boolean {
   const [from, to] = [rootOf(first), rootOf(second).node];
   const isOptional = (node: PhpNode): boolean => (BRANCHES.test(node.type) || isLoop(node)) && !contains(node, to);
   return !ancestorsOf(from.node, from.frame.fn).some(isOptional);
 }
 
 /** Whether a later step runs whenever `first` has, unless something throws. It also looks into the functions on the way. */
-export function mustFollow(first: Step, second: Step): boolean {
+export function mustFollow(first: TraceStep, second: TraceStep): boolean {
   const earlier = levelsOf(first);
   return levelsOf(second).every(({ frame, node }) => {
     const from = earlier.find((level) => level.frame === frame)?.node;
@@ -59,7 +59,7 @@ export function mustFollow(first: Step, second: Step): boolean {
 const CHOICES = /^(?:else_if_clause|(?:case|default)_statement|match_(?:conditional|default)_expression)$/;
 
 /** Whether `step` runs on every way from `first` to `last`, also on one through a `catch`. */
-export function liesBetween(first: Step, step: Step, last: Step): boolean {
+export function liesBetween(first: TraceStep, step: TraceStep, last: TraceStep): boolean {
   if (!leadsTo(first, step) || !leadsTo(step, last)) return false;
   return levelsOf(step).every(({ frame, node }) => {
     const [from, to] = [first, last].map((end) => levelsOf(end).find((level) => level.frame === frame)?.node);

@@ -1,8 +1,8 @@
 /** Works out what a crash leaves of a handler's work, given where its quiet scopes commit. */
 import type { Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
-import type { ScopePlan } from '../rules/plan-state.js';
-import { isInside, isSameUnit, loopsAround, unitOf, type Step } from '../trace/steps.js';
+import type { ScopePlan } from '../shared/rules/plan-state.js';
+import { isInside, isSameUnit, loopsAround, unitOf, type TraceStep } from '../shared/trace/steps.js';
 import { isIn, repeats, type Commits } from './commits.js';
 import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
 import { sendsInPlace, type Span } from './spans.js';
@@ -10,7 +10,7 @@ import { sendsInPlace, type Span } from './spans.js';
 export interface Protected {
   readonly protection: Protection;
   /** Of `gap`, the calls in the way; of `last-write`, the first protected write. */
-  readonly places: readonly Step[];
+  readonly places: readonly TraceStep[];
 }
 
 export interface MessageProtection extends Protected {
@@ -21,7 +21,7 @@ export interface MessageProtection extends Protected {
 export function findProtections(
   plan: ScopePlan,
   scopes: readonly Commits[],
-  barriers: readonly Step[],
+  barriers: readonly TraceStep[],
 ): readonly MessageProtection[] {
   return scopes.flatMap((scope) => {
     const sends = scopes
@@ -44,7 +44,7 @@ export function findWeakest(all: readonly Protected[]): Protected {
 }
 
 /** A callee's own message is stored and sent in its place, so one about an unflushed change stays ahead of it. */
-function precedesItsFlush({ steps }: ScopePlan, step: Step): boolean {
+function precedesItsFlush({ steps }: ScopePlan, step: TraceStep): boolean {
   if (step.kind !== 'publish' || step.transactions.length > 0) return false;
   const last = steps.findLast((each) => (each.kind === 'change' || each.kind === 'flush') && leadsTo(each, step));
   return last?.kind === 'change' && steps.some((each) => each.kind === 'flush' && leadsTo(step, each));
@@ -54,7 +54,7 @@ function protectionOf(
   plan: ScopePlan,
   { region, obstacle }: Commits,
   span: Span,
-  { barriers, sends }: { readonly barriers: readonly Step[]; readonly sends: readonly Step[] },
+  { barriers, sends }: { readonly barriers: readonly TraceStep[]; readonly sends: readonly TraceStep[] },
 ): Protected {
   const { publish, position, earlier, later } = span;
   if (position === 'between') return { protection: 'gap', places: [publish] };
@@ -69,7 +69,7 @@ function protectionOf(
       leadsTo(step, publish) &&
       earlier.some((write) => leadsTo(write, step)),
   );
-  const isFollowedByWrite = (step: Step): boolean =>
+  const isFollowedByWrite = (step: TraceStep): boolean =>
     writes.some(
       (write) =>
         write.index >= step.index &&
@@ -77,9 +77,9 @@ function protectionOf(
         (alwaysPrecedes(write, publish) || (isSameUnit(write, publish) && runsWith(write, publish))),
     );
   const held = writes.filter((write) => isIn(region, write));
-  const isHeldAfter = (step: Step): boolean => held.some((write) => liesBetween(step, write, publish));
+  const isHeldAfter = (step: TraceStep): boolean => held.some((write) => liesBetween(step, write, publish));
   // In a branch, a call with a write after it leaves no gap, provided that the way round the branch has none.
-  const precedesLastWrite = (step: Step): boolean =>
+  const precedesLastWrite = (step: TraceStep): boolean =>
     isHeldAfter(step) && earlier.every((write) => held.includes(write) || isHeldAfter(write));
   const gaps = [
     ...(obstacle === undefined || position === 'inside' ? [] : [obstacle]),
@@ -95,7 +95,7 @@ function protectionOf(
 }
 
 /** Whether the run time commits another write of a span, or an earlier round of this one, before a write. */
-function beginsTransaction({ publish }: Span, writes: readonly Step[], write: Step): boolean {
+function beginsTransaction({ publish }: Span, writes: readonly TraceStep[], write: TraceStep): boolean {
   const before = writes.filter((other) => leadsTo(other, write));
   if (before.some((other) => isSameUnit(other, write))) return false;
   return before.length > 0 || loopsAround(unitOf(write)).some((loop) => !isInside(publish, loop));

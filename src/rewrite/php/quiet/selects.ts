@@ -1,8 +1,8 @@
 /** Finds the queries that the run time keeps out of a held transaction. It mirrors `StatementKind.php`. */
-import { nameOf } from '../source/nodes.js';
-import type { PhpCode } from '../trace/code.js';
-import { expand } from '../trace/row-changes.js';
-import type { Step } from '../trace/steps.js';
+import { nameOf } from '../shared/source/nodes.js';
+import type { PhpCode } from '../shared/trace/code.js';
+import { expand } from '../shared/trace/row-changes.js';
+import type { TraceStep } from '../shared/trace/steps.js';
 
 const STRING = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<<<['"]?(\w+)['"]?\n[^]*?\n\s*\1/g;
 const SELECT = /^(?:<<<\S+|.)[\s(]*(?:SELECT|WITH)\b/i;
@@ -23,7 +23,7 @@ const HARMLESS = new RegExp(
 );
 
 /** Whether a query calls a function that may write, or reads PostgreSQL's clock, which stands still in a transaction. */
-export function needsCommitFirst(code: PhpCode, query: Step): boolean {
+export function needsCommitFirst(code: PhpCode, query: TraceStep): boolean {
   const strings = expand(query).match(STRING) ?? [];
   if (query.kind === 'read' && !code.isOnMysql && strings.some((text) => TELLS_TIME.test(text))) return true;
   const isSql = /^(?:fetch|exec|query$)/.test(nameOf(query.file, query.node));

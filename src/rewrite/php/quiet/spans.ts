@@ -1,14 +1,22 @@
 /** Finds for each publish the writes that it announces, and the statements that its quiet scope goes around. */
 import type { Finding } from '../../../core/finding.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
-import { alwaysFollows } from '../rules/flushes.js';
-import { isToOwnDatabase } from '../rules/own-database.js';
-import type { ScopePlan } from '../rules/plan-state.js';
-import { isBlock } from '../source/flow.js';
-import { ancestorsOf, contains, enclosingFunction, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
-import { findRegion, mergeRegions, type Region } from '../source/region.js';
-import { calleesOf } from '../trace/callees.js';
-import { anchorOf, publishAnchors, withOwnTransactions } from '../trace/regions.js';
+import { alwaysFollows } from '../shared/rules/flushes.js';
+import { isToOwnDatabase } from '../shared/rules/own-database.js';
+import type { ScopePlan } from '../shared/rules/plan-state.js';
+import { isBlock } from '../shared/source/flow.js';
+import {
+  ancestorsOf,
+  contains,
+  enclosingFunction,
+  findAll,
+  isCall,
+  nameOf,
+  type Located,
+} from '../shared/source/nodes.js';
+import { findRegion, mergeRegions, type Region } from '../shared/source/region.js';
+import { calleesOf } from '../shared/trace/callees.js';
+import { anchorOf, publishAnchors, withOwnTransactions } from '../shared/trace/regions.js';
 import {
   catchAround,
   finallyAround,
@@ -17,8 +25,8 @@ import {
   mayPrecede,
   publishesAmong,
   rootOf,
-  type Step,
-} from '../trace/steps.js';
+  type TraceStep,
+} from '../shared/trace/steps.js';
 import { findRowWrites, isUnresolved } from './barriers.js';
 import { isNoticeBefore } from './failure-notices.js';
 import { alwaysPrecedes, leadsTo, liesBetween } from './order.js';
@@ -30,13 +38,13 @@ import { alwaysPrecedes, leadsTo, liesBetween } from './order.js';
 export type Position = 'behind' | 'ahead' | 'between' | 'inside';
 
 export interface Span {
-  readonly publish: Step;
+  readonly publish: TraceStep;
   readonly findings: readonly Finding[];
   readonly position: Position;
   /** The writes before it that no other publish has announced. */
-  readonly earlier: readonly Step[];
+  readonly earlier: readonly TraceStep[];
   /** The writes after it that it may be about. */
-  readonly later: readonly Step[];
+  readonly later: readonly TraceStep[];
 }
 
 /** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
@@ -53,14 +61,14 @@ export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): bool
 export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
   const { code, steps } = plan;
   const anchors = new Map(plan.findings.map((each) => [each, publishAnchors(code, handler, each, steps)]));
-  const findingsAt = (step: Step): readonly Finding[] =>
+  const findingsAt = (step: TraceStep): readonly Finding[] =>
     plan.findings.filter((each) => anchors.get(each)?.includes(rootOf(step).node));
   const found = steps.filter((step) => step.kind === 'publish' && findingsAt(step).length > 0);
   const writes = findRowWrites(steps);
   const spans: Span[] = [];
   for (const publish of found) {
     const before = writes.filter((write) => leadsTo(write, publish));
-    const announces = (other: Span, write: Step): boolean =>
+    const announces = (other: Span, write: TraceStep): boolean =>
       (other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write)) &&
       before.some((next) => leadsTo(write, next) && leadsTo(other.publish, next) && alwaysPrecedes(next, publish));
     const span = {
@@ -75,7 +83,7 @@ export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
 }
 
 /** Returns the writes after a publish, up to the first flush that always runs. */
-function findLaterWrites(writes: readonly Step[], publish: Step): readonly Step[] {
+function findLaterWrites(writes: readonly TraceStep[], publish: TraceStep): readonly TraceStep[] {
   const all = writes.filter((write) => leadsTo(publish, write));
   const last = all.findIndex((write) => write.kind === 'flush' && alwaysFollows(write, publish));
   return last === -1 ? all : all.slice(0, last + 1);
@@ -84,7 +92,7 @@ function findLaterWrites(writes: readonly Step[], publish: Step): readonly Step[
 /** The run time tells by its class whether a message waits, so none does if another of its scope and class may not. */
 export function withClearPositions(
   plan: ScopePlan,
-  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly Step[] },
+  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
   regions: readonly Region[],
 ): readonly Span[] {
   const regionOf = ({ publish }: Pick<Span, 'publish'>): Region | undefined =>
@@ -118,10 +126,10 @@ function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
   const [next] = later;
   if (next === undefined) return usual;
   const followsWrite = findings.some(({ writes }) => writes.some(({ order }) => order === 'committed'));
-  const mayWriteFirst = (step: Step): boolean =>
+  const mayWriteFirst = (step: TraceStep): boolean =>
     step.index < next.index && leadsTo(publish, step) && isUnresolved(plan, step);
   // A notice is sent in its place, and would overtake an earlier message that waits.
-  const isNotice = (step: Step): boolean =>
+  const isNotice = (step: TraceStep): boolean =>
     (step === publish || leadsTo(publish, step)) && isNoticeBefore(steps, step, next);
   const isMixed =
     (next.kind === 'statement' && later.some(({ kind }) => kind === 'flush')) ||
@@ -140,20 +148,20 @@ function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
 }
 
 /** An entity that hands out its recorded events changes only in memory. */
-function isPartOf(change: Step, publish: Step): boolean {
+function isPartOf(change: TraceStep, publish: TraceStep): boolean {
   const [root, call] = [rootOf(change).node, rootOf(publish).node];
   return contains(call, root) || (root.parent?.type === 'foreach_statement' && contains(root.parent, call));
 }
 
 /** Returns the statement of a function before which a commit would precede a step. */
-export function statementOf(step: Step, fn: PhpNode | undefined): PhpNode | undefined {
+export function statementOf(step: TraceStep, fn: PhpNode | undefined): PhpNode | undefined {
   return ancestorsOf(rootOf(step).node).find(
     (node) => node.parent !== null && isBlock(node.parent) && enclosingFunction(node) === fn,
   );
 }
 
 /** Whether a write would still be uncommitted at a barrier, unless the scope commits in between. */
-export function isHeldAt(write: Step, barrier: Step): boolean {
+export function isHeldAt(write: TraceStep, barrier: TraceStep): boolean {
   return barrier.transactions.length === 0 && mayPrecede(write, barrier);
 }
 
@@ -161,7 +169,7 @@ export function isHeldAt(write: Step, barrier: Step): boolean {
 export function findQuietRegions(
   plan: ScopePlan,
   handler: Located,
-  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly Step[] },
+  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
 ): readonly Region[] | null {
   const { code, steps, findings } = plan;
   const regionAround = (publish: PhpNode, writes: readonly PhpNode[]): Region | null =>
@@ -197,18 +205,18 @@ function findHeldWrites(
   plan: ScopePlan,
   handler: Located,
   span: Span,
-  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly Step[] },
-): readonly Step[] {
+  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
+): readonly TraceStep[] {
   const { code } = plan;
   const { publish, findings, position, earlier, later } = span;
   const anchors = findings.flatMap(({ writes }) => writes.map((write) => anchorOf(code, handler, write)));
-  const isPaired = (write: Step): boolean => anchors.includes(rootOf(write).node);
+  const isPaired = (write: TraceStep): boolean => anchors.includes(rootOf(write).node);
   if (position === 'ahead')
     return later.filter(
       (write) => write === later[0] || (isPaired(write) && (catchAround(write) ?? finallyAround(write)) === undefined),
     );
   const fn = enclosingFunction(rootOf(publish).node);
-  const isCutOff = (write: Step): boolean =>
+  const isCutOff = (write: TraceStep): boolean =>
     barriers.some(
       (barrier) =>
         isHeldAt(write, barrier) &&
@@ -218,7 +226,7 @@ function findHeldWrites(
           alwaysPrecedes(barrier, publish) ||
           contains(statementOf(barrier, fn) ?? handler.node, rootOf(write).node)),
     );
-  const isCommittedFirst = (write: Step): boolean =>
+  const isCommittedFirst = (write: TraceStep): boolean =>
     position === 'inside' && earlier.some((own) => isSameUnit(own, publish)) && !isSameUnit(write, publish);
   // An earlier message that cannot wait for this one commits the write, in a scope of its own.
   const senders = spans
@@ -226,15 +234,20 @@ function findHeldWrites(
     .map((other) => other.publish)
     .filter((sender) => barriers.some((barrier) => leadsTo(sender, barrier) && leadsTo(barrier, publish)));
   const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
-  const isNeverLast = (write: Step): boolean =>
+  const isNeverLast = (write: TraceStep): boolean =>
     senders.some((sender) => liesBetween(write, sender, publish)) ||
     candidates.some((next) => replacesHeldWrite(plan, write, next, barriers) && liesBetween(write, next, publish));
   return candidates.filter((write) => !isCutOff(write) && !isCommittedFirst(write) && !isNeverLast(write));
 }
 
 /** A flush may have nothing to write, so the write before it stays in the scope unless a barrier would need a commit there. */
-function replacesHeldWrite({ code, steps }: ScopePlan, write: Step, next: Step, barriers: readonly Step[]): boolean {
-  const isBetween = (step: Step): boolean => leadsTo(write, step) && leadsTo(step, next);
+function replacesHeldWrite(
+  { code, steps }: ScopePlan,
+  write: TraceStep,
+  next: TraceStep,
+  barriers: readonly TraceStep[],
+): boolean {
+  const isBetween = (step: TraceStep): boolean => leadsTo(write, step) && leadsTo(step, next);
   const calls = levelsOf(next).slice(0, -1);
   if (next.index <= write.index || calls.some((call) => calleesOf(code, call).length !== 1)) return false;
   if (next.kind === 'statement') return true;

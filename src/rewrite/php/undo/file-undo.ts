@@ -4,10 +4,10 @@ import { lineOf } from '../../../frontends/php/syntax.js';
 import type { Range } from '../../../ir/facts.js';
 import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../engine/hunks.js';
 import { isPhp } from '../../engine/languages.js';
-import { dropImport, Imports, plainImports } from '../source/imports.js';
-import { nameOf, parametersOf, type PhpFile } from '../source/nodes.js';
-import { classesIn, membersOf, parseFile, propertiesOf } from '../source/project.js';
 import { changedSince } from '../../engine/undo-records.js';
+import { dropImport, Imports, plainImports } from '../shared/source/imports.js';
+import { nameOf, parametersOf, type PhpFile } from '../shared/source/nodes.js';
+import { classesIn, membersOf, parseFile, propertiesOf } from '../shared/source/project.js';
 
 /** A file before and after a rewrite. */
 export interface Versions {

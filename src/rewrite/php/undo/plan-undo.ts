@@ -6,6 +6,7 @@ import { readSymfonyRoutes } from '../../../scaffold/symfony/whitelist.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { resolveServices, serviceOf } from '../../../workspace/services.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';
+import { isPhp } from '../../engine/languages.js';
 import {
   hash,
   keptStage,
@@ -19,10 +20,9 @@ import {
   type UndoPlan,
 } from '../../engine/undo-records.js';
 import { switchOffEvents } from '../integration/undo.js';
-import { isTestFile, PhpProject } from '../source/project.js';
+import { isTestFile, PhpProject } from '../shared/source/project.js';
 import { revertFile, revertLines } from './file-undo.js';
 import { findInjected, removeDoubles, unusedDoubles } from './test-undo.js';
-import { isPhp } from '../../engine/languages.js';
 
 /**
  * Returns the changes that take a PHP rewrite back. The injection, the imports and the routes that other rewrites use stay,

@@ -5,13 +5,13 @@ import { generatedClassName } from '../../../scaffold/common/php-application.js'
 import { classFile, type Placed } from '../../../scaffold/common/php-layout.js';
 import { isInFolder } from '../../../workspace/paths.js';
 import { overlay, type Workspace } from '../../../workspace/workspace.js';
-import { findConstructions, listOf, targetOf, type Construction } from '../project-tests/constructions.js';
-import { doubleOf } from '../project-tests/doubles.js';
-import { dropImport } from '../source/imports.js';
-import { deleteStatement } from '../source/layout.js';
-import { findItem, removeItem } from '../source/lists.js';
-import { setterName } from '../source/members.js';
-import { enclosingFunction, findAll, nameOf, parametersOf } from '../source/nodes.js';
+import { findConstructions, listOf, targetOf, type Construction } from '../shared/project-tests/constructions.js';
+import { doubleOf } from '../shared/project-tests/doubles.js';
+import { dropImport } from '../shared/source/imports.js';
+import { deleteStatement } from '../shared/source/layout.js';
+import { findItem, removeItem } from '../shared/source/lists.js';
+import { setterName } from '../shared/source/members.js';
+import { enclosingFunction, findAll, nameOf, parametersOf } from '../shared/source/nodes.js';
 import {
   classesIn,
   findMethod,
@@ -20,7 +20,7 @@ import {
   propertiesOf,
   type PhpClass,
   type Property,
-} from '../source/project.js';
+} from '../shared/source/project.js';
 
 /** Returns the outbox and inbox properties that one text of a file has and the other lacks. */
 export function findInjected(

@@ -1,11 +1,11 @@
-import { isMail } from '../../../core/finding.js';
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
+import { isMail } from '../../../core/finding.js';
 import type { Workspace } from '../../../workspace/workspace.js';
-import { changed, type UndoVerification } from '../../engine/verification.js';
-import type { UndoPlan } from '../../engine/undo-records.js';
-import { checkSyntax } from '../source/syntax-check.js';
 import { compareUndo, type Scans } from '../../engine/scan-comparison.js';
+import type { UndoPlan } from '../../engine/undo-records.js';
+import { changed, type UndoVerification } from '../../engine/verification.js';
+import { checkSyntax } from '../shared/source/syntax-check.js';
 
 /** Verifies a PHP undo in memory: it parses, and a scan shows the handler where it was and every other subscriber unchanged. */
 export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoVerification {

@@ -2,13 +2,13 @@ import type { Edit } from '../../../core/edit.js';
 import { classNameOf } from '../../../frontends/php/names.js';
 import { childrenOfType, docCommentOf, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
-import { findConstructions } from '../project-tests/constructions.js';
-import { canDropBus, relayToBus } from '../project-tests/mocked-bus.js';
-import type { Plan } from '../rules/plan-state.js';
-import { creationsOf, declaresConstructor } from '../scoped/injection.js';
-import { dropImport } from '../source/imports.js';
-import { deleteStatement, withComments } from '../source/layout.js';
-import { removeItem } from '../source/lists.js';
+import { creationsOf, declaresConstructor } from '../shared/edits/injection.js';
+import { findConstructions } from '../shared/project-tests/constructions.js';
+import { canDropBus, relayToBus } from '../shared/project-tests/mocked-bus.js';
+import type { Plan } from '../shared/rules/plan-state.js';
+import { dropImport } from '../shared/source/imports.js';
+import { deleteStatement, withComments } from '../shared/source/layout.js';
+import { removeItem } from '../shared/source/lists.js';
 import {
   bodyOf,
   contains,
@@ -19,10 +19,10 @@ import {
   ownPropertyName,
   parametersOf,
   type Located,
-} from '../source/nodes.js';
-import { classAround, findMethod, propertiesOf, traitsOf, type PhpClass } from '../source/project.js';
-import type { PhpCode } from '../trace/code.js';
-import { parameterOf } from '../trace/types.js';
+} from '../shared/source/nodes.js';
+import { classAround, findMethod, propertiesOf, traitsOf, type PhpClass } from '../shared/source/project.js';
+import type { PhpCode } from '../shared/trace/code.js';
+import { parameterOf } from '../shared/trace/types.js';
 import { removeConfiguredArgument } from './configuration.js';
 
 /** How a class gets its bus. */

@@ -1,9 +1,9 @@
-import { ts } from '../../../core/typescript.js';
 import type { ResolvedCall } from '../../../core/finding.js';
+import { ts } from '../../../core/typescript.js';
 import { findCall, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, referencedNames } from '../../../editing/scope.js';
 import type { CodemodContext } from '../../engine/codemod.js';
-import { rangeOf } from '../trace/trace.js';
+import { rangeOf } from '../shared/trace/trace.js';
 
 /** A call of the analysis with its node. */
 export interface LocatedCall {

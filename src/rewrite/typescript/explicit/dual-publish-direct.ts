@@ -1,5 +1,5 @@
-import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
 import { isAssignment } from '../../../editing/ast.js';
 import { findDirectives } from '../../../editing/directives.js';
 import { indentLines } from '../../../editing/edits.js';
@@ -7,7 +7,7 @@ import { freeName, takenNames } from '../../../editing/scope.js';
 import { indentAt, reindent } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
-import { describe, rangeOf, type QueryStep } from '../trace/trace.js';
+import { describe, rangeOf, type QueryStep } from '../shared/trace/trace.js';
 import { finishHandler, planEvents, readHandler, type HandlerCode, type PlannedEvent } from './handler/handler.js';
 import { sendEvent, takeDirectives } from './handler/join.js';
 import { findRegion, type Region } from './handler/region.js';

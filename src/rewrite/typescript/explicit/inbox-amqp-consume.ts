@@ -1,13 +1,13 @@
 import type { GivenNote } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf, unwrap } from '../../../editing/ast.js';
-import type { SubscriberCodemod } from '../../engine/codemod.js';
-import { planSubscriber } from './inbox/inbox.js';
-import { mentionsHandle } from './calls.js';
-import { guarded, refuse } from '../../engine/refusal.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
+import type { SubscriberCodemod } from '../../engine/codemod.js';
+import { guarded, refuse } from '../../engine/refusal.js';
+import { describe } from '../shared/trace/trace.js';
+import { mentionsHandle } from './calls.js';
+import { planSubscriber } from './inbox/inbox.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
-import { describe } from '../trace/trace.js';
 
 /** Puts the callback of amqplib's `consume` behind the inbox. */
 export const inboxAmqpConsume = {

@@ -1,10 +1,10 @@
 import type { SubscriberCodemod } from '../../engine/codemod.js';
-import { noAckNote } from '../rules/automatic-ack.js';
+import { guarded, refuse } from '../../engine/refusal.js';
+import { noAckNote } from '../shared/subscriber-rules/automatic-ack.js';
+import { describe } from '../shared/trace/trace.js';
 import { planSubscriber } from './inbox/inbox.js';
 import { readNestDelivery } from './inbox/payload.js';
-import { guarded, refuse } from '../../engine/refusal.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
-import { describe } from '../trace/trace.js';
 
 /** Puts a subscriber of Nest's transports behind the inbox. */
 export const inboxEventPattern = {

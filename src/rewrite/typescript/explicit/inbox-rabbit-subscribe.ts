@@ -1,11 +1,11 @@
 import type { ts } from '../../../core/typescript.js';
 import type { SubscriberCodemod } from '../../engine/codemod.js';
+import { guarded, refuse } from '../../engine/refusal.js';
+import { describe } from '../shared/trace/trace.js';
 import { planSubscriber } from './inbox/inbox.js';
 import { readNestDelivery } from './inbox/payload.js';
-import { guarded, refuse } from '../../engine/refusal.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
 import { returnsIn } from './statements.js';
-import { describe } from '../trace/trace.js';
 
 /** Puts a subscriber of @golevelup/nestjs-rabbitmq behind the inbox. */
 export const inboxRabbitSubscribe = {

@@ -1,10 +1,10 @@
-import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
 import { indentAt } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
-import { describe } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+import { describe } from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
 import { finishHandler, planEvents, readHandler, type HandlerCode } from './handler/handler.js';
 import { guardLeave, publishText, storeInPlace } from './handler/join.js';
 import { judgeJoinedTransaction, traceNodes } from './judge.js';

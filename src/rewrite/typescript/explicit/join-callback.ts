@@ -1,5 +1,5 @@
-import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
 import { hasEffect, isInside, findCall, unwrap } from '../../../editing/ast.js';
 import {
   assignedNames,
@@ -13,7 +13,9 @@ import {
 import { indentAt } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
-import { describe, rangeOf } from '../trace/trace.js';
+import { methodOf } from '../shared/trace/external-calls.js';
+import { isInvocation } from '../shared/trace/queries.js';
+import { describe, rangeOf } from '../shared/trace/trace.js';
 import {
   finishHandler,
   messagesOf,
@@ -46,8 +48,6 @@ import {
 } from './statements.js';
 import { ambientManager } from './transaction/ambient-callback.js';
 import { guardNotAmbient } from './transaction/ambient-decorator.js';
-import { methodOf } from '../trace/external-calls.js';
-import { isInvocation } from '../trace/queries.js';
 
 /** Stores the event in the callback transaction that the writes have; a publish inside it moves behind the commit. */
 export const joinCallback = {

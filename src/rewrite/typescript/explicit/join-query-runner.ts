@@ -1,11 +1,11 @@
-import { ts } from '../../../core/typescript.js';
 import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
 import { hasEffect, isInside, isStatementList } from '../../../editing/ast.js';
 import { declaredNames, freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
-import { describe } from '../trace/trace.js';
+import { describe } from '../shared/trace/trace.js';
 import { finishHandler, messagesOf, planEvents, readHandler, type HandlerCode } from './handler/handler.js';
 import {
   eventLines,

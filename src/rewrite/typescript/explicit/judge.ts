@@ -1,5 +1,6 @@
 /** The explicit form's use of the common rules. It asks nothing, defers nothing and sets no savepoint: where a rule would, it declines. */
 import type { Finding } from '../../../core/finding.js';
+import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
@@ -7,16 +8,12 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import type { RefusalCode } from '../../engine/reasons.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import { placeExternalCalls } from '../rules/external-places.js';
-import { checkThrows } from '../rules/failure-rules.js';
-import type { PlanState, SpanEdits } from '../rules/plan-state.js';
-import { enlistQueries } from '../rules/query-rules.js';
-import { checkRetries } from '../rules/retries.js';
-import { checkService } from '../rules/service-rules.js';
-import { findHazards } from '../rules/shared-transaction.js';
-import { checkSwallowedWork } from '../rules/swallowed-work.js';
-import { Code } from '../trace/code.js';
-import { flowOf } from '../trace/flow.js';
+import type { PlanState, SpanEdits } from '../shared/rules/plan-state.js';
+import { checkRetries } from '../shared/subscriber-rules/retries.js';
+import { checkSwallowedWork } from '../shared/subscriber-rules/swallowed-work.js';
+import { Code } from '../shared/trace/code.js';
+import { isLogging } from '../shared/trace/external-calls.js';
+import { flowOf } from '../shared/trace/flow.js';
 import {
   describe,
   isInFailurePath,
@@ -26,13 +23,16 @@ import {
   levelsOf,
   rangeOf,
   type QueryStep,
-  type Step,
-} from '../trace/trace.js';
-import { Tracer } from '../trace/tracer.js';
-import { useOf } from '../trace/uses.js';
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
+import { useOf } from '../shared/trace/uses.js';
+import { placeExternalCalls } from '../shared/transaction-rules/external-places.js';
+import { checkThrows } from '../shared/transaction-rules/failure-rules.js';
+import { enlistQueries } from '../shared/transaction-rules/query-rules.js';
+import { checkService } from '../shared/transaction-rules/service-checks.js';
+import { findHazards } from '../shared/transaction-rules/shared-transaction.js';
 import { mentionsHandle, usesDatabase } from './calls.js';
-import { isWithin } from '../../../core/place.js';
-import { isLogging } from '../trace/external-calls.js';
 import { fieldOf } from './transaction/members.js';
 
 /** A handler or subscriber that is to be judged. */
@@ -96,7 +96,7 @@ function hasKnownConnection({ enlistment, root }: QueryStep): boolean {
 }
 
 /** Whether a step runs in one of some nodes of the subject, directly or through calls. */
-export function runsIn(step: Step, nodes: readonly ts.Node[]): boolean {
+export function runsIn(step: TraceStep, nodes: readonly ts.Node[]): boolean {
   return levelsOf(step).some(({ node }) => nodes.some((each) => isWithin(rangeOf(node), rangeOf(each))));
 }
 
@@ -150,7 +150,7 @@ export function rollbackNotes(nodes: readonly ts.Node[], queries: readonly Query
 }
 
 /** The transaction is open from its first statement, has no savepoints, and reaches a query only through plain calls. */
-function guardPlainStep(code: Code, step: Step): void {
+function guardPlainStep(code: Code, step: TraceStep): void {
   const named = describe(step.node);
   if (isPublish(step)) refuse('publish-in-span', `${named} would publish before the commit. ${USE_CAPTURED}`);
   if (step.kind === 'external' && !isInFailurePath(step))
@@ -183,7 +183,7 @@ function judgeService(state: PlanState, ignored: readonly RefusalCode[]): void {
  * Judges the steps of a transaction that exists. It stays as it is, so its writes only have to take part. `handle` names its
  * manager or query runner, and is null for an ambient one.
  */
-export function judgeJoinedTransaction(subject: Subject, steps: readonly Step[], handle: string | null): void {
+export function judgeJoinedTransaction(subject: Subject, steps: readonly TraceStep[], handle: string | null): void {
   const queries = steps.filter(isQuery);
   for (const { span, file, line } of subject.findings.flatMap(({ writes }) => writes))
     if (!queries.some(({ node }) => isWithin(span, rangeOf(node))))
@@ -220,7 +220,7 @@ function guardTakesPart(step: QueryStep, handle: string): void {
 }
 
 /** Judges the messages that move from behind a commit into its transaction, after the steps of `joined`. */
-export function judgeMovedMessages(subject: Subject, joined: readonly Step[], messages: readonly ts.Node[]): void {
+export function judgeMovedMessages(subject: Subject, joined: readonly TraceStep[], messages: readonly ts.Node[]): void {
   const moved = traceNodes(subject, messages);
   const query = moved.steps.find(isQuery);
   if (query !== undefined)

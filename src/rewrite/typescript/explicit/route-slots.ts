@@ -2,7 +2,7 @@
 // and a rewrite adds its route below that event's own comment.
 import { findEventName, isForOutbox, type Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
-import { hasExplicitCodemod } from '../stacks/supported.js';
+import { hasExplicitCodemod } from '../shared/stacks/supported.js';
 
 const EMPTY = /^export const routes = \{\}/m;
 const SLOT = /^[ \t]*\/\/ (?:(.+), from|From) (.+?)\r?$/gm;

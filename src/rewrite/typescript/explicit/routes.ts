@@ -2,9 +2,10 @@ import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { unwrap } from '../../../editing/ast.js';
 import type { EditSet } from '../../../editing/edits.js';
-import { refuse } from '../../engine/refusal.js';
-import { findRouteSlot } from './route-slots.js';
 import { quoted, type TextStyle } from '../../../editing/style.js';
+import { refuse } from '../../engine/refusal.js';
+import { routesLiteral, keyText } from '../shared/edits/route-table.js';
+import { findRouteSlot } from './route-slots.js';
 
 /** Fields of one route, in the order in which they are written. Values of `options` are source text. */
 export type RouteFields = readonly (readonly [string, string | Readonly<Record<string, string>>])[];
@@ -75,22 +76,6 @@ export function isUnresolved(fields: RouteFields): boolean {
   return fields[0]?.[1] === 'unresolved';
 }
 
-function routesLiteral(source: ts.SourceFile): ts.ObjectLiteralExpression | null {
-  for (const statement of source.statements) {
-    if (!ts.isVariableStatement(statement)) continue;
-    for (const declaration of statement.declarationList.declarations) {
-      if (declaration.name.getText() !== 'routes' || declaration.initializer === undefined) continue;
-      const value = unwrap(declaration.initializer);
-      return ts.isObjectLiteralExpression(value) ? value : null;
-    }
-  }
-  return null;
-}
-
-function keyText(name: ts.PropertyName): string {
-  return ts.isIdentifier(name) || ts.isStringLiteral(name) ? name.text : name.getText();
-}
-
 /** A route that the user resolved by hand stays; so does a known one when this publish can't tell. */
 function guardSame(file: string, type: string, existing: ts.ObjectLiteralElementLike, fields: RouteFields): void {
   const value = ts.isPropertyAssignment(existing) ? unwrap(existing.initializer) : null;
@@ -124,15 +109,4 @@ function render(style: TextStyle, fields: RouteFields): string {
           .join(', ')} }`,
   );
   return `{ ${parts.join(', ')} }`;
-}
-
-/** Message types that have a route in a file; none where it is no `routes.ts`. */
-export function routeTypes(source: ts.SourceFile): readonly string[] {
-  return routeEntries(source).map(({ type }) => type);
-}
-
-export function routeEntries(source: ts.SourceFile): readonly { readonly type: string; readonly node: ts.Node }[] {
-  return (routesLiteral(source)?.properties ?? []).flatMap((node) =>
-    node.name === undefined ? [] : { type: keyText(node.name), node },
-  );
 }

@@ -12,10 +12,10 @@ import {
 } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import { findExits } from '../trace/exits.js';
-import { checkMovable } from '../captured/wrap.js';
-import { isLogging, methodOf } from '../trace/external-calls.js';
-import { describe } from '../trace/trace.js';
+import { checkMovable } from '../shared/edits/wrap.js';
+import { findExits } from '../shared/trace/exits.js';
+import { isLogging, methodOf } from '../shared/trace/external-calls.js';
+import { describe } from '../shared/trace/trace.js';
 import { enforce } from './judge.js';
 
 export function isLogStatement(statement: ts.Statement | undefined): boolean {

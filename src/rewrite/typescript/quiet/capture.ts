@@ -2,20 +2,19 @@
 import { weakestOf } from '../../../core/protection.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
-import { renderEvents } from '../captured/options.js';
-import { checkCapturable, checkFound, writeCaptures } from '../captured/publish-rules.js';
-import { checkResult } from '../captured/result-rules.js';
-import { planEvents, planRoutes, type ScopeEvent } from '../captured/routes.js';
-import type { ScopeState } from '../captured/scope-edits.js';
-import { checkCallback } from '../captured/send-callbacks.js';
-import { separateModes } from '../captured/send-modes.js';
-import { checkExpectations } from '../rules/after-publish.js';
-import { askAboutCompensation } from '../rules/catch-rules.js';
-import { defer, isDeferrable } from '../rules/deferral.js';
-import { handlerQuestionId } from '../rules/plan-state.js';
-import { flowOf } from '../trace/flow.js';
-import { isPlainFunction } from '../trace/package-publish.js';
-import { describe, fileOf, isUnder, type ExternalStep, type Step } from '../trace/trace.js';
+import { checkCapturable, checkFound, writeCaptures } from '../shared/capture/publish-rules.js';
+import { checkResult } from '../shared/capture/result-rules.js';
+import { renderEvents, planEvents, planRoutes } from '../shared/capture/routes.js';
+import { checkCallback } from '../shared/capture/send-callbacks.js';
+import { separateModes } from '../shared/capture/send-modes.js';
+import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
+import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
+import { defer, isDeferrable } from '../shared/rules/deferral.js';
+import { checkExpectations } from '../shared/rules/expected-messages.js';
+import { handlerQuestionId } from '../shared/rules/plan-state.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { isPlainFunction } from '../shared/trace/package-publish.js';
+import { describe, fileOf, isUnder, type ExternalStep, type TraceStep } from '../shared/trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
@@ -156,7 +155,7 @@ function sentAtOnce(send: Send): Send {
 }
 
 /** Closing the client or acknowledging a message waits for the commit where it can, so that the message is stored first. */
-function countsOnSend(step: Step): step is ExternalStep {
+function countsOnSend(step: TraceStep): step is ExternalStep {
   return step.kind === 'external' && /^(?:broker|timer|answer|queue)$/.test(step.role);
 }
 

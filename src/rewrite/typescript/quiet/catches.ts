@@ -1,9 +1,9 @@
 /** What code does with the error of a send. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
-import { onlyLogs } from '../rules/deferral.js';
-import { isLogging, methodOf } from '../trace/external-calls.js';
-import { ancestorsOf, levelsOf, type Level } from '../trace/trace.js';
+import { onlyLogs } from '../shared/rules/deferral.js';
+import { isLogging, methodOf } from '../shared/trace/external-calls.js';
+import { ancestorsOf, levelsOf, type Level } from '../shared/trace/trace.js';
 
 /** Code that gets an error: the `catch` of a `try`, or a callback of a promise. */
 export interface Catch extends Level {

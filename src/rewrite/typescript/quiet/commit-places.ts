@@ -13,21 +13,21 @@ import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
-import { changedBy } from '../rules/default-places.js';
-import type { PlanState } from '../rules/plan-state.js';
-import { cannotFollow, commonFrameOf } from '../trace/branches.js';
-import { oncePerView } from '../trace/code.js';
-import { flowOf } from '../trace/flow.js';
-import { indexOf } from '../trace/step-index.js';
-import { fileOf, isInFrame, isQuery, isUnder, levelsOf, type Level, type Step } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+import { changedBy } from '../shared/rules/changed-values.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
+import { oncePerView } from '../shared/trace/code.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { indexOf } from '../shared/trace/step-index.js';
+import { fileOf, isInFrame, isQuery, isUnder, levelsOf, type Level, type TraceStep } from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
 import { precedes, runsWith } from './order.js';
 
 /**
  * Returns the outermost statement that leads to a barrier and begins after all the open work has ended. A commit lets other
  * requests run, so it stands where the code has just waited anyway.
  */
-export function findPlace(state: PlanState, barrier: Step, open: readonly Step[]): Level | undefined {
+export function findPlace(state: PlanState, barrier: TraceStep, open: readonly TraceStep[]): Level | undefined {
   const publishes = indexOf(state.steps).publishes.all;
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
@@ -106,7 +106,7 @@ function splitsSharedState(first: ts.Node, last: ts.Node): boolean {
   return [...before, ...after].some((root) => findIn(root, isShared) !== undefined);
 }
 
-function hasEnded(step: Step, place: Level): boolean {
+function hasEnded(step: TraceStep, place: Level): boolean {
   if (isUnder(step, place)) return false;
   if (!isQuery(step)) return true;
   const [own, other] = commonFrameOf(step, place) ?? [];
@@ -131,7 +131,7 @@ function canAwaitAt({ frame, node }: Level): boolean {
 }
 
 /** A helper with other callers is edited only where that closes a gap: it writes again after the barrier. */
-function precedesOwnWrite({ code, steps }: PlanState, barrier: Step, place: Level): boolean {
+function precedesOwnWrite({ code, steps }: PlanState, barrier: TraceStep, place: Level): boolean {
   const { workspace, service } = code.context;
   if (!canAwaitAt(place) || !reachesOutbox(code, fileOf(place.node))) return false;
   const writes = indexOf(steps).writes.after(barrier);

@@ -1,15 +1,14 @@
 /** Decides where a quiet scope commits, so that no outside call runs while its transaction is open. */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
-import type { PlanState } from '../rules/plan-state.js';
-import { isUndoneWith } from '../rules/query-rules.js';
-import type { Code } from '../trace/code.js';
-import { flowOf } from '../trace/flow.js';
-import { isUnresolved } from '../trace/inferred-queries.js';
-import { effectOfCall } from '../trace/outside-effects.js';
-import { useOf } from '../trace/uses.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { indexOf, stepsUnder } from '../trace/step-index.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import type { Code } from '../shared/trace/code.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { isUnresolved } from '../shared/trace/inferred-queries.js';
+import { calleeFunctions } from '../shared/trace/origins.js';
+import { effectOfCall } from '../shared/trace/outside-effects.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import {
   isQuery,
   isUnder,
@@ -17,8 +16,9 @@ import {
   type ExternalStep,
   type Level,
   type QueryStep,
-  type Step,
-} from '../trace/trace.js';
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
 import { findPlace } from './commit-places.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
 import { isObservable } from './outside.js';
@@ -32,19 +32,19 @@ export interface Commits {
   /** The writes that it holds and that the code waits for. */
   readonly writes: readonly QueryStep[];
   /** The steps that must find the earlier writes committed. */
-  readonly barriers: readonly Step[];
+  readonly barriers: readonly TraceStep[];
   /** The steps that need a commit only because an unresolved call before them may have written. */
-  readonly afterUnseen: readonly Step[];
+  readonly afterUnseen: readonly TraceStep[];
   /** The statements that get `await commitSoFar()` before them. */
   readonly places: readonly Level[];
   /** The barriers before which no commit fits. */
-  readonly stuck: readonly Step[];
+  readonly stuck: readonly TraceStep[];
 }
 
 /** A commit: where it stands, and the step whose place in the trace it has. */
 interface Closer {
   readonly level: Level;
-  readonly step: Step;
+  readonly step: TraceStep;
 }
 
 /** With `stopsIfStuck`, the plan ends at the first barrier before which no commit fits. */
@@ -56,10 +56,10 @@ export function planCommits(
 ): Commits {
   const { steps } = state;
   const { holds, writes } = chooseWrites(state, sends, holdsWrites);
-  const barriers: Step[] = [];
+  const barriers: TraceStep[] = [];
   const places: Closer[] = [];
-  const stuck: Step[] = [];
-  const stillOpen = (earlier: readonly Step[], step: Step): readonly Step[] => {
+  const stuck: TraceStep[] = [];
+  const stillOpen = (earlier: readonly TraceStep[], step: TraceStep): readonly TraceStep[] => {
     const sent = sends.filter((send) => isAwaitedBy(send, step) || isFlushedBefore(send, step));
     return earlier.filter((each) => {
       // A commit that was placed for a step stands before it, and a send commits in its own step.
@@ -102,8 +102,8 @@ export function planCommits(
       barriers.push(write);
   }
   const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
-  const isHeld = (step: Step): boolean => holds === 'all' || !followsSend(state, sends, step);
-  const afterUnseen: Step[] = [];
+  const isHeld = (step: TraceStep): boolean => holds === 'all' || !followsSend(state, sends, step);
+  const afterUnseen: TraceStep[] = [];
   for (const step of observable.filter((each) => !isQuery(each) && !stuck.includes(each))) {
     if (unseen.includes(step) && isHeld(step) && hidesUnseenWrite(state, step)) {
       stuck.push(step);
@@ -123,7 +123,7 @@ export function planCommits(
 }
 
 /** True for `await card.addOwner(user)` on an object of unknown origin. If it is a row, the joined pool holds that write too. */
-function mayWriteUnseen({ code }: PlanState, step: Step): boolean {
+function mayWriteUnseen({ code }: PlanState, step: TraceStep): boolean {
   if (step.kind !== 'external' || step.role !== 'other') return false;
   return (step.parts ?? [step.node]).some((call) => isAwaitedUnresolved(code, call));
 }
@@ -133,14 +133,14 @@ function isAwaitedUnresolved(code: Code, call: ts.Node): boolean {
 }
 
 /** A helper without a known query is one step. True if it makes an outside call after an unresolved one, with no commit between. */
-function hidesUnseenWrite({ code }: PlanState, step: Step): boolean {
+function hidesUnseenWrite({ code }: PlanState, step: TraceStep): boolean {
   const parts = step.kind === 'external' && step.role !== 'broker' ? (step.parts ?? []) : [];
   const first = parts.findIndex((call) => isAwaitedUnresolved(code, call));
   return first >= 0 && parts.slice(first + 1).some((call) => effectOfCall(code, call) !== 'unknown');
 }
 
 /** The run time would throw the error of a stand-in from the next write or transaction, and an ORM wraps the errors of its statements. */
-function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): Step | undefined {
+function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): TraceStep | undefined {
   const { steps } = state;
   const earlier = indexOf(steps).writes.before(write).at(-1);
   const isPending = ({ step }: Send): boolean =>
@@ -163,8 +163,8 @@ function chooseWrites(
   // No code can count on a write that nothing waits for.
   const all = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
   if (!holdsWrites) return { holds: 'none', writes: [] };
-  const follows = (write: Step): boolean => sends.some(({ step }) => mayPrecede(steps, step, write));
-  const leads = (write: Step): boolean => sends.some(({ step }) => leadsTo(steps, write, step));
+  const follows = (write: TraceStep): boolean => sends.some(({ step }) => mayPrecede(steps, step, write));
+  const leads = (write: TraceStep): boolean => sends.some(({ step }) => leadsTo(steps, write, step));
   const trailing = all.filter(follows);
   if (trailing.length === 0 || trailing.some(leads) || sends.some((send) => send.isInTransaction))
     return { holds: 'all', writes: all };
@@ -172,14 +172,14 @@ function chooseWrites(
 }
 
 /** True if no run reaches a step without having published a message. */
-function followsSend(state: PlanState, sends: readonly Send[], later: Step): boolean {
+function followsSend(state: PlanState, sends: readonly Send[], later: TraceStep): boolean {
   return sends.some(
     ({ step }) => precedes(state.steps, step, later) && isPassedFirst(state, { level: step, step }, later),
   );
 }
 
 /** A query that is built up in a variable has a second step, where it is awaited. */
-function isAwaited(steps: readonly Step[], write: QueryStep, sends: readonly Send[]): boolean {
+function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: readonly Send[]): boolean {
   const { detached, lost, isUnawaited } = flowOf(write, true);
   if (!isUnawaited) return true;
   if (write.isLazy && !useOf(write.node).isStarted && useOf(write.node).kind !== 'awaited')
@@ -191,11 +191,11 @@ function isAwaited(steps: readonly Step[], write: QueryStep, sends: readonly Sen
   return lost === null && detached.length > 0 && detached.every(isAround);
 }
 
-function isFlushedBefore({ flushAfter }: Send, step: Step): boolean {
+function isFlushedBefore({ flushAfter }: Send, step: TraceStep): boolean {
   return flushAfter !== null && !isUnder(step, flushAfter);
 }
 
-function isBarrier(state: PlanState, sends: readonly Send[], step: Step): boolean {
+function isBarrier(state: PlanState, sends: readonly Send[], step: TraceStep): boolean {
   if (isQuery(step)) return step.action === 'transaction' && !isNested(state, step);
   if (!isObservable(state, step) || sends.some(({ parts }) => parts.has(step))) return false;
   return (
@@ -229,12 +229,12 @@ function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): bool
 }
 
 /** True if a transaction of the code's own is open during both steps, so that the legacy code has not committed either. */
-function isHeldByCode(state: PlanState, earlier: Step, step: Step): boolean {
+function isHeldByCode(state: PlanState, earlier: TraceStep, step: TraceStep): boolean {
   return isUndoneWith(state, earlier, step) || (isQuery(step) && isUnder(earlier, step));
 }
 
 /** True if every run from an earlier step to a barrier passes a commit. */
-function closes(state: PlanState, closer: Closer, earlier: Step, barrier: Step): boolean {
+function closes(state: PlanState, closer: Closer, earlier: TraceStep, barrier: TraceStep): boolean {
   const { positionOf } = indexOf(state.steps);
   const [commit, start, end] = [positionOf(closer.step), positionOf(earlier), positionOf(barrier)];
   // A step that follows the barrier reaches it in the next round of a loop.
@@ -242,7 +242,7 @@ function closes(state: PlanState, closer: Closer, earlier: Step, barrier: Step):
   return commit <= end && isOnWay && isPassedFirst(state, closer, barrier);
 }
 
-function isPassedFirst({ steps }: PlanState, closer: Closer, later: Step): boolean {
+function isPassedFirst({ steps }: PlanState, closer: Closer, later: TraceStep): boolean {
   const canFail = (block: Level): boolean =>
     stepsUnder(steps, block).some(
       (step) =>

@@ -12,14 +12,22 @@ import {
 } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
-import type { PlanState } from '../rules/plan-state.js';
-import type { Code } from '../trace/code.js';
-import { flowOf } from '../trace/flow.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../trace/outside-effects.js';
-import { ancestorsOf, isPublish, isWrite, levelsOf, type Frame, type Level, type Step } from '../trace/trace.js';
-import { Tracer } from '../trace/tracer.js';
-import { alwaysFails, useOf } from '../trace/uses.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import type { Code } from '../shared/trace/code.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { calleeFunctions } from '../shared/trace/origins.js';
+import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../shared/trace/outside-effects.js';
+import {
+  ancestorsOf,
+  isPublish,
+  isWrite,
+  levelsOf,
+  type TraceFrame,
+  type Level,
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
+import { alwaysFails, useOf } from '../shared/trace/uses.js';
 import { catchesAt, isLogOnly, passesOn, type Catch } from './catches.js';
 import type { Send } from './sends.js';
 
@@ -81,7 +89,7 @@ export function isDropped(call: ts.Node): boolean {
 }
 
 /** Whether the handler, or a function between, looks at what a publisher returns. */
-function isResultRead({ parent, site }: Frame): boolean {
+function isResultRead({ parent, site }: TraceFrame): boolean {
   if (parent === null || site === null) return false;
   const use = useOf(site);
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
@@ -100,14 +108,14 @@ function actsAfter(code: Code, { frame: { fn }, node }: Level): boolean {
   return trace(code, fn, statements).some((step) => isEffect(code, step));
 }
 
-function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): readonly Step[] {
+function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): readonly TraceStep[] {
   return new Tracer(code, [], new Verdict({})).trace(
     { parent: null, site: null, kind: 'root', fn, statements },
     { isBounded: false },
   );
 }
 
-function stepsOf(code: Code, { frame, node }: Level): readonly Step[] {
+function stepsOf(code: Code, { frame, node }: Level): readonly TraceStep[] {
   const functions = isFunctionNode(node)
     ? [node]
     : ts.isBlock(node)
@@ -124,7 +132,7 @@ function hasEffects(code: Code, each: Catch): boolean {
 }
 
 /** Logging, reporting, pausing, reconnecting and answering with the error do not count. */
-export function isEffect(code: Code, step: Step): boolean {
+export function isEffect(code: Code, step: TraceStep): boolean {
   if (step.kind !== 'external') return isWrite(step) || isPublish(step);
   if (step.role === 'answer' || step.role === 'broker' || step.role === 'timer') return false;
   if (isReadEffect(mainEffectOf(code, step))) return false;

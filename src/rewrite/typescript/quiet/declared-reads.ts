@@ -3,13 +3,13 @@ import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
 import { libraryReadId, ONLY_READS, type LibraryCall } from '../../engine/questions/protection.js';
-import { findOrmRewriter } from '../stacks/orms.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { isHandedQuery } from '../trace/library-reads.js';
-import { packageExportOf } from '../trace/origins.js';
-import { effectOfCall, findPackage } from '../trace/outside-effects.js';
-import type { ExternalStep, Step } from '../trace/trace.js';
+import { findOrmRewriter } from '../shared/stacks/orms.js';
+import type { Code } from '../shared/trace/code.js';
+import { methodOf } from '../shared/trace/external-calls.js';
+import { isHandedQuery } from '../shared/trace/library-reads.js';
+import { packageExportOf } from '../shared/trace/origins.js';
+import { effectOfCall, findPackage } from '../shared/trace/outside-effects.js';
+import type { ExternalStep, TraceStep } from '../shared/trace/trace.js';
 
 /** Returns the function that a call runs, if it is a library's and its effect is not known. */
 export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCall | null {
@@ -28,7 +28,7 @@ export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCal
 }
 
 /** Returns the ids of the declarations that apply to some steps. */
-export function listDeclaredReads(code: Code, steps: readonly Step[]): readonly string[] {
+export function listDeclaredReads(code: Code, steps: readonly TraceStep[]): readonly string[] {
   if (!hasDeclarations(code)) return [];
   const calls = steps.flatMap((step) => (isOtherCall(step) ? (step.parts ?? step.node) : []));
   return calls.flatMap((node) => findDeclaration(code, node) ?? []);
@@ -38,7 +38,7 @@ function hasDeclarations({ context }: Code): boolean {
   return Object.values(context.answers).includes(ONLY_READS);
 }
 
-function isOtherCall(step: Step): step is ExternalStep {
+function isOtherCall(step: TraceStep): step is ExternalStep {
   return step.kind === 'external' && step.role === 'other';
 }
 
@@ -49,9 +49,9 @@ function findDeclaration(code: Code, node: ts.Node): string | null {
   return code.context.answers[id] === ONLY_READS ? id : null;
 }
 
-export function withoutDeclaredReads(code: Code, steps: readonly Step[]): readonly Step[] {
+export function withoutDeclaredReads(code: Code, steps: readonly TraceStep[]): readonly TraceStep[] {
   if (!hasDeclarations(code)) return steps;
-  return steps.flatMap((step): readonly Step[] => {
+  return steps.flatMap((step): readonly TraceStep[] => {
     if (!isOtherCall(step)) return [step];
     const all = step.parts ?? [step.node];
     const parts = all.filter((part) => findDeclaration(code, part) === null);

@@ -1,13 +1,13 @@
 /** Decides which sends wait for the next commit, so that the messages of one write are stored together. */
 import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { eventsOf } from '../captured/event-types.js';
-import { findResultUses } from '../captured/result-rules.js';
-import type { ScopeState } from '../captured/scope-edits.js';
-import { callbackOf } from '../captured/send-callbacks.js';
-import { findExpectation } from '../rules/expected-messages.js';
-import { methodOf } from '../trace/external-calls.js';
-import { indexOf, stepsUnder } from '../trace/step-index.js';
+import { eventsOf } from '../shared/capture/event-types.js';
+import { findResultUses } from '../shared/capture/result-rules.js';
+import { callbackOf } from '../shared/capture/send-callbacks.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { findExpectation } from '../shared/rules/expected-messages.js';
+import { methodOf } from '../shared/trace/external-calls.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import {
   isInFailurePath,
   isInFrame,
@@ -16,9 +16,9 @@ import {
   isUnder,
   levelsOf,
   type Level,
-  type Step,
-} from '../trace/trace.js';
-import { alwaysFails } from '../trace/uses.js';
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { alwaysFails } from '../shared/trace/uses.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { routeError } from './send-errors.js';
@@ -63,7 +63,12 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
  * Returns the pause at which an earlier send would commit the write that a later message belongs to, or null. Messages that are
  * published without a pause between them share their commit anyway.
  */
-export function findCommitBetween(state: ScopeState, sends: readonly Send[], earlier: Send, later: Send): Step | null {
+export function findCommitBetween(
+  state: ScopeState,
+  sends: readonly Send[],
+  earlier: Send,
+  later: Send,
+): TraceStep | null {
   const { steps } = state;
   const [first, second] = [earlier.step, later.step];
   if (earlier.isInTransaction || earlier.isPhantom || !mayPrecede(steps, first, second)) return null;
@@ -72,7 +77,7 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
   const isSameRound = precedes(steps, first, second);
   const loop = loopsAround(second).find((each) => isInLoop(first, each));
   if (!isSameRound && loop !== undefined && leavesLoop(first, loop)) return null;
-  const isBetween = (step: Step): boolean =>
+  const isBetween = (step: TraceStep): boolean =>
     isSameRound
       ? precedes(steps, first, step) && precedes(steps, step, second)
       : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
@@ -87,12 +92,12 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
   const hasCallbacks = 'callbacks' in state.span && state.span.callbacks !== undefined;
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
-  const waits = (pause: Step): boolean =>
+  const waits = (pause: TraceStep): boolean =>
     !earlier.isSynchronous ||
     stepsUnder(steps, pause).some((step) =>
       isPublish(step) ? step.bus.isAsync : isQuery(step) || step.kind === 'external',
     );
-  const holdsUp = (pause: Step): boolean =>
+  const holdsUp = (pause: TraceStep): boolean =>
     !sends.some(({ parts }) => parts.has(pause)) &&
     (isBetween(pause) || (!isSameRound && isRepeatedWith(pause, first) && isRepeatedWith(pause, second))) &&
     waits(pause);
@@ -100,7 +105,7 @@ export function findCommitBetween(state: ScopeState, sends: readonly Send[], ear
 }
 
 /** The `await`s of the functions that are running at a step. */
-const pausesOnStack = oncePerPair((steps: readonly Step[], step: Step): readonly Step[] =>
+const pausesOnStack = oncePerPair((steps: readonly TraceStep[], step: TraceStep): readonly TraceStep[] =>
   indexOf(steps).awaits.all.filter((pause) => isInFrame(step, pause.frame)),
 );
 

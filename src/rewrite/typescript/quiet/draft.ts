@@ -7,11 +7,11 @@ import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { Refusal } from '../../../editing/refusal.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
-import { ScopeEdits, type ScopeState } from '../captured/scope-edits.js';
-import { checkMovable } from '../captured/wrap.js';
-import type { Code } from '../trace/code.js';
-import { findWaitingPromise } from '../trace/query-callbacks.js';
-import { resetComparisons } from '../trace/limits.js';
+import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
+import { checkMovable } from '../shared/edits/wrap.js';
+import type { Code } from '../shared/trace/code.js';
+import { resetComparisons } from '../shared/trace/limits.js';
+import { findWaitingPromise } from '../shared/trace/query-callbacks.js';
 import {
   anchorsOf,
   findPassingOf,
@@ -19,18 +19,18 @@ import {
   findSpanInTransaction,
   openersOf,
   type StatementSpan,
-} from '../trace/span.js';
-import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '../trace/sync-span.js';
-import { rangeOf, type ExternalStep } from '../trace/trace.js';
-import { Tracer } from '../trace/tracer.js';
+} from '../shared/trace/span.js';
+import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '../shared/trace/sync-span.js';
+import { rangeOf, type ExternalStep } from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
 import { listDeclaredReads, withoutDeclaredReads } from './declared-reads.js';
+import { planSends } from './deferral.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
 import { findObstacle } from './obstacles.js';
 import { withSharedState } from './outside.js';
 import { findCoverage, type Coverage } from './protection.js';
-import { planSends } from './deferral.js';
 import type { Send } from './sends.js';
 
 export interface Draft {

@@ -1,10 +1,10 @@
 /** Says what stands between a write and its publish, and lets the owner declare that a library's function only reads. */
 import { ts } from '../../../core/typescript.js';
 import { libraryReadId, type LibraryCall } from '../../engine/questions/protection.js';
-import { findChain, isInvocation } from '../trace/queries.js';
-import { describe, isQuery, levelsOf, type Level } from '../trace/trace.js';
-import type { Draft } from './draft.js';
+import { findChain, isInvocation } from '../shared/trace/queries.js';
+import { describe, isQuery, levelsOf, type Level } from '../shared/trace/trace.js';
 import { findLibraryCall } from './declared-reads.js';
+import type { Draft } from './draft.js';
 import { mayTimeOut } from './outside.js';
 
 export interface Gap {

@@ -1,16 +1,16 @@
 /** Finds the one kind of call that closes a gap by following the commit: a notice whose move no code can tell. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
-import { seesOtherValues } from '../rules/default-places.js';
-import { isDeferrable, readsChangingVariable } from '../rules/deferral.js';
-import type { PlanState } from '../rules/plan-state.js';
-import { mainEffectOf } from '../trace/outside-effects.js';
-import { ancestorsOf, levelsOf, type ExternalStep, type Level } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+import { seesOtherValues } from '../shared/rules/changed-values.js';
+import { isDeferrable, readsChangingVariable } from '../shared/rules/deferral.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { mainEffectOf } from '../shared/trace/outside-effects.js';
+import { ancestorsOf, levelsOf, type ExternalStep, type Level } from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
 import { catchesAround } from './catches.js';
+import { findCompensation } from './compensation.js';
 import { loopsAround, mayPrecede } from './order.js';
 import type { Send } from './sends.js';
-import { findCompensation } from './compensation.js';
 
 /** `gaps` are the steps between the last write and the publish. */
 export function findMovableNotice(

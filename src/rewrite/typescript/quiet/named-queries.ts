@@ -2,11 +2,11 @@
 import { ts } from '../../../core/typescript.js';
 import { isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import { isQuery, nodeIn, type QueryStep, type Step } from '../trace/trace.js';
+import { isQuery, nodeIn, type QueryStep, type TraceStep } from '../shared/trace/trace.js';
 
 /** Returns the steps with each such query moved into its transaction. */
-export function withNamedQueriesInPlace(steps: readonly Step[]): readonly Step[] {
-  const moved = new Set<Step>();
+export function withNamedQueriesInPlace(steps: readonly TraceStep[]): readonly TraceStep[] {
+  const moved = new Set<TraceStep>();
   const inPlace = steps.flatMap((step, index) => {
     if (!isQuery(step) || step.orm.id !== 'prisma' || step.action !== 'transaction') return step;
     const earlier = steps.slice(0, index).filter(isQuery);

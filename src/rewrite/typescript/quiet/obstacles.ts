@@ -3,16 +3,16 @@ import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
-import { findEffectsOfHooks } from '../rules/hooks.js';
-import { checkCollections } from '../rules/mongodb-rules.js';
-import type { PlanState } from '../rules/plan-state.js';
-import { checkSharedConnection } from '../rules/query-rules.js';
-import { withPoolLibrary } from '../rules/service-rules.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { findChain, isInvocation } from '../trace/queries.js';
-import { framesOf, indexOf } from '../trace/step-index.js';
-import { describe, type Step } from '../trace/trace.js';
+import { checkCollections } from '../shared/rules/mongodb-rules.js';
+import { checkSharedConnection } from '../shared/rules/own-transactions.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { withPoolLibrary } from '../shared/rules/service-rules.js';
+import { calleeFunctions } from '../shared/trace/origins.js';
+import { findChain, isInvocation } from '../shared/trace/queries.js';
+import { framesOf, indexOf } from '../shared/trace/step-index.js';
+import { describe, type TraceStep } from '../shared/trace/trace.js';
 import type { Commits } from './commits.js';
+import { findEffectsOfHooks } from './hook-effects.js';
 import { mayPrecede } from './order.js';
 
 /** Returns the first obstacle as a sentence, or null. `traced` has what the tracer could not follow, and `moved` what cannot move into a callback. */
@@ -30,7 +30,8 @@ export function findObstacle(
   if (cause !== undefined) return cause;
   // The code's own transaction is as open as it was.
   if (state.span.isInTransaction === true) return null;
-  const leadsToSend = (step: Step): boolean => publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
+  const leadsToSend = (step: TraceStep): boolean =>
+    publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
   const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));
   const loose = background ?? (writes.some(leadsToSend) ? undefined : all.all.find(leadsToSend));
   if (loose !== undefined) return `Nothing waits for ${describe(loose.node)}.`;

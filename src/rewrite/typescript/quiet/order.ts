@@ -2,34 +2,34 @@
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
-import { cannotFollow, commonFrameOf } from '../trace/branches.js';
-import { findExits } from '../trace/exits.js';
-import { indexOf } from '../trace/step-index.js';
+import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
+import { findExits } from '../shared/trace/exits.js';
+import { indexOf } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
   isInFrame,
   isUnder,
   levelsOf,
   sharesLoop,
-  type Frame,
+  type TraceFrame,
   type FrameKind,
   type Level,
-  type Step,
-} from '../trace/trace.js';
+  type TraceStep,
+} from '../shared/trace/trace.js';
 
 /** True if `first` comes before `second` in the trace, and one run can reach both. */
-export function precedes(steps: readonly Step[], first: Step, second: Step): boolean {
+export function precedes(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {
   const { positionOf } = indexOf(steps);
   return positionOf(first) < positionOf(second) && !cannotFollow(first, second);
 }
 
 /** Like `precedes`, but `second` may also be in a later round of a loop. */
-export function mayPrecede(steps: readonly Step[], first: Step, second: Step): boolean {
+export function mayPrecede(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {
   return precedes(steps, first, second) || sharesLoop(first, second);
 }
 
 /** Like `mayPrecede`, but only for a loop statement. The callbacks of `map` and `forEach` all start at once. */
-export function leadsTo(steps: readonly Step[], first: Step, second: Step): boolean {
+export function leadsTo(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {
   const isShared = (loop: Level): boolean => loop.node !== loop.frame.fn && isInLoop(second, loop);
   return precedes(steps, first, second) || (sharesLoop(first, second) && loopsAround(first).some(isShared));
 }
@@ -66,7 +66,7 @@ function guardsOf(step: Level, other: Level): readonly Level[] {
   return guards;
 }
 
-const optionalNodesAround = oncePerPair((frame: Frame, node: ts.Node): readonly ts.Node[] =>
+const optionalNodesAround = oncePerPair((frame: TraceFrame, node: ts.Node): readonly ts.Node[] =>
   [node, ...ancestorsOf({ frame, node })].filter(isOptional),
 );
 

@@ -2,20 +2,19 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
-import { useOf } from '../trace/uses.js';
-import { findCacheChanges } from '../rules/evictions.js';
-import { holdsLock } from '../rules/lock-shapes.js';
-import type { PlanState } from '../rules/plan-state.js';
-import { isUndoneWith } from '../rules/query-rules.js';
-import { findSharedChanges } from '../rules/shared-state.js';
-import type { Change } from '../rules/state-sites.js';
-import { commonFrameOf } from '../trace/branches.js';
-import type { Code } from '../trace/code.js';
-import { effectsOf, isCallOnLocalValue } from '../trace/outside-effects.js';
-import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { calleeFunctions, keyOf } from '../trace/origins.js';
-import { findInSources, oncePerService } from '../trace/sources.js';
-import { framesOf, indexOf } from '../trace/step-index.js';
+import { findCacheChanges } from '../shared/rules/cache-changes.js';
+import { holdsLock } from '../shared/rules/lock-shapes.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { findSharedChanges } from '../shared/rules/shared-state.js';
+import type { Change } from '../shared/rules/state-sites.js';
+import { commonFrameOf } from '../shared/trace/branches.js';
+import type { Code } from '../shared/trace/code.js';
+import { calleeFunctions, keyOf } from '../shared/trace/origins.js';
+import { effectsOf, isCallOnLocalValue } from '../shared/trace/outside-effects.js';
+import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { findInSources, oncePerService } from '../shared/trace/sources.js';
+import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
   isPublish,
@@ -24,10 +23,11 @@ import {
   isWrite,
   nodeIn,
   type ExternalStep,
-  type Frame,
+  type TraceFrame,
   type Level,
-  type Step,
-} from '../trace/trace.js';
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
 import { runsOutsideHook } from './read-hooks.js';
 
 /**
@@ -35,7 +35,7 @@ import { runsOutsideHook } from './read-hooks.js';
  * scope that is not quiet. A read becomes an outside call if it goes through another data layer, if its client may time it out, or
  * if it runs a hook that reaches outside.
  */
-export function withSharedState(state: PlanState): readonly Step[] {
+export function withSharedState(state: PlanState): readonly TraceStep[] {
   const { code, span, steps } = state;
   const writes = steps.filter(isWrite);
   const { releases, marks } = findSharedChanges(code, span.statements, new Set(writes.map(({ node }) => node)));
@@ -47,13 +47,13 @@ export function withSharedState(state: PlanState): readonly Step[] {
     ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
     ...frames.flatMap((frame) => (isReleasedScope(frame) ? { frame, node: frame.fn.body ?? frame.fn } : [])),
   ];
-  const needsCommit = (step: Step): boolean => {
+  const needsCommit = (step: TraceStep): boolean => {
     if (!isQuery(step) || step.action !== 'read' || writes.length === 0) return false;
     const isForeign = writes.every(({ orm }) => orm !== step.orm);
     const mustFollowCommit = mayTimeOut(code, step) || runsOutsideHook(code, step);
     return isForeign || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
-  const all = steps.map((step): Step =>
+  const all = steps.map((step): TraceStep =>
     needsCommit(step)
       ? toOutsideCall(step)
       : step.kind === 'external' && (getsClient(steps, step) || makesClientOnce(code, steps, step))
@@ -87,7 +87,7 @@ export function mayTimeOut(code: Code, { node }: Level): boolean {
 }
 
 /** True for `const producer = await this.getProducer()`, if a message is then published through `producer`. */
-function getsClient(steps: readonly Step[], { frame, node, role }: ExternalStep): boolean {
+function getsClient(steps: readonly TraceStep[], { frame, node, role }: ExternalStep): boolean {
   const { parent } = useOf(node).node;
   if (role !== 'other' || !ts.isVariableDeclaration(parent)) return false;
   const names = bindingNames(parent.name);
@@ -97,7 +97,7 @@ function getsClient(steps: readonly Step[], { frame, node, role }: ExternalStep)
 }
 
 /** True for `await this.init()` before a publish, if it runs only while the publish's client is missing. */
-function makesClientOnce(code: Code, steps: readonly Step[], step: ExternalStep): boolean {
+function makesClientOnce(code: Code, steps: readonly TraceStep[], step: ExternalStep): boolean {
   if (step.role !== 'other') return false;
   const clients = steps
     .filter(isPublish)
@@ -119,7 +119,7 @@ function makesClientOnce(code: Code, steps: readonly Step[], step: ExternalStep)
   return ancestorsOf(step).some((node) => tests(node, '!') && isInside(step.node, node.thenStatement) && assigns(node));
 }
 
-const added = new WeakSet<Step>();
+const added = new WeakSet<TraceStep>();
 
 function toOutsideCall({ frame, node }: Level): ExternalStep {
   const step = { kind: 'external', role: 'other', frame, node: node as ts.Expression } as const;
@@ -128,7 +128,7 @@ function toOutsideCall({ frame, node }: Level): ExternalStep {
 }
 
 /** Returns where a change happens, in the innermost function that also writes or publishes. */
-function locate({ node, calls }: Change, frames: readonly Frame[]): readonly Level[] {
+function locate({ node, calls }: Change, frames: readonly TraceFrame[]): readonly Level[] {
   // A lock that a decorator or `using` holds is released when its function returns.
   const chain = holdsLock(node) && calls.length > 0 ? calls : [...calls, node];
   for (const each of chain.toReversed()) {
@@ -142,12 +142,12 @@ function locate({ node, calls }: Change, frames: readonly Frame[]): readonly Lev
   return [];
 }
 
-function endsFirst(step: Step, level: Level): boolean {
+function endsFirst(step: TraceStep, level: Level): boolean {
   const [one, other] = commonFrameOf(step, level) ?? [];
   return one !== undefined && other !== undefined && one.node.end <= other.node.end;
 }
 
-function isReleasedScope({ kind, fn, site, parent }: Frame): boolean {
+function isReleasedScope({ kind, fn, site, parent }: TraceFrame): boolean {
   const options =
     kind === 'scope' && site !== null && ts.isCallExpression(site) ? site.arguments[0] : findDecoratorOptions(fn);
   return parent !== null && options !== null && options !== undefined && !/\bquiet\b/.test(options.getText());
@@ -157,7 +157,7 @@ function isReleasedScope({ kind, fn, site, parent }: Frame): boolean {
  * False for a read of a cache, which is over before the run time commits, and for a call on the function's own data, such as
  * `order.addLine(line)` on an object whose class is not known.
  */
-export function isObservable(state: PlanState, step: Step): step is ExternalStep {
+export function isObservable(state: PlanState, step: TraceStep): step is ExternalStep {
   const { code } = state;
   if (step.kind !== 'external') return false;
   if (added.has(step)) return true;

@@ -1,14 +1,21 @@
 /** States what a crash can leave of a span's work. */
 import type { Protection } from '../../../core/outcome.js';
 import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
-import type { ScopeState } from '../captured/scope-edits.js';
-import { hasWritingHook } from '../rules/hooks.js';
-import { isUndoneWith } from '../rules/query-rules.js';
-import { indexOf } from '../trace/step-index.js';
-import { isInFailurePath, isQuery, levelsOf, type Level, type QueryStep, type Step } from '../trace/trace.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import { indexOf } from '../shared/trace/step-index.js';
+import {
+  isInFailurePath,
+  isQuery,
+  levelsOf,
+  type Level,
+  type QueryStep,
+  type TraceStep,
+} from '../shared/trace/trace.js';
 import type { Commits } from './commits.js';
-import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { findCommitBetween } from './deferral.js';
+import { hasWritingHook } from './hook-effects.js';
+import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import type { Send } from './sends.js';
 
 export interface MessageCoverage {
@@ -29,7 +36,7 @@ export interface Coverage {
   /** True if each publish follows a write of the span on every path. Earlier writes cannot be the last one then. */
   readonly hasLastWrites: boolean;
   /** The write from which on the first message is protected. */
-  readonly start: Step | undefined;
+  readonly start: TraceStep | undefined;
 }
 
 export function findCoverage(state: ScopeState, sends: readonly Send[], commits: Commits): Coverage {
@@ -44,7 +51,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     ? sends
     : sends.filter(({ step }) => !isInFailurePath(step));
   const followsCommit = (send: Send): boolean => {
-    const isEarlier = (step: Step): boolean => precedes(steps, step, send.step);
+    const isEarlier = (step: TraceStep): boolean => precedes(steps, step, send.step);
     const isLoose = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
     return (
       indexOf(steps).writes.all.some((write) => isLoose(write) && isEarlier(write)) ||
@@ -70,7 +77,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
 }
 
 /** True if every write before a barrier has committed with a message. */
-function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: Step): boolean {
+function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: TraceStep): boolean {
   return indexOf(steps)
     .writes.all.filter((write) => precedes(steps, write, barrier))
     .every((write) =>
@@ -91,7 +98,7 @@ function findGaps(
   if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
   if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
   if (send.lostWork !== null) return [send.lostWork];
-  const isMended = (barrier: Step): boolean => {
+  const isMended = (barrier: TraceStep): boolean => {
     const isSameRound = precedes(steps, barrier, step);
     const loop = loopsAround(step).find((each) => isInLoop(barrier, each));
     const between = writes.filter(
@@ -117,7 +124,7 @@ function findGaps(
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */
 function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Send): boolean {
   const { steps } = state;
-  const isStoredEarlier = (write: Step): boolean =>
+  const isStoredEarlier = (write: TraceStep): boolean =>
     sends.some((each) => precedes(steps, write, each.step) && precedes(steps, each.step, step));
   const writes = indexOf(steps).writes.all.filter(
     (write) => precedes(steps, write, step) && !isStoredEarlier(write) && !isInFailurePath(write),
@@ -130,13 +137,13 @@ function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Se
   const writesSeveral = ({ orm, node }: QueryStep): boolean => SEVERAL_WRITES[orm.id]?.test(node.getText()) === true;
   if (writes.some(repeats) || autocommitted.some(writesSeveral)) return false;
   if (hasWritingHook(state, autocommitted)) return false;
-  const followsAnother = (write: Step): boolean =>
+  const followsAnother = (write: TraceStep): boolean =>
     writes.some((other) => precedes(steps, other, write) && !isUndoneWith(state, other, write));
   return !writes.some(followsAnother);
 }
 
 /** A transaction is begun by a call, or by the decorator of a function around the write. */
-function beginsTransactionIn(steps: readonly Step[], write: Step, loop: Level): boolean {
+function beginsTransactionIn(steps: readonly TraceStep[], write: TraceStep, loop: Level): boolean {
   const calls = indexOf(steps).controls.all.filter(({ action }) => action === 'transaction');
   const sites = levelsOf(write).flatMap(({ frame: { kind, parent, site } }) =>
     kind === 'transaction' && parent !== null && site !== null ? { frame: parent, node: site } : [],

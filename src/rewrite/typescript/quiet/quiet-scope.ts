@@ -1,10 +1,9 @@
 /** The default rewrite to dual-publish. Unless the process dies, the handler does what it did before. */
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
-import { isSameSpan, type Place } from '../../../core/place.js';
+import { isSameSpan } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
-import { supports } from '../../../scaffold/api-level.js';
-import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
 import {
   describeOtherGap,
   describeProtection,
@@ -14,93 +13,22 @@ import {
   ONLY_READS,
   type LibraryCall,
 } from '../../engine/questions/protection.js';
-import { publishFirstQuestion } from '../../engine/questions/sends.js';
-import { kindOf } from '../../engine/questions/kinds.js';
-import { guarded } from '../../engine/refusal.js';
-import { questionId, Verdict } from '../../engine/verdict.js';
-import { checkCallers, planOneTransaction } from '../captured/dual-publish-scope.js';
-import { bodyIdNotes, finishScopes, refuseSpan } from '../captured/finish.js';
-import { ScopeEdits } from '../captured/scope-edits.js';
-import { checkMovable, noteLateError } from '../captured/wrap.js';
-import { hasIdInBody } from '../rules/id-place.js';
-import { checkReplicaSet } from '../rules/mongodb-rules.js';
-import { checkDatabase } from '../rules/service-rules.js';
-import { Code } from '../trace/code.js';
-import { anchorsOf } from '../trace/span.js';
-import { describe, levelsOf, rangeOf, type Level } from '../trace/trace.js';
+import { Verdict } from '../../engine/verdict.js';
+import { checkCallers } from '../shared/capture/enclosed-handlers.js';
+import { bodyIdNotes, finishScopes, refuseSpan } from '../shared/edits/finish.js';
+import { ScopeEdits } from '../shared/edits/scope-edits.js';
+import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
+import { hasIdInBody } from '../shared/rules/id-place.js';
+import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
+import { checkDatabase } from '../shared/rules/service-rules.js';
+import { Code } from '../shared/trace/code.js';
+import { describe, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
 import { writeScope, type QuietScope } from './capture.js';
 import { listLibraryCalls } from './gaps.js';
-import { chooseParts, isEarlier, type Part } from './spans.js';
-import { findCatchWithEffects } from './compensation.js';
+import { chooseParts } from './parts.js';
+import type { Part } from './spans.js';
 
-export const dualPublishScope = {
-  id: 'dual-publish-scope',
-  title: 'Capture the messages at run time, in one transaction with the writes',
-  plan: (findings, context) => guarded(() => plan(findings, context)),
-} as const satisfies HandlerCodemod;
-
-/** Answers that only mean something for one transaction around all of the work. */
-const CLOSING = /^(?:external=(?:after|inside)|(?:throw|failure)=roll-back)$/;
-
-function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  const { workspace, service, answers } = context;
-  const [{ handler }] = findings;
-  const code = new Code(context, true);
-  const fn = code.functionAt(handler.span);
-  if (fn === null || !code.isJoined || !supports(workspace, service, 'quietScope'))
-    return withNote(planOneTransaction(findings, context), adviceFor(code));
-  const inOneTransaction = (): CodemodResult =>
-    planOneTransaction(findings, context, isCompensated(code, fn, findings));
-  if (!findings.some((finding) => finding.writes.some((write) => isEarlier(code, fn, write, finding))))
-    return askForOrder(inOneTransaction(), findings, context);
-  const id = questionId('gap', handler.file, handler.name);
-  // In the configuration, the id without a handler answers for all of them.
-  const answerId = answers[id] === undefined && answers['gap'] !== undefined ? 'gap' : id;
-  if (answers[answerId] === 'close') return withAnswer(inOneTransaction(), answerId, 'close');
-  const isClosing = ([key, value]: readonly [string, string]): boolean => CLOSING.test(`${kindOf(key)}=${value}`);
-  if (answers[answerId] === undefined && Object.entries(answers).some(isClosing)) {
-    const closed = planOneTransaction(findings, context);
-    if ('answers' in closed && Object.entries(closed.answers ?? {}).some(isClosing)) return closed;
-  }
-  return planQuietly(code, fn, findings, answerId === 'gap' ? answerId : id);
-}
-
-function adviceFor({ isJoined }: Code): string {
-  return `This scope is one transaction, which an error rolls back${isJoined ? '' : ', and only a relay sends its event after a crash'}. For one that changes nothing unless the process dies, run 'outboxify update ${isJoined ? '' : '--join '}--write' first.`;
-}
-
-function withNote(result: CodemodResult, text: string): CodemodResult {
-  return result.kind === 'edits' ? { ...result, followUps: [...result.followUps, text] } : result;
-}
-
-function withAnswer(result: CodemodResult, id: string, value: string): CodemodResult {
-  return result.kind === 'edits' ? { ...result, answers: { ...result.answers, [id]: value } } : result;
-}
-
-/** After a rollback, a `catch` that takes the writes back would do that a second time. */
-function isCompensated(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {
-  const [{ handler }] = findings;
-  const asksForRollback = ['throw', 'failure'].some(
-    (kind) => code.context.answers[questionId(kind, handler.file, handler.name)] === 'roll-back',
-  );
-  return !asksForRollback && anchorsOf(fn, findings).some((node) => findCatchWithEffects(code, node) !== null);
-}
-
-/** A message that precedes every write can only commit with one if its send waits. That is a change, so the owner decides. */
-function askForOrder(result: CodemodResult, findings: HandlerFindings, { answers }: CodemodContext): CodemodResult {
-  const [{ handler, publish, writes }] = findings;
-  const id = questionId('order', handler.file, handler.name);
-  if (answers[id] === 'commit-first') return withAnswer(result, id, 'commit-first');
-  if (result.kind !== 'edits' && (result.kind !== 'blocked' || result.questions.some((each) => each.id === id)))
-    return result;
-  const at = ({ file, line }: Place): string => `${file}:${line}`;
-  const question = { id, ...publishFirstQuestion(at(publish), at(writes[0] ?? handler)) };
-  return result.kind === 'blocked'
-    ? { ...result, questions: [...result.questions, question] }
-    : { kind: 'blocked', reasons: [], questions: [question], snippet: null, protection: 'all-writes' };
-}
-
-function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
+export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
   const verdict = new Verdict(code.context.answers);
   const edits = new ScopeEdits(code, verdict, true);
   const parts = chooseParts(code, fn, findings) ?? [];

@@ -1,13 +1,14 @@
 /** Finds the reads that may run a hook which reaches outside the process, such as an `@AfterLoad` that signs an address. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, walk, type FunctionNode } from '../../../editing/ast.js';
-import { findEffectsOfHook, listHooks } from '../rules/hooks.js';
-import type { OrmRewriter } from '../stacks/seams.js';
-import { oncePerView, type Code } from '../trace/code.js';
-import { injectionsOf } from '../trace/constants.js';
-import { endsOf } from '../trace/origins.js';
-import { isInSources } from '../trace/sources.js';
-import type { QueryStep } from '../trace/trace.js';
+import { listHooks } from '../shared/rules/hooks.js';
+import type { OrmRewriter } from '../shared/stacks/seams.js';
+import { oncePerView, type Code } from '../shared/trace/code.js';
+import { injectionsOf } from '../shared/trace/constants.js';
+import { endsOf } from '../shared/trace/origins.js';
+import { isInSources } from '../shared/trace/sources.js';
+import type { QueryStep } from '../shared/trace/trace.js';
+import { findEffectsOfHook } from './hook-effects.js';
 
 const LOADS_OTHERS = /relat|join|Graph|include|populate|with/i;
 const IS_RAW = /^(?:[\w$.]+\.)?(?:query|raw)\(\s*['"`]/;

@@ -2,21 +2,21 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import type { ScopeState } from '../captured/scope-edits.js';
-import { assignedBy } from '../rules/repeatable.js';
-import { stepsUnder } from '../trace/step-index.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { assignedBy } from '../shared/rules/changed-values.js';
+import { stepsUnder } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
   isPublish,
   isUnder,
   levelsOf,
   nodeIn,
-  type Frame,
+  type TraceFrame,
   type Level,
   type PublishStep,
-  type Step,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
 import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
 import { canCommitAt } from './commit-places.js';
 import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
@@ -61,7 +61,7 @@ export function routeError(
 }
 
 /** A `finally` with effects counts too: an error that came up only there would end it early. */
-function catchesOf(state: ScopeState, step: Step): readonly Catch[] {
+function catchesOf(state: ScopeState, step: TraceStep): readonly Catch[] {
   const acts = (block: Level): boolean =>
     stepsUnder(state.steps, block).some(
       (each) => isPublish(each) || (hasEffect(state, each) && !(each.kind === 'external' && each.role === 'broker')),
@@ -84,7 +84,7 @@ function flushAfter(state: ScopeState, { frame, node: host }: Catch, node: ts.No
 
 /** Nothing catches the error of this send, so it must be thrown before the code enters a `try`, or changes what outlasts the scope. */
 function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: Send): Route | null {
-  const catchesIt = (other: Step): boolean => {
+  const catchesIt = (other: TraceStep): boolean => {
     const [innermost] = catchesOf(state, other);
     if (innermost === undefined || sends.some(({ parts }) => parts.has(other))) return false;
     const send = sends.find((each) => each.step === other);
@@ -103,7 +103,7 @@ function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: S
   return route;
 }
 
-function flushAt(state: ScopeState, frame: Frame, node: ts.Node | undefined): Route | null {
+function flushAt(state: ScopeState, frame: TraceFrame, node: ts.Node | undefined): Route | null {
   if (node === undefined || !canCommitAt(state, { frame, node })) return null;
   const leaves = (each: ts.Node): boolean =>
     enclosingFunction(each) === frame.fn && (ts.isReturnStatement(each) || ts.isThrowStatement(each));
@@ -149,16 +149,17 @@ function failsAlike(
     ({ frame, node }) => frame.kind === 'map' || ts.isArrayLiteralExpression(node.parent),
   );
   if (isParallel || changesOuterState(state, step)) return false;
-  const isCaughtAlike = (other: Step): boolean => {
+  const isCaughtAlike = (other: TraceStep): boolean => {
     const own = catchesOf(state, other);
     return own.length === catches.length && own.every((each, at) => isSameCatch(each, catches[at]));
   };
-  const flushes = (other: Step): boolean =>
+  const flushes = (other: TraceStep): boolean =>
     isPublish(other)
       ? !deferred.some((each) => each.step === other)
       : hasEffect(state, other) && !sends.some(({ parts }) => parts.has(other));
-  const isInCatch = (other: Step): boolean => catches.some(({ frame, body }) => isUnder(other, { frame, node: body }));
-  const isUnawaited = (other: Step): boolean => sends.some((each) => each.step === other && each.flow.isUnawaited);
+  const isInCatch = (other: TraceStep): boolean =>
+    catches.some(({ frame, body }) => isUnder(other, { frame, node: body }));
+  const isUnawaited = (other: TraceStep): boolean => sends.some((each) => each.step === other && each.flow.isUnawaited);
   return steps
     .filter((other) => flushes(other) && !isInCatch(other) && mayPrecede(steps, step, other))
     .every((other) => isCaughtAlike(other) && !isUnawaited(other));

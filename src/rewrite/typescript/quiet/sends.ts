@@ -1,20 +1,28 @@
 /** Reads how the code sends each message of a span, and what it waits for. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
-import type { ScopeState } from '../captured/scope-edits.js';
-import { blockOfCall, type SendBlock } from '../captured/send-block.js';
-import { callbackOf } from '../captured/send-callbacks.js';
-import { blockOf, flowOfSend, isPartOfSend } from '../captured/send-extent.js';
-import { modeOf } from '../rules/deferral.js';
-import type { SendMode } from '../rules/plan-state.js';
-import { isUndoneWith } from '../rules/query-rules.js';
-import { callBusRewriter } from '../stacks/buses.js';
-import type { Detached, Flow } from '../trace/flow.js';
-import { asyncOptionOf } from '../trace/listeners.js';
-import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { stepsUnder } from '../trace/step-index.js';
-import { isInFrame, isQuery, isUnder, levelsOf, type Level, type PublishStep, type Step } from '../trace/trace.js';
-import { alwaysFails, useOf } from '../trace/uses.js';
+import { blockOfCall, type SendBlock } from '../shared/capture/send-block.js';
+import { callbackOf } from '../shared/capture/send-callbacks.js';
+import { blockOf, flowOfSend, isPartOfSend } from '../shared/capture/send-extent.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { modeOf } from '../shared/rules/deferral.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import type { SendMode } from '../shared/rules/plan-state.js';
+import { callBusRewriter } from '../shared/stacks/buses.js';
+import type { Detached, Flow } from '../shared/trace/flow.js';
+import { asyncOptionOf } from '../shared/trace/listeners.js';
+import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { stepsUnder } from '../shared/trace/step-index.js';
+import {
+  isInFrame,
+  isQuery,
+  isUnder,
+  levelsOf,
+  type Level,
+  type PublishStep,
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { alwaysFails, useOf } from '../shared/trace/uses.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isRepeatedWith, precedes } from './order.js';
 import { isObservable } from './outside.js';
@@ -23,7 +31,7 @@ export interface Send {
   readonly step: PublishStep;
   readonly block: SendBlock | null;
   /** The steps that run together with the client's call, after the commit. */
-  readonly parts: ReadonlySet<Step>;
+  readonly parts: ReadonlySet<TraceStep>;
   readonly flow: Flow;
   /** How the run time treats its error, if the code gets a stand-in. */
   readonly mode: SendMode;
@@ -59,7 +67,7 @@ export function readSend(
   const isInTransaction = isUncommitted && !keepsPhantoms;
   const block = step.isCaptured || step.bus === callBusRewriter ? null : chooseBlock(state, step, isInTransaction);
   const statements = block === null ? [] : [...block.moved, ...block.statements];
-  const isPart = (each: Step): boolean =>
+  const isPart = (each: TraceStep): boolean =>
     isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
   const parts = new Set(steps.filter((each) => each !== step && isPart(each)));
   const levels = levelsOf(step);
@@ -148,18 +156,18 @@ function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, bl
   return fits ? { ...block, isGuarded: true } : null;
 }
 
-function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: Step): boolean {
+function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: TraceStep): boolean {
   const node = levelsOf(step).find((level) => level.frame === frame)?.node;
   const isBetween = node !== undefined && node.pos >= (moved[0]?.end ?? Infinity) && node.end <= statements[0].pos;
   return isBetween && !moved.some((each) => isInside(node, each));
 }
 
-export function hasEffect(state: ScopeState, step: Step): boolean {
+export function hasEffect(state: ScopeState, step: TraceStep): boolean {
   return isQuery(step) ? step.action !== 'read' : isObservable(state, step);
 }
 
 /** Whether the work that a call starts awaits something before it publishes. */
-function pausesFirst({ steps }: ScopeState, step: PublishStep, work: Detached, parts: ReadonlySet<Step>): boolean {
+function pausesFirst({ steps }: ScopeState, step: PublishStep, work: Detached, parts: ReadonlySet<TraceStep>): boolean {
   return stepsUnder(steps, work).some(
     (pause) =>
       pause.kind === 'await' &&

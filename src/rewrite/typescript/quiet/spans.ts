@@ -1,22 +1,19 @@
-/** Chooses the spans of a handler's quiet scopes. A span begins as late as its protection allows. */
+/** Chooses the span of one quiet scope. It begins as late as its protection allows. */
 import { transactionsOf, type Finding, type TransactionSite, type Write } from '../../../core/finding.js';
-import { groupBy } from '../../../core/group.js';
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
-import type { HandlerFindings } from '../../engine/codemod.js';
 import { Refusal } from '../../../editing/refusal.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
-import { checkMovable } from '../captured/wrap.js';
-import { checkDatabase } from '../rules/service-rules.js';
-import type { Code } from '../trace/code.js';
-import { anchorsOf, covers, findPassingOf } from '../trace/span.js';
-import { isPublish, levelsOf, rangeOf, type PublishStep, type Step } from '../trace/trace.js';
+import { checkDatabase } from '../shared/rules/service-rules.js';
+import type { Code } from '../shared/trace/code.js';
+import { anchorsOf, covers, findPassingOf } from '../shared/trace/span.js';
+import { rangeOf, type PublishStep } from '../shared/trace/trace.js';
 import { createDrafter, type Draft, type DraftScope } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
-import { precedes, runsWith } from './order.js';
 import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
@@ -34,34 +31,12 @@ export interface Part {
 }
 
 /** Spans that begin at an earlier write than these are tried only as a whole. */
-const MAX_STARTS = 4;
-
-/** Returns one scope if all is quiet from the first write on, and else one for each write that is followed by publishes. */
-export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
-  const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
-  const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
-  const whole =
-    groups.length > 1 && findings.every((each) => nearestWrite(each) >= 0)
-      ? tryWhole(code, fn, findings, createDrafter(code, fn))
-      : null;
-  if (whole !== null) return [whole];
-  const parts: Part[] = [];
-  for (const group of groups) {
-    let part = choosePart(code, fn, group);
-    for (let other; part !== null && (other = parts.find((each) => part !== null && overlap(each, part)));) {
-      parts.splice(parts.indexOf(other), 1);
-      part = choosePart(code, fn, [...other.findings, ...part.findings]);
-    }
-    if (part === null) return null;
-    parts.push(part);
-  }
-  return parts.flatMap((part) => splitAtGap(code, fn, part) ?? part);
-}
+export const MAX_STARTS = 4;
 
 /** How much of the handler's writes a scope holds. */
 type Held = 'all' | 'later-ones' | 'none';
 
-function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
+export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
   const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
     if (held === 'all') return protection;
     return held === 'later-ones' && hasLastWrite && protection !== 'gap' ? 'last-write' : 'gap';
@@ -72,77 +47,15 @@ function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: s
   return { findings, draft, protection, protections, gaps: explainGaps(draft, gaps), obstacle };
 }
 
-/**
- * Behind a gap, a message gains nothing from a scope around the write. Returns a scope for the write with the publishes before
- * the gap, and one around each later publish alone. Null if the part is better left whole.
- */
-function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] | null {
-  if (part.protection !== 'gap' || isAboutTransaction(part) || !isOnOneDatabase(part.draft)) return null;
-  const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
-  const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
-  const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));
-  const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
-  const protectedCount = part.protections.size - withGap.length;
-  const gained = (head?.protections.size ?? 0) - protectedCount;
-  // Where a run can skip the call in the way, the whole scope protects that run.
-  const protectsSomeRuns =
-    part.draft.commits.writes.length > 0 && !withGap.every((each) => hasGapInEveryRun(part.draft, each));
-  if (gained < 0 || (gained === 0 && protectsSomeRuns)) return null;
-  const parts = head === null ? [] : [head];
-  for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
-    const draft = createDrafter(code, fn)(withWrites(findings, () => false));
-    if (draft === null || !canStandAlone(draft)) return null;
-    const alone = { ...toPart(findings, draft, 'none', part.obstacle), gaps: part.gaps };
-    if (parts.some((each) => overlap(each, alone))) return null;
-    parts.push(alone);
-  }
-  return parts;
-}
-
-function hasGapInEveryRun({ state: { steps }, commits }: Draft, { send, gaps }: MessageCoverage): boolean {
-  const mayBeMended = (gap: Step): boolean =>
-    commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
-  return gaps.some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && mayBeMended(step)));
-}
-
-function isAboutTransaction({ findings, draft }: Part): boolean {
-  const isPending = findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
-  return isPending || draft.sends.some(({ isInTransaction, isPhantom }) => isInTransaction || isPhantom);
-}
-
-/** Returns how many of the first publishes may be free of a gap. An obstacle can lie behind any of them. */
-function countCandidates(fn: FunctionNode, part: Part, publishes: readonly HandlerFindings[]): number {
-  if (part.obstacle !== null) return Math.min(publishes.length - 1, MAX_STARTS);
-  const withGap = [...part.protections].filter(([, protection]) => protection === 'gap');
-  const firstGap = Math.min(...withGap.map(([step]) => levelsOf(step).at(-1)?.node.end ?? 0));
-  return publishes.filter(([first]) => endOf(fn, first) < firstGap).length;
-}
-
-/** Returns the scope of as many of these publishes as have no gap. */
-function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly HandlerFindings[]): Part | null {
-  for (let count = publishes.length; count > 0; count -= 1) {
-    const [findings] = toList(publishes.slice(0, count).flat());
-    const head = findings === undefined ? null : choosePart(code, fn, findings);
-    if (head !== null && head.protection !== 'gap') return head;
-  }
-  return null;
-}
-
-function canStandAlone({ span, state, commits }: Draft): boolean {
-  const verdict = new Verdict({});
-  if ('list' in span) checkMovable(span, verdict);
-  return verdict.reasons.length === 0 && commits.stuck.length === 0 && state.steps.some(isPublish);
-}
-
-function toList([first, ...rest]: readonly Finding[]): readonly HandlerFindings[] {
+export function toList([first, ...rest]: readonly Finding[]): readonly HandlerFindings[] {
   return first === undefined ? [] : [[first, ...rest]];
 }
 
-function overlap({ draft: { span: one } }: Part, { draft: { span: other } }: Part): boolean {
+export function overlap({ draft: { span: one } }: Part, { draft: { span: other } }: Part): boolean {
   return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
 }
 
-function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings, draftScope: DraftScope): Part | null {
+export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings, draftScope: DraftScope): Part | null {
   const { draft } = tryFrom(code, fn, findings, -1, draftScope);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
@@ -150,13 +63,13 @@ function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings, draft
 }
 
 /** An earlier write on another pool is no matter for a scope that begins after it. */
-function isOnOneDatabase({ state }: Draft): boolean {
+export function isOnOneDatabase({ state }: Draft): boolean {
   const verdict = new Verdict(state.code.context.answers);
   checkDatabase({ ...state, verdict });
   return verdict.reasons.length + verdict.questions.length === 0;
 }
 
-function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
   const starts = startsOf(code, fn, findings);
   const draftScope = createDrafter(code, fn);
   const whole = starts.length > 1 ? tryWhole(code, fn, findings, draftScope) : null;
@@ -215,7 +128,7 @@ function tryFrom(
   }
 }
 
-function withWrites(
+export function withWrites(
   [first, ...rest]: HandlerFindings,
   test: (write: Write, finding: Finding) => boolean,
 ): HandlerFindings {
@@ -228,7 +141,7 @@ function withWrites(
 }
 
 /** Returns where the writes before some publishes begin in the handler, last first. */
-function startsOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): readonly number[] {
+export function startsOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): readonly number[] {
   const starts = findings.flatMap((finding) =>
     finding.writes.filter((write) => isEarlier(code, fn, write, finding)).map((write) => startOf(fn, write, finding)),
   );
@@ -260,6 +173,6 @@ function placesOf(fn: FunctionNode, write: Write, finding: Finding): readonly ts
   return anchors.map((anchor) => findPassingOf(fn, anchor, anchors));
 }
 
-function endOf(fn: FunctionNode, finding: Finding): number {
+export function endOf(fn: FunctionNode, finding: Finding): number {
   return anchorsOf(fn, [{ ...finding, writes: [] }])[0]?.end ?? fn.end;
 }

@@ -2,13 +2,13 @@
 import type { ts } from '../../../core/typescript.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
-import { checkResult } from '../captured/result-rules.js';
-import { ScopeEdits, type ScopeState } from '../captured/scope-edits.js';
-import { checkCallback } from '../captured/send-callbacks.js';
-import { flowOfSend } from '../captured/send-extent.js';
-import { Code } from '../trace/code.js';
-import { isPublish } from '../trace/trace.js';
-import { Tracer } from '../trace/tracer.js';
+import { checkResult } from '../shared/capture/result-rules.js';
+import { checkCallback } from '../shared/capture/send-callbacks.js';
+import { flowOfSend } from '../shared/capture/send-extent.js';
+import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
+import { Code } from '../shared/trace/code.js';
+import { isPublish } from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
 
 /** Returns what is in the way, and what the owner is told. */
 export function checkStandIns(findings: HandlerFindings, context: CodemodContext): Verdict {

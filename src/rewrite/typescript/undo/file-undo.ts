@@ -1,14 +1,14 @@
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
-import { routeEntries } from '../explicit/routes.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { mergeDeletions } from '../../../editing/deletions.js';
 import { linesAround, parse } from '../../../editing/edits.js';
 import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../engine/hunks.js';
+import { changedSince } from '../../engine/undo-records.js';
+import { routeEntries } from '../shared/edits/route-table.js';
+import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
 import { addedImports, importLines, linesOf, undoImports, type Versions } from './imports.js';
 import { namesAround, nodeAtLine, ownersOfLines, placeOf } from './places.js';
-import { changedSince } from '../../engine/undo-records.js';
-import { findDecoratorOptions } from '../trace/scope-decorator.js';
 
 /** A hunk that takes a part of a rewrite back, and where it is. */
 export interface Part {

@@ -2,18 +2,18 @@ import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
-import type { Workspace } from '../../../workspace/workspace.js';
-import { Code } from '../trace/code.js';
-import { fileOf, levelsOf, rangeOf, type Step } from '../trace/trace.js';
-import { Tracer } from '../trace/tracer.js';
-import { Verdict } from '../../engine/verdict.js';
 import { findCall, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
 import { projectOf } from '../../../editing/project.js';
-import { placeOf } from './places.js';
-import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
+import type { Workspace } from '../../../workspace/workspace.js';
 import type { CodemodContext } from '../../engine/codemod.js';
 import { contextFor } from '../../engine/context.js';
-import { findDecoratorOptions } from '../trace/scope-decorator.js';
+import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
+import { Verdict } from '../../engine/verdict.js';
+import { Code } from '../shared/trace/code.js';
+import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { fileOf, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
+import { placeOf } from './places.js';
 
 /** Returns the functions, as `placeOf` names them, that run in a scope other than those that `isUndone` picks. */
 export function placesInScopes(
@@ -80,7 +80,7 @@ export function findScopes(workspace: Workspace): readonly ts.Node[] {
 }
 
 /** Returns the steps of a scope's work. */
-export function traceScope(callback: FunctionNode, code: Code): readonly Step[] {
+export function traceScope(callback: FunctionNode, code: Code): readonly TraceStep[] {
   const { body } = callback;
   if (body === undefined) return [];
   const { analysis, answers } = code.context;

@@ -1,11 +1,11 @@
 import { ts } from '../../../core/typescript.js';
-import type { Change } from '../../../workspace/sink.js';
-import type { Workspace } from '../../../workspace/workspace.js';
 import { enclosingClass, functionLabel, isFunctionNode, lineOf, unwrap, walk } from '../../../editing/ast.js';
 import { parse } from '../../../editing/edits.js';
 import { projectOf } from '../../../editing/project.js';
-import { routeTypes } from '../explicit/routes.js';
 import { moduleNames } from '../../../editing/scope.js';
+import type { Change } from '../../../workspace/sink.js';
+import type { Workspace } from '../../../workspace/workspace.js';
+import { routeTypes } from '../shared/edits/route-table.js';
 
 /**
  * What the rest of the project still uses of what an undo takes away: an import, an injected property, a parameter, a route.

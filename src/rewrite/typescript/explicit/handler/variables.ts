@@ -2,7 +2,7 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
-import { describe } from '../../trace/trace.js';
+import { describe } from '../../shared/trace/trace.js';
 import type { Region } from './region.js';
 
 /** Returns the variables of the region that are used behind it. Refuses one that cannot be a constant that the callback returns. */

@@ -1,12 +1,12 @@
 import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames } from '../../../../editing/ast.js';
-import { refuse } from '../../../engine/refusal.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
-import { parameterDecorator, findStrippedClass } from '../../rules/stripped-id.js';
-import { describe } from '../../trace/trace.js';
-import { withDerived } from './acknowledgements.js';
 import { identifiersIn } from '../../../../editing/scope.js';
+import { refuse } from '../../../engine/refusal.js';
+import { parameterDecorator, findStrippedClass } from '../../shared/subscriber-rules/stripped-id.js';
+import { describe } from '../../shared/trace/trace.js';
+import { withDerived } from './acknowledgements.js';
+import type { Delivery, SubscriberCode } from './subscriber.js';
 
 /** Name of the parameter that holds the whole message. Guards: it is an object that still has its `eventId`. */
 function payloadName({ name, fn, body, context }: SubscriberCode, decorator: string): string {

@@ -1,19 +1,19 @@
+import type { Subscriber } from '../../../../core/finding.js';
 import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
-import type { Subscriber } from '../../../../core/finding.js';
-import { callsOf, type LocatedCall } from '../calls.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
 import { EditSet } from '../../../../editing/edits.js';
-import { findMessageType } from '../../trace/message-type.js';
-import { refuse } from '../../../engine/refusal.js';
-import { Code } from '../../trace/code.js';
-import { findVaryingPart } from '../../captured/inbox/subscriptions.js';
+import { outboxLanguage } from '../../../../scaffold/common/language.js';
+import { hasTableCode, missingTableCode } from '../../../../scaffold/node/table-code.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
 import { consumerOf } from '../../../engine/consumer.js';
+import { refuse } from '../../../engine/refusal.js';
+import { findVaryingPart } from '../../shared/subscriber-rules/varying-names.js';
+import { Code } from '../../shared/trace/code.js';
+import { findMessageType } from '../../shared/trace/message-type.js';
+import { findDecoratorOptions } from '../../shared/trace/scope-decorator.js';
+import { callsOf, type LocatedCall } from '../calls.js';
 import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';
-import { hasTableCode, missingTableCode } from '../../../../scaffold/node/table-code.js';
-import { outboxLanguage } from '../../../../scaffold/common/language.js';
-import { findDecoratorOptions } from '../../trace/scope-decorator.js';
 
 /** A subscriber as the codemods see it, after the guards that all of them share. */
 export interface SubscriberCode extends EditedFunction {

@@ -1,9 +1,9 @@
-import { ts } from '../../../../core/typescript.js';
 import type { Analysis } from '../../../../analysis/analysis.js';
 import type { Subscriber } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findCall, findFunction, findIn } from '../../../../editing/ast.js';
+import { describe } from '../../shared/trace/trace.js';
 import { mentionsHandle, usesDatabase } from '../calls.js';
-import { describe } from '../../trace/trace.js';
 
 /** A database call behind the inbox check that does not get the check's manager; null: all of them do, or an ambient transaction holds them. */
 export function unjoinedCall(analysis: Analysis, subscriber: Subscriber): string | null {

@@ -2,10 +2,10 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside, unwrap, walk } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
-import type { Code } from '../../trace/code.js';
-import { methodOf } from '../../trace/external-calls.js';
-import { calleeFunctions } from '../../trace/origins.js';
-import { findChain } from '../../trace/queries.js';
+import type { Code } from '../../shared/trace/code.js';
+import { methodOf } from '../../shared/trace/external-calls.js';
+import { calleeFunctions } from '../../shared/trace/origins.js';
+import { findChain } from '../../shared/trace/queries.js';
 
 export interface Change {
   readonly node: ts.Node;

@@ -1,9 +1,9 @@
 import { ts } from '../../../../core/typescript.js';
-import { refuse } from '../../../engine/refusal.js';
 import { findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../../editing/scope.js';
+import { refuse } from '../../../engine/refusal.js';
+import { describe } from '../../shared/trace/trace.js';
 import type { PublishSite } from './publish.js';
-import { describe } from '../../trace/trace.js';
 
 /** Guards: a destination that the code does not tell is the same for every call, a setting say. For one that comes with the call, nobody could write down a route. */
 export function guardOneDestination(fn: FunctionNode, { finding, call, message }: PublishSite): void {

@@ -1,13 +1,13 @@
-import { asWritten, guardOnlyPassedOn, guardPlainPublisher, publishersOf } from './publishers.js';
-import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
 import { findIn, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable, identifiersIn, referencedNames } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { findVariable, identifiersIn, referencedNames } from '../../../../editing/scope.js';
+import { isLogging } from '../../shared/trace/external-calls.js';
+import { describe } from '../../shared/trace/trace.js';
+import { asWritten, guardOnlyPassedOn, guardPlainPublisher, publishersOf } from './publishers.js';
 import { guardNotWithheld } from './withheld.js';
-import { isLogging } from '../../trace/external-calls.js';
-import { describe } from '../../trace/trace.js';
 
 /**
  * Guards: on the way from the handler down to the publish, every function passes the message on, always and as it is. One that picks

@@ -1,18 +1,18 @@
 /** The explicit form's edits that have a successful legacy send noted on its outbox row, for the cut-over. */
 import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
-import { canImportOutbox } from '../../../../workspace/libraries.js';
 import { findCall, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
 import { projectOf } from '../../../../editing/project.js';
 import { takenNames } from '../../../../editing/scope.js';
-import type { PublishSite } from './publish.js';
-import { isJavaScript } from '../../../engine/languages.js';
-import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../captured/send-notes.js';
-import { generatedSpecifier } from '../../trace/generated-imports.js';
-import { importedFile } from '../../../../scaffold/node/table-code.js';
 import { supports } from '../../../../scaffold/api-level.js';
+import { importedFile } from '../../../../scaffold/node/table-code.js';
+import { canImportOutbox } from '../../../../workspace/libraries.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { isJavaScript } from '../../../engine/languages.js';
+import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../shared/edits/send-notes.js';
+import { generatedSpecifier } from '../../shared/trace/generated-imports.js';
+import type { PublishSite } from './publish.js';
 
 export interface SendNote {
   /** The entity manager's property that holds its data source. Null: the send is not noted. */

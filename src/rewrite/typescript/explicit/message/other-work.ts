@@ -1,7 +1,5 @@
-import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
-import { guarded, refuse } from '../../../engine/refusal.js';
+import { ts } from '../../../../core/typescript.js';
 import {
   enclosingFunction,
   findFunction,
@@ -13,9 +11,11 @@ import {
 } from '../../../../editing/ast.js';
 import type { Declared } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { guarded, refuse } from '../../../engine/refusal.js';
+import { isLogging } from '../../shared/trace/external-calls.js';
+import { describe } from '../../shared/trace/trace.js';
 import { guardPlainPublisher, isEncoding, publishersOf } from './publishers.js';
-import { isLogging } from '../../trace/external-calls.js';
-import { describe } from '../../trace/trace.js';
 
 interface Search {
   readonly context: CodemodContext;

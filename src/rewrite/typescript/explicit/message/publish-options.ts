@@ -1,14 +1,14 @@
-import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, lineOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { assignedNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { assignedNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { Code } from '../../trace/code.js';
-import { methodOf } from '../../trace/external-calls.js';
-import { calleeFunctions } from '../../trace/origins.js';
-import { describe, fileOf, rangeOf } from '../../trace/trace.js';
+import { Code } from '../../shared/trace/code.js';
+import { methodOf } from '../../shared/trace/external-calls.js';
+import { calleeFunctions } from '../../shared/trace/origins.js';
+import { describe, fileOf, rangeOf } from '../../shared/trace/trace.js';
 import { asWritten, publishersOf } from './publishers.js';
 
 type Options = Readonly<Record<string, string>>;

@@ -1,17 +1,17 @@
-import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
 import { isInside, findCall, findNode, lineOf, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { Code } from '../../shared/trace/code.js';
+import { isLogging } from '../../shared/trace/external-calls.js';
+import { describe } from '../../shared/trace/trace.js';
+import { isLogStatement } from '../statements.js';
 import { guardMessageFlow } from './message-flow.js';
 import { readMessage, type Message } from './message.js';
 import { publishOptions } from './publish-options.js';
-import { refuse } from '../../../engine/refusal.js';
 import { guardWire } from './wire.js';
-import { isLogging } from '../../trace/external-calls.js';
-import { describe } from '../../trace/trace.js';
-import { Code } from '../../trace/code.js';
-import { isLogStatement } from '../statements.js';
 
 /** A publish in the handler, as a statement of its own. */
 export interface PublishSite {

@@ -1,9 +1,7 @@
 /** Functions of the project between a handler and its publish. The relay goes past them, so they may do nothing that it would have to do as well. */
-import { ts } from '../../../../core/typescript.js';
 import type { Finding } from '../../../../core/finding.js';
 import type { Span } from '../../../../core/place.js';
-import type { CodemodContext } from '../../../engine/codemod.js';
-import { refuse } from '../../../engine/refusal.js';
+import { ts } from '../../../../core/typescript.js';
 import {
   decoratorNames,
   findCall,
@@ -17,8 +15,10 @@ import {
 } from '../../../../editing/ast.js';
 import { findOverride } from '../../../../editing/overrides.js';
 import { bindingNames, findVariable, isReference, referencedNames } from '../../../../editing/scope.js';
-import { isLogging } from '../../trace/external-calls.js';
-import { describe } from '../../trace/trace.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { isLogging } from '../../shared/trace/external-calls.js';
+import { describe } from '../../shared/trace/trace.js';
 
 /** A function on the way to the publish, and its call that leads on. */
 export interface Publisher {

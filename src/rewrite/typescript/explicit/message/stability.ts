@@ -5,17 +5,17 @@ import { projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { Code } from '../../trace/code.js';
-import { describe, fileOf } from '../../trace/trace.js';
-import { useOf } from '../../trace/uses.js';
+import { Code } from '../../shared/trace/code.js';
+import { isLogging } from '../../shared/trace/external-calls.js';
+import { findChain } from '../../shared/trace/queries.js';
+import { describe, fileOf } from '../../shared/trace/trace.js';
+import { useOf } from '../../shared/trace/uses.js';
+import { callsOf } from '../calls.js';
+import { fieldOf } from '../transaction/members.js';
 import { changesIn, heldBy, pathOf, startsWith, type Change } from './changes.js';
+import { fieldsOfValue, nameOf } from './fields.js';
 import type { PublishSite } from './publish.js';
 import { publishersOf } from './publishers.js';
-import { isLogging } from '../../trace/external-calls.js';
-import { findChain } from '../../trace/queries.js';
-import { callsOf } from '../calls.js';
-import { fieldsOfValue, nameOf } from './fields.js';
-import { fieldOf } from '../transaction/members.js';
 
 function findChangeOfMessage({ message }: PublishSite, changes: readonly Change[]): Change | undefined {
   const held = heldBy(message.node);

@@ -1,11 +1,11 @@
 import type { Finding } from '../../../../core/finding.js';
+import { projectOf } from '../../../../editing/project.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { describe } from '../../shared/trace/trace.js';
+import { nameOf } from './fields.js';
 import { guardConnectionOptions } from './golevelup-options.js';
 import type { Message } from './message.js';
-import { projectOf } from '../../../../editing/project.js';
-import { refuse } from '../../../engine/refusal.js';
-import { describe } from '../../trace/trace.js';
-import { nameOf } from './fields.js';
 
 /** Guards: the client puts the whole copy on the wire, its `eventId` included, and the relay can send the same. */
 export function guardWire({ publish }: Finding, message: Message, context: CodemodContext): void {

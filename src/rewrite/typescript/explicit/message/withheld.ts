@@ -1,8 +1,8 @@
-import { bindingNames, referencedNames } from '../../../../editing/scope.js';
 import { ts } from '../../../../core/typescript.js';
-import { refuse } from '../../../engine/refusal.js';
 import { functionLabel, walk, type FunctionNode } from '../../../../editing/ast.js';
-import { describe } from '../../trace/trace.js';
+import { bindingNames, referencedNames } from '../../../../editing/scope.js';
+import { refuse } from '../../../engine/refusal.js';
+import { describe } from '../../shared/trace/trace.js';
 
 const CHOICES = new Set([
   ts.SyntaxKind.AmpersandAmpersandToken,

@@ -2,7 +2,7 @@ import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';
 import { refuse } from '../../../engine/refusal.js';
-import { describe, isQuery, type Step } from '../../trace/trace.js';
+import { describe, isQuery, type TraceStep } from '../../shared/trace/trace.js';
 import type { CallbackTransaction } from '../statements.js';
 import { ambientHost, isHost, isSameHost } from './ambient-host.js';
 import { fieldOf } from './members.js';
@@ -12,7 +12,7 @@ import { findAmbientManager, type EditedFunction } from './owner.js';
 export function ambientManager(
   code: EditedFunction,
   { call, body }: CallbackTransaction,
-  steps: readonly Step[],
+  steps: readonly TraceStep[],
 ): string {
   const { file, context } = code;
   const callee = unwrap(call.expression);

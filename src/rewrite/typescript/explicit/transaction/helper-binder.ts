@@ -3,7 +3,7 @@ import { unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
 import { indentAt } from '../../../../editing/style.js';
-import { fileOf } from '../../trace/trace.js';
+import { fileOf } from '../../shared/trace/trace.js';
 import type { Binder } from './bind.js';
 
 /** Binds calls in a function that takes an optional manager: a variable at its top, which `finish` declares, holds the right repository. */

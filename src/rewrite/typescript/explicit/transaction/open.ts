@@ -1,14 +1,14 @@
+import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
-import { findVariable, freeName, takenNames } from '../../../../editing/scope.js';
 import { unwrap } from '../../../../editing/ast.js';
+import { findVariable, freeName, takenNames } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
-import { rootOf } from '../../rules/client-rules.js';
-import { Code } from '../../trace/code.js';
-import { describe, rangeOf, type QueryStep } from '../../trace/trace.js';
+import { rootOf } from '../../shared/rules/client-rules.js';
+import { Code } from '../../shared/trace/code.js';
+import { describe, rangeOf, type QueryStep } from '../../shared/trace/trace.js';
 import { enlist, type Binder } from './bind.js';
 import { HandDown } from './hand-down.js';
 import { findOwner, type EditedFunction } from './owner.js';
-import { isWithin } from '../../../../core/place.js';
 
 /** How a transaction is opened, and what `store` or the inbox gets in it. */
 export interface Opened {

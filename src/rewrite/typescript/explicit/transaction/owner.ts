@@ -4,14 +4,14 @@ import type { EditSet } from '../../../../editing/edits.js';
 import { isTestFile } from '../../../../editing/project.js';
 import { findVariable, moduleNames } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
-import { findOrmRewriter } from '../../stacks/orms.js';
-import { Code } from '../../trace/code.js';
-import { findPools } from '../../trace/pools.js';
+import { findOrmRewriter } from '../../shared/stacks/orms.js';
+import { Code } from '../../shared/trace/code.js';
+import { findPools } from '../../shared/trace/pools.js';
+import { resolveTopLevel } from '../../shared/trace/top-level.js';
 import { callsOf, usesDatabase, type LocatedCall } from '../calls.js';
 import type { Subject } from '../judge.js';
 import { guardDecorated, injectMember, type Owner } from './injection.js';
 import { fieldsOf } from './members.js';
-import { resolveTopLevel } from '../../trace/top-level.js';
 
 /** A handler or subscriber, with the edits of its rewrite. */
 export interface EditedFunction extends Subject {

@@ -1,0 +1,233 @@
+import { isStorable, type Finding, type Subscriber } from '../../../core/finding.js';
+import { note } from '../../../core/note.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import { isSameSpan } from '../../../core/place.js';
+import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import { consumerOf } from '../../engine/consumer.js';
+import {
+  PHP_IDEMPOTENT,
+  PHP_RECORD_AFTER,
+  mailQuestion,
+  phpEffectText,
+  sharedMethodQuestion,
+} from '../../engine/questions/subscribers.js';
+import { rewriteClientCalls } from '../shared/capture/client-edits.js';
+import { blocked, isBlocked, readFunction, toResult, DEPLOY_FIRST } from '../shared/capture/scope.js';
+import { Injector } from '../shared/edits/injection.js';
+import { findFlushAfterInbox } from '../shared/rules/late-flushes.js';
+import { checkEventId } from '../shared/rules/messages.js';
+import { answerTo, ask, describeSubject, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
+import { checkGeneratedCode } from '../shared/rules/service.js';
+import { planCaptures, wrapRegion } from '../shared/source/closure.js';
+import { Imports } from '../shared/source/imports.js';
+import { indentAt, insert, quote, startsLine, withComments } from '../shared/source/layout.js';
+import { bodyOf, describe, nameOf, parametersOf, spanOf, type Located } from '../shared/source/nodes.js';
+import { classAround, declaredClass, traitsOf } from '../shared/source/project.js';
+import { referenceTakers } from '../shared/source/references.js';
+import { toRegion } from '../shared/source/region.js';
+import { messageClass } from '../shared/trace/message-class.js';
+import { hasTransactionMiddleware } from '../shared/trace/routing.js';
+import { isWrite, levelsOf, type TraceStep } from '../shared/trace/steps.js';
+import { traceRegion } from '../shared/trace/traces.js';
+import { checkScope, READ_COMMITTED_ARGUMENT, renderScope } from '../shared/transaction-rules/scope-checks.js';
+
+const ONCE = note(
+  'task',
+  "The work and its inbox record now commit together, and a duplicate skips the work. An error in the work rolls all of its writes back. Run the inbox's migration before the workers restart.",
+);
+const ALSO_STORED = 'What the handler publishes is stored in the same transaction, and sent after the commit.';
+
+const SNIPPET = `// Inject the generated Inbox.
+$this->inbox->handleOnce($message, 'service.name', function () use ($message): void {
+    // The work, with its flush.
+});`;
+
+/** The longest name that the inbox's key takes. */
+const CONSUMER_LENGTH = 190;
+
+/** Moves the body of a message handler into `handleOnce`. */
+export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResult {
+  const { code, verdict } = plan;
+  const handler = readFunction(plan, subscriber.span);
+  if (handler === null) return blocked(plan, SNIPPET);
+  if (code.context.idempotent !== null) return markIdempotent(plan, handler, code.context.idempotent);
+  const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
+  const steps = region === null ? [] : traceRegion(code, region);
+  const writes = subscriber.writes || steps.some(isWrite);
+  const publishes = steps.some(({ kind }) => kind === 'publish');
+  const isJoined = isUnderMiddleware(plan, handler);
+  const lateFlush = isJoined ? null : findFlushAfterInbox(plan, steps);
+  const isAsked = !writes && (lateFlush === null || answerTo(plan, 'effect') === 'idempotent');
+  if (isAsked && askAboutEffect(plan, region !== null && !publishes) === 'idempotent')
+    return isBlocked(plan) ? blocked(plan, SNIPPET) : markIdempotent(plan, handler, 'a second delivery does no harm');
+  if (lateFlush !== null) verdict.refuse('transaction-handed-in', lateFlush);
+  const message = checkSignature(plan, handler, subscriber);
+  if (region === null || message === null) return blocked(plan, SNIPPET);
+
+  checkMails(plan, steps);
+  const findings = findingsIn(plan, handler, steps);
+  const legacy = findings.filter(({ stage }) => stage === 'legacy');
+  const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isJoined, isSubscriber: true };
+  const scope = checkScope(scopePlan, unpairedMessages(scopePlan, findings));
+  const injector = new Injector(plan, handler);
+  const imports = new Imports(handler.file, handler.node.start);
+  const inbox = {
+    open: `${injector.use('Inbox')}->handleOnce(${message}, ${quote(consumerName(plan, subscriber))}, `,
+    close: `${scope.isReadCommitted ? READ_COMMITTED_ARGUMENT : ''})`,
+  };
+  const outbox = scope.messages.length === 0 ? null : renderScope(scope, injector, imports);
+  const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
+  const edits = [
+    ...rewriteClientCalls(plan, scope.clientCalls, { name: classAround(handler)?.name, injector, imports }),
+    ...injector.edits(imports),
+    ...wrapRegion(region, captures, outbox === null ? [inbox] : [inbox, outbox.wrapper]),
+    ...(outbox?.edits ?? []),
+  ];
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox', scope.isReadCommitted);
+  if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox', scope.isReadCommitted);
+  if (isBlocked(plan)) return blocked(plan, SNIPPET);
+  return toResult(
+    plan,
+    [...imports.edits(), ...edits],
+    [scope],
+    outbox === null ? [ONCE] : [ONCE, ALSO_STORED, DEPLOY_FIRST],
+  );
+}
+
+function askAboutEffect(plan: Plan, canRecord: boolean): string {
+  return ask(plan, ['effect'], {
+    text: phpEffectText(plan.subject.name),
+    choices: canRecord ? [PHP_RECORD_AFTER, PHP_IDEMPOTENT] : [PHP_IDEMPOTENT],
+  });
+}
+
+/** A queued mail waits for the commit and is not stored. Today a redelivery repeats it. */
+function checkMails(plan: Plan, steps: readonly TraceStep[]): void {
+  const mail = steps.find(({ kind }) => kind === 'mail');
+  if (mail !== undefined) ask(plan, ['mail'], mailQuestion(describe(mail)));
+}
+
+/** Returns the variable that holds the message. */
+function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): string | null {
+  const { code, verdict } = plan;
+  const { file, node } = handler;
+  const [parameter, ...more] = parametersOf(node);
+  const owner = classAround(handler);
+  const who = describeSubject(plan);
+  const isBatch =
+    more.some((each) => declaredClass({ file, node: each })?.endsWith('\\Acknowledger')) ||
+    (owner !== null && traitsOf(owner).some((name) => name.endsWith('\\BatchHandlerTrait')));
+  if (isBatch)
+    verdict.refuse(
+      'acknowledge-in-span',
+      `${who} handles messages in batches. Call 'handleOnce' for each job in 'process', by hand.`,
+    );
+  if (subscriber.bus !== 'messenger')
+    verdict.refuse(
+      'no-codemod',
+      `${who} gets its messages from '${subscriber.bus}'. Call 'handleOnce' by hand with the decoded event, and acknowledge after it.`,
+    );
+  const type = sourceOf(file, fieldOf(node, 'return_type'));
+  if (type !== '' && !/^(?:void|mixed|\?.*)$|\bnull\b/i.test(type))
+    verdict.refuse(
+      'subscriber-result-used',
+      `${who} has to return '${type}', and a duplicate has no result. Make the type nullable.`,
+    );
+  if (parameter?.type !== 'simple_parameter' || bodyOf(node).length === 0) {
+    verdict.refuse('subscriber-shape', `${who} has no body, or no parameter for its message.`);
+    return null;
+  }
+  const message = declaredClass({ file, node: parameter });
+  if (message !== null) checkEventId(plan, message);
+  if (owner !== null && code.project.descendants(owner.name).length > Number(isAbstract(owner)))
+    ask(plan, ['subscriptions'], sharedMethodQuestion(who));
+  return nameOf(file, parameter);
+}
+
+function isAbstract({ node }: Located): boolean {
+  return node.type === 'trait_declaration' || node.children.some(({ type }) => type === 'abstract_modifier');
+}
+
+function consumerName(plan: Plan, subscriber: Subscriber): string {
+  const name = consumerOf(subscriber, plan.code.context)?.replace(/\.__invoke$/, '') ?? '';
+  if (name === '' || name.length > CONSUMER_LENGTH)
+    plan.verdict.refuse(
+      'subscriber-shape',
+      `${describeSubject(plan)} has no name of up to ${CONSUMER_LENGTH} characters that tells it from other handlers. Rename its class.`,
+    );
+  return name;
+}
+
+/** Whether each bus that may bring the handler a message runs it in `doctrine_transaction`. */
+function isUnderMiddleware({ code }: Plan, handler: Located): boolean {
+  const { buses } = code.settings.messenger;
+  const named = [...handler.file.text.matchAll(/AsMessageHandler\s*\([^)]*\bbus:\s*['"]([^'"]+)/g)].map(
+    ([, name = '']) => name,
+  );
+  const senders = code.context.analysis.result.findings.flatMap(({ publish }) => {
+    const type = declaredClass({ file: handler.file, node: parametersOf(handler.node)[0] ?? handler.node });
+    return publish.messageClasses?.includes(type ?? '') === true ? (publish.route.client ?? [...buses.keys()]) : [];
+  });
+  const candidates = [named, senders, [...buses.keys()]].find((each) => each.length > 0) ?? [];
+  return candidates.length > 0 && candidates.every((bus) => hasTransactionMiddleware(code, bus));
+}
+
+/** The dual writes of the handler, and of the functions that it runs. */
+function findingsIn({ code }: Plan, handler: Located, steps: readonly TraceStep[]): readonly Finding[] {
+  const levels = steps.filter(({ kind }) => kind === 'publish').flatMap(levelsOf);
+  const functions = [handler, ...levels.map(({ frame }) => ({ file: frame.file, node: frame.fn }))];
+  return code.context.analysis.result.findings.filter(
+    (finding) =>
+      isStorable(finding) &&
+      functions.some(({ file, node }) => file.path === finding.handler.file && node.end === finding.handler.span.end),
+  );
+}
+
+/** A publish without a write is no dual write today. Beside the inbox's record it becomes one, so it has to be stored. */
+function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readonly string[] {
+  const isKnown = (step: TraceStep): boolean =>
+    levelsOf(step).some(({ file, node, frame }) => {
+      const isStored = step.transactions.some((each) =>
+        /^(?:dualPublish|storeOnly)$/.test(nameOf(each.file, each.node)),
+      );
+      const span = spanOf({ file, node });
+      return (
+        isStored ||
+        findings.some(
+          ({ publish, handler }) =>
+            frame.fn.end === handler.span.end && isSameSpan(publish.path[0]?.span ?? publish.span, span),
+        )
+      );
+    });
+  return plan.steps
+    .filter((step) => step.kind === 'publish' && !isKnown(step))
+    .flatMap((step) => {
+      const callee = plan.code.resolved(step)?.callee;
+      const isMessenger = callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
+      const type = isMessenger ? messageClass(plan.code, step, 0) : null;
+      if (type !== null && plan.code.project.findClass(type) !== null) return type;
+      plan.verdict.refuse(
+        'publish-on',
+        `${describe(step)} would be lost by a crash after the commit, since the redelivery is skipped. Store it in a 'dualPublish' scope first, by hand.`,
+      );
+      return [];
+    });
+}
+
+/** Adds the comment by which the gates accept a handler without an inbox. */
+function markIdempotent({ verdict }: Plan, { file, node }: Located, reason: string): CodemodResult {
+  // `?>` ends PHP even in a line comment.
+  const comment = `outboxify-idempotent: ${reason.replace(/\s+/g, ' ').replaceAll('*/', '* /').replaceAll('?>', '? >').trim()}`;
+  const [first] = bodyOf(node);
+  const start = first === undefined ? 0 : withComments(file, first).start;
+  const edit =
+    first !== undefined && startsLine(file.text, start)
+      ? insert(file, start, `// ${comment}\n${indentAt(file.text, start)}`)
+      : insert(file, (fieldOf(node, 'body')?.start ?? node.start) + 1, ` /* ${comment} */`);
+  return {
+    kind: 'edits',
+    edits: [edit],
+    followUps: ['The handler still gets every copy of a message.'],
+    answers: verdict.answered,
+  };
+}

@@ -1,0 +1,81 @@
+/** A `postFlush` listener gets a scope, and an attribute that makes it run before the flush commits. */
+import type { Edit } from '../../../core/edit.js';
+import type { Finding } from '../../../core/finding.js';
+import { fieldOf } from '../../../frontends/php/syntax.js';
+import { delayQuestion } from '../../engine/questions/calls.js';
+import { toDeadlockQuestion } from '../../engine/questions/concurrency.js';
+import { WAITS } from '../shared/capture/scope.js';
+import { ask, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
+import { requireGenerated } from '../shared/rules/run-time.js';
+import type { Imports } from '../shared/source/imports.js';
+import { indentAt, insert, startsLine } from '../shared/source/layout.js';
+import { bodyOf, contains, describe, nameOf, type Located } from '../shared/source/nodes.js';
+import { toRegion } from '../shared/source/region.js';
+import { isLockingRead } from '../shared/trace/row-changes.js';
+import { isWrite, rootOf, type TraceStep } from '../shared/trace/steps.js';
+import { surveyOf, traceRegion } from '../shared/trace/traces.js';
+
+export const BEFORE_COMMIT =
+  "The listener now runs before its flush commits, and its messages are stored with the data. It runs ahead of all other 'postFlush' listeners, also those of bundles, and outside a caller's transaction its messages are sent before those run. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
+
+/** Whether the write of a finding is the flush that has just committed. */
+export function isAfterFlush({ writes }: Finding): boolean {
+  return writes.some(
+    ({ receiver, operation, transaction }) => receiver === null && operation === 'postFlush' && transaction === null,
+  );
+}
+
+/** The scope starts after the guards, which every flush passes. Its first step is the flush itself. */
+export function planListenerScope(plan: Plan, handler: Located, findings: readonly Finding[]): ScopePlan | null {
+  const { file, node: fn } = handler;
+  const effects = surveyOf(plan.code, handler).filter(({ kind }) => kind !== 'library' && kind !== 'change');
+  const from = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
+  const region = toRegion(file, fn, bodyOf(fn).slice(from));
+  const steps = region === null ? [] : traceRegion(plan.code, region);
+  if (region === null || steps[0] === undefined) return null;
+  const flush: TraceStep = {
+    ...rootOf(steps[0]),
+    node: fieldOf(fn, 'name') ?? fn,
+    kind: 'flush',
+    index: -1,
+    transactions: [],
+  };
+  const write = steps.find((step) => isWrite(step) || isLockingRead(step));
+  if (write !== undefined) {
+    const cause = `${describe(write)} would lock rows while those of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
+    const { kind, text, choice } = toDeadlockQuestion(cause, false);
+    ask(plan, [kind], { text, choices: [choice] });
+  }
+  askAboutOwnTransactions(plan);
+  const partial = { points: [], deferrals: [], keeps: true };
+  return {
+    ...plan,
+    region,
+    findings,
+    steps: [flush, ...steps],
+    isJoined: false,
+    isSubscriber: false,
+    isInFlush: true,
+    partial,
+  };
+}
+
+/** Any flush fires the listener, so this changes code that the patch does not show. */
+function askAboutOwnTransactions(plan: Plan): void {
+  const { code } = plan;
+  const [file] = ['->wrapInTransaction(', '->beginTransaction(', '->transactional(']
+    .flatMap((call) => code.project.sourcesMentioning(call))
+    .filter(({ path }) => !code.isGenerated(path) && !/migration/i.test(path));
+  if (file !== undefined) ask(plan, ['delay'], delayQuestion(file.path, WAITS));
+}
+
+export function markListener(plan: Plan, { file, node }: Located, imports: Imports): Edit {
+  if (nameOf(file, node) !== 'postFlush')
+    plan.verdict.refuse(
+      'hook',
+      `'${plan.subject.name}' (${file.path}) listens to 'postFlush'. Give the method that name, and run this again.`,
+    );
+  else requireGenerated(plan, 'Doctrine/FlushTransaction.php');
+  const gap = startsLine(file.text, node.start) ? `\n${indentAt(file.text, node.start)}` : ' ';
+  return insert(file, node.start, `#[${imports.nameFor(plan.code.generatedClass('BeforeCommit'))}]${gap}`);
+}

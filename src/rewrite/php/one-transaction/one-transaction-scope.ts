@@ -1,0 +1,143 @@
+import type { Edit } from '../../../core/edit.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { rewriteClientCalls } from '../shared/capture/client-edits.js';
+import {
+  blocked,
+  isBlocked,
+  readFunction,
+  toResult,
+  withProtection,
+  type ScopeMethod,
+  WAITS,
+  renderSnippet,
+  insertCommits,
+  DEPLOY_FIRST,
+} from '../shared/capture/scope.js';
+import { Injector } from '../shared/edits/injection.js';
+import { checkFlushingCallers, findOuterTransactions } from '../shared/rules/callers.js';
+import { checkFlushAfterScope } from '../shared/rules/late-flushes.js';
+import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../shared/rules/own-database.js';
+import { describeSubject, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
+import { hasCurrentScopes, requireGenerated } from '../shared/rules/run-time.js';
+import { checkGeneratedCode } from '../shared/rules/service.js';
+import { closureHead, planCaptures, wrapRegion } from '../shared/source/closure.js';
+import { Imports } from '../shared/source/imports.js';
+import { indentableLines, indentAt, indentUnit, insert, replace, startsLine } from '../shared/source/layout.js';
+import { describe, type Located } from '../shared/source/nodes.js';
+import { classAround } from '../shared/source/project.js';
+import { referenceTakers } from '../shared/source/references.js';
+import { findRegions } from '../shared/trace/regions.js';
+import { checkScope, renderScope, toScopePlan, ALL_OR_NOTHING } from '../shared/transaction-rules/scope-checks.js';
+import { BEFORE_COMMIT, isAfterFlush, markListener, planListenerScope } from './flush-listener.js';
+
+const IN_PARTS =
+  'Each message now commits together with the writes since the last commit, and is sent only after that.';
+const JOINED =
+  'The messages are now stored in the transaction that is already open, and sent after its commit. A failed send is logged, not thrown.';
+
+/** Puts a scope around the writes and publishes of a handler that holds them all in one transaction. */
+export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+  const { code, verdict } = plan;
+  const handler = readFunction(plan, findings[0].handler.span);
+  const plans = handler === null ? null : planRegions(plan, handler, findings);
+  if (handler !== null && plans === null)
+    verdict.refuse(
+      'publish-not-found',
+      `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
+    );
+  if (handler === null || plans === null) return blocked(plan, renderSnippet(findings));
+  const injector = new Injector(plan, handler);
+  const imports = new Imports(handler.file, handler.node.start);
+  const planned = plans.map((each) => {
+    const scope = checkScope(each);
+    const captures = planCaptures(
+      each.region,
+      { takesReference: referenceTakers(code.project), mayReturn: true },
+      verdict,
+    );
+    const { wrapper, edits } = renderScope({ ...scope, method }, injector, imports);
+    if (scope.messages.length === 0 && verdict.reasons.length === 0) requireGenerated(plan, 'Outbox.php');
+    return {
+      scope,
+      edits: [
+        ...wrapRegion(each.region, captures, [wrapper]),
+        ...insertCommits(each.region, each.partial?.points ?? [], injector),
+        ...deferStatements(each, injector),
+        ...edits,
+      ],
+    };
+  });
+  const scopes = planned.map(({ scope }) => scope);
+  const home = { name: classAround(handler)?.name, injector, imports };
+  const edits = [
+    ...injector.edits(imports),
+    ...(findings.some(isAfterFlush) ? [markListener(plan, handler, imports)] : []),
+    ...planned.flatMap((each) => each.edits),
+    ...rewriteClientCalls(
+      plan,
+      scopes.flatMap(({ clientCalls }) => clientCalls),
+      home,
+    ),
+  ];
+  if (verdict.reasons.length === 0)
+    checkGeneratedCode(
+      plan,
+      'outbox',
+      scopes.some(({ isReadCommitted }) => isReadCommitted),
+    );
+  const result = isBlocked(plan)
+    ? blocked(plan, renderSnippet(findings))
+    : toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+  const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
+  return cut === undefined
+    ? withProtection(result, 'all-writes')
+    : withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
+}
+
+function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): readonly ScopePlan[] | null {
+  if (findings.some(isAfterFlush)) {
+    const scope = planListenerScope(plan, handler, findings);
+    return scope && [scope];
+  }
+  const plans = findRegions(plan.code, handler, findings)?.map((region) => ({
+    ...toScopePlan(plan, handler, region, findings),
+    partial: hasCurrentScopes(plan) ? { points: [], deferrals: [], keeps: false } : undefined,
+  }));
+  if (plans === undefined) return null;
+  checkFlushingCallers(plan, handler);
+  if (!plans.every(({ isJoined }) => isJoined)) checkFlushAfterScope(plan, handler);
+  return plans;
+}
+
+function deferStatements({ region: { file, start }, partial }: ScopePlan, injector: Injector): readonly Edit[] {
+  return (partial?.deferrals ?? []).flatMap(({ statement, uses }) => {
+    const call = `${injector.use('Outbox')}->afterCommit(`;
+    const last = { start: statement.end - 1, end: statement.end };
+    if (statement.type === 'expression_statement')
+      return [insert(file, statement.start, `${call}fn () => `), replace(file, last, ');')];
+    const unit = indentUnit(file);
+    const line = `\n${indentAt(file.text, statement.start)}${startsLine(file.text, start) ? unit : ''}`;
+    return [
+      insert(file, statement.start, `${call}${closureHead(uses, 'void')}${line}${unit}`),
+      ...indentableLines(file, statement).map((offset) => insert(file, offset, unit)),
+      replace(file, last, `${file.text.charAt(last.start)}${line}});`),
+    ];
+  });
+}
+
+function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly string[] {
+  const change = ({ isInFlush, isJoined, partial }: ScopePlan): string => {
+    if (isInFlush === true) return BEFORE_COMMIT;
+    if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isJoined) return IN_PARTS;
+    return findings.every(needsOnlyTransaction) ? ONE_TRANSACTION : isJoined ? JOINED : ALL_OR_NOTHING;
+  };
+  // The end of a dispatch follows the commit of its middleware at once.
+  const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
+  const waits = plans.flatMap(findOuterTransactions).some(({ style }) => isHook || style !== 'ambient');
+  return [
+    ...new Set(plans.map(change)),
+    ...(findings.some(needsOnlyTransaction) ? [OWN_DATABASE] : []),
+    ...(findings.every(needsOnlyTransaction) ? [] : [...(waits ? [WAITS] : []), DEPLOY_FIRST]),
+  ];
+}

@@ -1,0 +1,292 @@
+import type { Edit } from '../../../core/edit.js';
+import { groupBy } from '../../../core/group.js';
+import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
+import { isSameSpan } from '../../../core/place.js';
+import { CRASH_LEAVES } from '../../../core/protection.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { libraryReadId, ONLY_READS } from '../../engine/questions/protection.js';
+import { rewriteClientCalls } from '../shared/capture/client-edits.js';
+import { findStoredCalls, rewritePortCall, type StoredCalls } from '../shared/capture/ports.js';
+import {
+  DEPLOY_FIRST,
+  insertCommits,
+  renderSnippet,
+  WAITS,
+  blocked,
+  checkMessages,
+  isBlocked,
+  readFunction,
+  toResult,
+  withProtection,
+  withoutPortSteps,
+  type ScopeMethod,
+} from '../shared/capture/scope.js';
+import { Injector } from '../shared/edits/injection.js';
+import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../shared/rules/callers.js';
+import { checkConnection } from '../shared/rules/connection.js';
+import { checkDeferredHandlers } from '../shared/rules/deferred-handlers.js';
+import { checkFlushAfterScope } from '../shared/rules/late-flushes.js';
+import { needsOnlyTransaction, QUIET_OWN_DATABASE } from '../shared/rules/own-database.js';
+import { describeSubject, idOf, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
+import { requireQuietScope } from '../shared/rules/run-time.js';
+import { checkClosures, checkLaterChange, checkResult } from '../shared/rules/sends.js';
+import { checkGeneratedCode } from '../shared/rules/service.js';
+import { checkMovable, planCaptures, wrapRegion, type Wrapper } from '../shared/source/closure.js';
+import { Imports } from '../shared/source/imports.js';
+import { bodyOf, contains, describe, spanOf, type Located } from '../shared/source/nodes.js';
+import { classAround } from '../shared/source/project.js';
+import { referenceTakers } from '../shared/source/references.js';
+import { toRegion } from '../shared/source/region.js';
+import { messageClass } from '../shared/trace/message-class.js';
+import { anchorOf, hasOuterTransaction, isInInbox } from '../shared/trace/regions.js';
+import { levelsOf, publishesAmong, rootOf, type TraceStep } from '../shared/trace/steps.js';
+import { surveyFrom } from '../shared/trace/traces.js';
+import { findBarriers } from './barriers.js';
+import { isIn, planCommits, type Commits } from './commits.js';
+import { listLibraryCalls } from './declared-reads.js';
+import { chooseOutcome, type SendOutcome } from './failed-sends.js';
+import { checkFailureNotice } from './failure-notices.js';
+import { askAboutGap, refuseUseless } from './gaps.js';
+import { findProtections, findWeakest, type MessageProtection } from './protection.js';
+import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
+
+/** Puts quiet scopes around the last writes and the publishes of a handler. */
+export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+  const { code, verdict } = plan;
+  const handler = readFunction(plan, findings[0].handler.span);
+  const whole = handler && toHandlerPlan(plan, handler, findings);
+  if (handler === null || whole === null) return refuseAsScattered(plan, findings);
+  const calls = findStoredCalls(whole);
+  const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
+  const found = findSpans(survey, handler);
+  const publishes = found.map(({ publish }) => publish);
+  const barriers = findBarriers(survey, publishes);
+  const regions = findQuietRegions(survey, handler, { spans: found, barriers });
+  if (regions === null) return refuseAsScattered(plan, findings);
+  const spans = withClearPositions(survey, { spans: found, barriers }, regions);
+  checkFlushingCallers(plan, handler);
+  if (!survey.isJoined) checkFlushAfterScope(plan, handler);
+
+  const injector = new Injector(plan, handler);
+  const imports = new Imports(handler.file, handler.node.start);
+  const planned = regions.map((region) => {
+    const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
+    return { region, captures, commits: planCommits(survey, region, { spans, barriers, captures }) };
+  });
+  const commits = planned.map((each) => each.commits);
+  const reached = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
+  const { protection, places } = findWeakest(reached);
+  const asks = protection === 'gap' && method === 'dualPublish';
+  const libraryCalls = asks ? listLibraryCalls(code, places) : [];
+  const answer = verdict.answerTo(idOf(plan, 'gap'));
+  const undeclared = libraryCalls.map(libraryReadId).filter((id) => verdict.answered[id] === undefined);
+  if (answer === ONLY_READS && undeclared.length > 0) {
+    for (const id of undeclared) verdict.answered[id] = ONLY_READS;
+    return planQuiet(plan, findings, method);
+  }
+  const scopes = planned.map(({ region, captures, commits: own }) => {
+    const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
+    const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
+    const inScope = reached.filter(({ span }) => own.spans.includes(span));
+    const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
+    const edits = [
+      ...wrapRegion(region, captures, [
+        renderWrapper({ ...scope, protection: stated }, method, injector.use('Outbox'), imports),
+      ]),
+      ...insertCommits(region, points, injector),
+      ...scope.portCalls.flatMap((call) => rewritePortCall(call, injector.use('Outbox'), imports)),
+    ];
+    return { ...scope, commits: own, edits };
+  });
+  const home = { name: classAround(handler)?.name, injector, imports };
+  const edits: readonly Edit[] = [
+    ...injector.edits(imports),
+    ...scopes.flatMap((scope) => scope.edits),
+    ...rewriteClientCalls(plan, calls.clientCalls, home),
+  ];
+  if (asks) askAboutGap(survey, commits, places, libraryCalls);
+  const mayBeDeclared = libraryCalls.length > 0 && answer === undefined;
+  if (asks && !mayBeDeclared) refuseUseless(survey, scopes, reached);
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
+  if (verdict.reasons.length === 0)
+    requireQuietScope(plan, scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope');
+  const result = isBlocked(plan)
+    ? blocked(plan, renderSnippet(findings))
+    : toResult(plan, [...imports.edits(), ...edits], scopes, [
+        ...describeBetterProtected(reached, protection),
+        ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
+        ...describeChange(survey, spans),
+      ]);
+  return withProtection(result, protection, places[0] && describe(places[0]), listByFinding(findings, reached));
+}
+
+function listByFinding(findings: HandlerFindings, messages: readonly MessageProtection[]): Protections {
+  const entries = findings.flatMap((finding) => {
+    const own = messages.filter(({ span }) => span.findings.includes(finding));
+    // One call of the handler may lead to several publishes.
+    const exact = own.filter(({ span }) => isSameSpan(spanOf(span.publish), finding.publish.span));
+    return own.length === 0 ? [] : [[finding.id, findWeakest(exact.length > 0 ? exact : own).protection] as const];
+  });
+  return Object.fromEntries(entries);
+}
+
+function describeBetterProtected(messages: readonly MessageProtection[], weakest: Protection): readonly string[] {
+  return [...groupBy(messages, ({ span }) => describe(span.publish))].flatMap(([publish, own]) => {
+    const { protection } = findWeakest(own);
+    return protection === weakest ? [] : `Protection of ${publish}: ${protection}, so ${CRASH_LEAVES[protection]}.`;
+  });
+}
+
+function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult {
+  if (plan.verdict.reasons.length === 0)
+    plan.verdict.refuse(
+      'publish-not-found',
+      `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
+    );
+  return blocked(plan, renderSnippet(findings));
+}
+
+function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings): ScopePlan | null {
+  const { code } = plan;
+  const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
+  const anchors = findings.flatMap(({ publish }) => anchorOf(code, handler, publish) ?? []);
+  if (region === null || anchors.length < findings.length) return null;
+  const first = Math.min(...anchors.map(({ start }) => start));
+  const writes = findings.flatMap((each) =>
+    each.writes.flatMap((write) => anchorOf(code, handler, write)?.start ?? []),
+  );
+  const earlier = writes.filter((start) => start < first);
+  const steps = surveyFrom(code, handler, earlier.length === 0 ? first : Math.max(...earlier));
+  const isJoined =
+    anchors.every((anchor) => isInInbox({ ...region, statements: [anchor] })) ||
+    hasOuterTransaction(handler, findings, steps);
+  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
+}
+
+/** Of a handler that is too large, only the end has been traced. */
+function withUntracedWrites(
+  plan: ScopePlan,
+  handler: Located,
+  messages: readonly MessageProtection[],
+): readonly MessageProtection[] {
+  const [first] = plan.steps;
+  const start = (first && rootOf(first).frame.statements[0]?.start) ?? 0;
+  const isCut = plan.findings.some(({ writes }) =>
+    writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
+  );
+  if (!isCut || plan.isJoined) return messages;
+  return messages.map((each) =>
+    each.protection === 'all-writes' ? { ...each, protection: 'last-write', places: each.span.earlier } : each,
+  );
+}
+
+interface QuietScope extends StoredCalls {
+  readonly messages: readonly string[];
+  readonly isTogether: boolean;
+  readonly afterFlush: readonly string[];
+  readonly isInTransaction: boolean;
+  /** Undefined if the scope sends nothing that it stores. */
+  readonly outcome: SendOutcome | undefined;
+  readonly holds: boolean;
+}
+
+interface HandlerCalls extends StoredCalls {
+  readonly method: ScopeMethod;
+  /** The handler's steps, with those inside the stored calls. */
+  readonly steps: readonly TraceStep[];
+}
+
+/** Applies the rules that still hold where nothing is rolled back or moved, and returns the scope's options. */
+function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, calls: HandlerCalls): QuietScope {
+  const { code, verdict } = survey;
+  const { region, spans } = commits;
+  const findings = survey.findings.filter(
+    (each) =>
+      spans.some((span) => span.findings.includes(each)) ||
+      contains(region, anchorOf(code, handler, each.publish) ?? handler.node),
+  );
+  const plan = { ...survey, region, findings, steps: survey.steps.filter((step) => isIn(region, step)) };
+  const own = {
+    portCalls: calls.portCalls.filter((call) => isIn(region, call)),
+    clientCalls: calls.clientCalls.filter((call) => isIn(region, call)),
+  };
+  const messages = checkMessages(plan, own);
+  checkDeferredHandlers(plan);
+  checkMovable(region, verdict);
+  checkConnection(plan);
+  const hasOuter =
+    plan.isJoined ||
+    hasCallerWithTransaction(code, handler) ||
+    findOuterTransactions({ ...plan, steps: survey.steps }).length > 0;
+  // The run time takes each message of a listed class, also one that the scan pairs with no write.
+  const mayBeListed = (step: TraceStep): boolean => {
+    const type = messageClass(code, step, 0);
+    return type === null || code.project.lineage(type).some((name) => messages.includes(name));
+  };
+  const taken = publishesAmong(plan.steps).filter(
+    (step) => spans.some(({ publish }) => publish === step) || mayBeListed(step),
+  );
+  for (const step of taken) checkFailureNotice(survey, step, hasOuter);
+  for (const span of spans) {
+    checkClosures(plan, span.publish);
+    checkLaterChange(plan, span.publish);
+    if (span.position === 'ahead' || span.position === 'inside') checkResult(plan, span.publish);
+  }
+  const senders = taken.filter((step) => spans.every((span) => span.publish !== step || sendsInPlace(plan, span)));
+  // The step of a stored call stands for its whole publisher, whose own `catch` counts too.
+  const ways = senders
+    .flatMap((step) => [step, ...calls.steps.filter(({ index }) => index === step.index)])
+    .map(levelsOf);
+  const afterFlush = spans
+    .filter(({ position }) => position === 'ahead')
+    .flatMap((span) => span.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
+  return {
+    ...own,
+    messages,
+    isTogether: commits.isTogether,
+    afterFlush: [...new Set(afterFlush)],
+    isInTransaction:
+      hasOuter || spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
+    outcome: calls.method === 'dualPublish' && messages.length > 0 ? chooseOutcome(code, ways) : undefined,
+    holds: commits.obstacle === undefined,
+  };
+}
+
+function renderWrapper(
+  scope: QuietScope & { readonly protection: Protection },
+  method: ScopeMethod,
+  outbox: string,
+  imports: Imports,
+): Wrapper {
+  const listOf = (names: readonly string[]): string =>
+    `[${names.map((name) => `${imports.nameFor(name)}::class`).join(', ')}]`;
+  const options = [
+    ...(scope.isTogether ? ['together: true'] : []),
+    ...(scope.afterFlush.length > 0 ? [`afterFlush: ${listOf(scope.afterFlush)}`] : []),
+    ...(scope.isInTransaction ? ['inTransaction: true'] : []),
+    ...(scope.outcome === undefined ? [] : [`${scope.outcome.option}: true`]),
+    ...(scope.holds ? [] : ['hold: false']),
+    ...(scope.protection === 'all-writes' ? [] : [`protection: '${scope.protection}'`]),
+  ];
+  const call = scope.messages.length === 0 ? 'transactional(' : `${method}(${listOf(scope.messages)}, `;
+  return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
+}
+
+function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly string[] {
+  const { findings } = plan;
+  if (findings.every(needsOnlyTransaction)) return [QUIET_OWN_DATABASE];
+  const outer = findOuterTransactions(plan);
+  // The end of a dispatch follows the commit of its middleware at once.
+  const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
+  const phantom = spans.find(({ position }) => position === 'ahead' || position === 'inside');
+  return [
+    ...(phantom === undefined && outer.length === 0
+      ? []
+      : [
+          'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery or a relay sends it.',
+        ]),
+    ...(outer.some(({ style }) => isHook || style !== 'ambient') ? [WAITS] : []),
+    ...(findings.some(needsOnlyTransaction) ? [QUIET_OWN_DATABASE] : []),
+    DEPLOY_FIRST,
+  ];
+}

@@ -1,0 +1,53 @@
+/** Gives one outcome to the quiet scopes of release 0.5, in which a failed send both throws and is recovered. */
+import type { Edit } from '../../../core/edit.js';
+import type { Finding } from '../../../core/finding.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
+import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
+import { blocked, isBlocked } from '../shared/capture/scope.js';
+import type { Plan } from '../shared/rules/plan-state.js';
+import { requireQuietScope, sendsStoredMessages } from '../shared/rules/run-time.js';
+import { insert } from '../shared/source/layout.js';
+import { argumentsOf, contains, type Located } from '../shared/source/nodes.js';
+import { isQuietScope } from '../shared/trace/actions.js';
+import { PhpCode } from '../shared/trace/code.js';
+import { findOutboxCalls } from '../shared/trace/regions.js';
+import { chooseOutcome } from './failed-sends.js';
+
+/** Returns a handler's quiet scopes at dual-publish that choose no outcome, where stored messages are sent. */
+export function findReleasedPhpScopes(findings: HandlerFindings, context: CodemodContext): readonly Located[] {
+  if (findings.some(({ stage }) => stage !== 'dual-publish') || !sendsStoredMessages(context)) return [];
+  const handler = new PhpCode(context).project.functionAt(findings[0].handler.span);
+  if (handler === null) return [];
+  return findOutboxCalls(handler, /^dualPublish$/)
+    .map((node) => ({ file: handler.file, node }))
+    .filter(isQuietScope)
+    .filter(({ file, node }) => !/\b(?:recover|withdraw)\s*:/.test(sourceOf(file, fieldOf(node, 'object'))));
+}
+
+export function planReleased(plan: Plan, findings: HandlerFindings): CodemodResult {
+  const { code } = plan;
+  requireQuietScope(plan, 'oneOutcome');
+  if (isBlocked(plan)) return blocked(plan, "// Add the option 'recover: true' to 'quiet()'.");
+  const ways = findings.map((finding) => findWay(code, finding));
+  const planned = findReleasedPhpScopes(findings, code.context).map((scope) => {
+    const isInside = ({ file, node }: Located): boolean => file.path === scope.file.path && contains(scope.node, node);
+    const own = ways.filter((way) => way.some(isInside));
+    return { scope, ...chooseOutcome(code, own) };
+  });
+  return {
+    kind: 'edits',
+    edits: planned.map(({ scope, option }) => addOption(scope, `${option}: true`)),
+    followUps: [...new Map(planned.map(({ note }) => [note.text, note])).values()],
+  };
+}
+
+function findWay({ project }: PhpCode, { publish }: Finding): readonly Located[] {
+  return [...publish.path, publish].flatMap(({ span }) => project.locate(span) ?? []);
+}
+
+function addOption({ file, node }: Located, option: string): Edit {
+  const quiet = fieldOf(node, 'object') ?? node;
+  const last = argumentsOf(quiet).at(-1);
+  return last === undefined ? insert(file, quiet.end - 1, option) : insert(file, last.end, `, ${option}`);
+}

@@ -1,0 +1,209 @@
+import { classNameOf } from '../../../../frontends/php/names.js';
+import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { shortName } from '../../../../ir/php.js';
+import { mayBuildInTest } from '../source/mentions.js';
+import {
+  argumentValues,
+  closest,
+  findAll,
+  isCall,
+  isClass,
+  isMethodCall,
+  nameOf,
+  type Located,
+  type PhpFile,
+} from '../source/nodes.js';
+import {
+  classAround,
+  createdClass,
+  findMethod,
+  isTestFile,
+  namesIn,
+  traitsOf,
+  type PhpClass,
+  type PhpProject,
+} from '../source/project.js';
+
+/** A place where a test builds a class, or calls its constructor. */
+export interface Construction extends Located {
+  /** Whether the node's value is the new object. */
+  readonly isObject: boolean;
+  /**
+   * The constructor's arguments: those of a call, or an expression for an array. `none`: `new X` without parentheses.
+   * `indirect`: a subclass passes them, which is a construction of its own. `unknown`: also if the constructor is skipped.
+   */
+  readonly given: PhpNode | 'none' | 'indirect' | 'unknown';
+}
+
+/** By class: whether `new` runs the constructor of the class under test directly. */
+type Family = ReadonlyMap<string, boolean>;
+
+/** Returns where tests build a class or a subclass. Doubles that run none of its code are left out. */
+export function findConstructions(project: PhpProject, owner: PhpClass, method = ''): readonly Construction[] {
+  const family = new Map([owner, ...project.descendants(owner.name)].map(({ name }) => [name, true]));
+  // In the order of their first mention. One that cannot build any of the classes is not parsed.
+  const files = new Map<string, PhpFile | undefined>();
+  const found: Construction[] = [];
+  // The loop also visits the subclasses that it adds.
+  for (const [name, isDirect] of family) {
+    const paths = project.filesMentioning(shortName(name)).filter(isTestFile);
+    const tests = paths.flatMap((path) =>
+      mayBuildInTest(project.text(path), shortName(name)) ? (project.file(path) ?? []) : [],
+    );
+    for (const path of paths) files.set(path, files.get(path));
+    for (const file of tests) files.set(file.path, file);
+    for (const child of tests.flatMap((file) => subclassesIn(file, name))) {
+      const { file, node } = child;
+      const constructor = findMethod(child, '__construct');
+      const inherits = isDirect && constructor === undefined;
+      if (node.type !== 'anonymous_class') family.set(child.name, inherits);
+      else found.push(toCreation({ file, node: node.parent ?? node }, node, inherits));
+      if (isDirect && constructor !== undefined) found.push(...parentCalls(child, constructor, method));
+    }
+  }
+  return [
+    ...found,
+    ...[...files.values()]
+      .filter((file) => file !== undefined)
+      .flatMap((file) =>
+        findAll([file.root], isCall).flatMap((node) => readCall({ file, node }, family, method) ?? []),
+      ),
+  ];
+}
+
+function subclassesIn(file: PhpFile, name: string): readonly PhpClass[] {
+  return findAll([file.root], isClass)
+    .flatMap((node) => classAround({ file, node }) ?? [])
+    .filter((each) => [...namesIn(each, 'base_clause'), ...traitsOf(each)].includes(name));
+}
+
+function toCreation(place: Located, holder: PhpNode, isDirect: boolean): Construction {
+  return { ...place, isObject: true, given: isDirect ? (childOfType(holder, 'arguments') ?? 'none') : 'indirect' };
+}
+
+function parentCalls(child: PhpClass, constructor: PhpNode, method: string): readonly Construction[] {
+  const { file } = child;
+  const calls = findAll(
+    [constructor],
+    (node) => node.type === 'scoped_call_expression' && nameOf(file, node) === '__construct',
+    isClass,
+  );
+  const isFake = findMethod(child, method) !== undefined;
+  return (calls.length > 0 || isFake ? calls : [constructor]).map((node) => ({
+    file,
+    node,
+    isObject: false,
+    given: childOfType(node, 'arguments') ?? 'unknown',
+  }));
+}
+
+function readCall(call: Located, family: Family, method: string): Construction | null {
+  const { file, node } = call;
+  const created = createdClass(call);
+  if (created !== null && family.has(created)) return toCreation(call, node, family.get(created) === true);
+  if (nameOf(file, node) === 'beConstructedWith') {
+    const subject = /(?:^|\\)spec\\(.*)Spec$/i.exec(classAround(call)?.name ?? '')?.[1];
+    const isOwn = subject !== undefined && [...family.keys()].some((name) => `\\${name}`.endsWith(`\\${subject}`));
+    return isOwn ? { ...toCreation(call, node, true), isObject: false } : null;
+  }
+  if (/^new\s*[$(]/.test(sourceOf(file, node)) && node.type === 'object_creation_expression')
+    return findAll([file.root], (each) => family.has(namedClass(file, each))).length > 0
+      ? { ...call, isObject: false, given: 'unknown' }
+      : null;
+  const isDirect = family.get(namedClass(file, argumentValues(node)[0]));
+  const double = isDirect === undefined ? null : readDouble(call, method);
+  return double === null || isDirect === true ? double : { ...double, given: 'indirect' };
+}
+
+/** Returns the class in `X::class`, `'X'` or Mockery's `X::class.'[method]'`, else an empty string. */
+function namedClass(file: PhpFile, node: PhpNode | undefined): string {
+  const [first] = node?.children ?? [];
+  if (node?.type === 'binary_expression') return namedClass(file, first);
+  if (node?.type === 'string')
+    return sourceOf(file, node)
+      .replace(/^'\\*|(?:\[.*)?'$/g, '')
+      .replaceAll('\\\\', '\\');
+  return node?.type === 'class_constant_access_expression' &&
+    first !== undefined &&
+    sourceOf(file, node).endsWith('::class')
+    ? classNameOf(file, first)
+    : '';
+}
+
+/** Reads a call of PHPUnit, Mockery, Codeception or reflection whose first argument names the class. */
+function readDouble(call: Located, method: string): Construction | null {
+  const { file, node } = call;
+  const [, second] = argumentValues(node);
+  const calls = callsOn(call);
+  const find = (name: RegExp): PhpNode | undefined => calls.find((each) => name.test(nameOf(file, each)));
+  const made = (at: PhpNode | undefined, given: PhpNode | undefined): Construction => ({
+    file,
+    node: at ?? node,
+    isObject: at !== undefined,
+    given: given ?? 'unknown',
+  });
+  const isReplacedBy = (list: PhpNode | undefined): boolean => sourceOf(file, list).split(/['"]/).includes(method);
+  switch (createdClass(call) ?? nameOf(file, node)) {
+    case 'getMockBuilder': {
+      const [given, partial] = [find(/^setConstructorArgs$/), find(/^(?:(?:only|set|add)Methods|getMockFor)/)];
+      const runsNothing =
+        find(/^disableOriginalConstructor$/) !== undefined && (partial === undefined || isReplacedBy(partial));
+      return runsNothing ? null : made(find(/^getMock/), given && argumentValues(given)[0]);
+    }
+    case 'getMockForAbstractClass':
+    case 'getMockForTrait':
+    case 'createTestProxy':
+    case 'construct':
+      return made(node, second);
+    case 'createPartialMock':
+      return isReplacedBy(second) ? null : made(node, undefined);
+    case 'mock':
+    case 'spy': {
+      // For Mockery, an array with keys is a list of results.
+      const isList =
+        second?.type === 'array_creation_expression' && second.children.every(({ children }) => children.length === 1);
+      const partial = find(/^makePartial$/);
+      return isList || partial !== undefined ? made(partial, isList ? second : undefined) : null;
+    }
+    case 'ReflectionClass': {
+      const at = find(/^newInstance/);
+      if (at === undefined) return null;
+      return made(at, nameOf(file, at) === 'newInstance' ? childOfType(at, 'arguments') : argumentValues(at)[0]);
+    }
+    default:
+      return null;
+  }
+}
+
+/** Returns the calls that are chained to an expression, and those on the variable that gets the chain. */
+function callsOn({ file, node }: Located): readonly PhpNode[] {
+  const chainOf = ({ parent, field }: PhpNode): readonly PhpNode[] => {
+    if (parent?.type === 'parenthesized_expression') return chainOf(parent);
+    return parent !== null && field === 'object' && isMethodCall(parent) ? [parent, ...chainOf(parent)] : [];
+  };
+  const chain = chainOf(node);
+  const target = targetOf({ file, node: chain.at(-1) ?? node });
+  const scope = closest(node, ({ type }) => type === 'compound_statement') ?? file.root;
+  return [
+    ...chain,
+    ...findAll([scope], (each) => each.start > node.end && sourceOf(file, each) === target).flatMap(chainOf),
+  ];
+}
+
+/** Returns the variable or property that a statement assigns an expression to, else null. */
+export function targetOf({ file, node: { parent } }: Located): string | null {
+  if (parent?.type !== 'assignment_expression' || parent.parent?.type !== 'expression_statement') return null;
+  const target = sourceOf(file, fieldOf(parent, 'left'));
+  return isVariable(target) ? target : null;
+}
+
+export function isVariable(code: string): boolean {
+  return /^(?:\w+::)?\$\w+(?:->\w+)*$/.test(code);
+}
+
+/** Returns the arguments of a construction, if they are written there. */
+export function listOf({ file, given }: Construction): Located | null {
+  return typeof given !== 'string' && /^(?:arguments|array_creation_expression)$/.test(given.type)
+    ? { file, node: given }
+    : null;
+}

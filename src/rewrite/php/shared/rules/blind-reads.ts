@@ -1,0 +1,39 @@
+/** Finds the reads that would miss what other transactions commit meanwhile. */
+import { shortName } from '../../../../ir/php.js';
+import { toTableKey } from '../../../engine/shared-transaction.js';
+import { reachOf, tablesReadBy } from '../trace/reads.js';
+import { findRowChanges, type RowChange } from '../trace/row-changes.js';
+import { type TraceStep, isSameUnit, mayPrecede, loopsAround, unitOf } from '../trace/steps.js';
+import { isCommittedBetween } from './partial-commits.js';
+import type { ScopePlan } from './plan-state.js';
+
+/** Returns the reads that would miss the writes of other calls, unless this call's writes are committed first. */
+export function findBlindReads(plan: ScopePlan): readonly TraceStep[] {
+  const reads = plan.steps.filter(({ kind }) => kind === 'read');
+  const changes = reads.length === 0 ? [] : findRowChanges(plan.code, plan.steps, []);
+  return reads.filter((read) => findHiddenChange(plan, changes, read) !== undefined);
+}
+
+export function findHiddenChange(
+  plan: ScopePlan,
+  changes: readonly RowChange[],
+  read: TraceStep,
+): RowChange | undefined {
+  const earlier = changes.filter(({ step }) => step.index < read.index);
+  const reach = earlier.length === 0 ? 'row' : reachOf(read);
+  if (reach === 'row') return undefined;
+  const tables = tablesReadBy(plan.code, read);
+  return earlier.find(
+    ({ step, kind, table, entity }) =>
+      (reach === 'set' || kind === 'insert') &&
+      step.kind !== 'read' &&
+      (tables.has(table) || tables.has(toTableKey(shortName(entity?.name ?? table)))) &&
+      isNewlyJoined(step, read) &&
+      !isCommittedBetween(plan.partial?.points ?? [], step, read),
+  );
+}
+
+/** Whether one call can run both steps, or one step twice, and today not in one transaction. */
+export function isNewlyJoined(first: TraceStep, second: TraceStep): boolean {
+  return isSameUnit(first, second) ? loopsAround(unitOf(first)).length > 0 : mayPrecede(first, second);
+}

@@ -1,0 +1,106 @@
+import type { Analysis } from '../../../../analysis/analysis.js';
+import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../../../core/finding.js';
+import { groupBy } from '../../../../core/group.js';
+import { oncePerObject } from '../../../../core/memo.js';
+import { isSameSpan } from '../../../../core/place.js';
+import type { PhpNode } from '../../../../frontends/php/syntax.js';
+import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, spanOf, type Located } from '../source/nodes.js';
+import { isQuietScope, RUNS_TRANSACTION } from '../trace/actions.js';
+import type { PhpCode } from '../trace/code.js';
+import { isWrite, rootOf } from '../trace/steps.js';
+import { surveyOf } from '../trace/traces.js';
+import { mayLeaveFlush } from './flushes.js';
+import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
+
+const callsByCallee = oncePerObject((analysis: Analysis) =>
+  groupBy(
+    [...analysis.calls()].flatMap((call) =>
+      [
+        ...(call.callee.kind === 'project' ? call.callee.functions : []),
+        ...(call.deliveries ?? []).flatMap(({ listeners }) => listeners),
+      ].map(({ span }) => ({ call, callee: `${span.file}:${span.end}` })),
+    ),
+    ({ callee }) => callee,
+  ),
+);
+
+/** Returns the calls that run a function, directly or as a listener. */
+export function callsOf(code: PhpCode, { file, node }: Located): readonly ResolvedCall[] {
+  return (callsByCallee(code.context.analysis).get(`${file.path}:${node.end}`) ?? []).map(({ call }) => call);
+}
+
+/** Returns the transactions that a caller, a middleware or a flush may have open around a region. */
+export function findOuterTransactions({ steps, findings }: ScopePlan): readonly TransactionSite[] {
+  const own = steps.flatMap(({ transactions }) => transactions).map(spanOf);
+  return findings
+    .flatMap(({ writes }) => writes.flatMap(transactionsOf))
+    .flatMap((site) => (site === null || own.some((span) => isSameSpan(span, site.span)) ? [] : site));
+}
+
+/** Returns the method or named function that a node is in. */
+export function methodAround({ file, node }: Located): Located | undefined {
+  const method = ancestorsOf(node).find((each) => isFunction(each) && !isClosure(each));
+  return method && { file, node: method };
+}
+
+/**
+ * A handler that only persists leaves the flush to its callers. Where one of them has no transaction, a scope in the handler
+ * would commit the message before the write.
+ */
+export function checkFlushingCallers(plan: Plan, handler: Located): void {
+  if (!mayLeaveFlush(surveyOf(plan.code, handler))) return;
+  const flush = findPlainFlush(plan.code, { fn: handler, flush: null }, new Set());
+  if (flush !== null)
+    plan.verdict.refuse(
+      'transaction-handed-in',
+      `${describeSubject(plan)} can end without a flush, and ${describe(flush)} can do so outside a transaction, after the message would be stored. Put the scope around both, in that function.`,
+    );
+}
+
+/** Walks up from a function, and returns the flush on a way to an entry point that opens no transaction. */
+function findPlainFlush(
+  code: PhpCode,
+  { fn, flush }: { readonly fn: Located; readonly flush: Located | null },
+  seen: Set<string>,
+): Located | null {
+  const key = `${fn.file.path}:${fn.node.end}`;
+  if (seen.has(`${key} ${flush === null}`)) return null;
+  seen.add(`${key} ${flush === null}`);
+  const calls = callsOf(code, fn);
+  const isConsumer = code.context.analysis.result.subscribers.some(({ span }) => `${span.file}:${span.end}` === key);
+  if (calls.length === 0) return isConsumer ? null : flush;
+  for (const call of calls) {
+    const site = code.project.locate(call.span);
+    const caller = site === null ? undefined : methodAround(site);
+    if (site === null || caller === undefined || isInTransaction(site, call)) continue;
+    const later = surveyOf(code, caller).find((step) => isWrite(step) && rootOf(step).node.start >= site.node.end);
+    const found = later?.transactions.length
+      ? null
+      : findPlainFlush(code, { fn: caller, flush: flush ?? (later && rootOf(later)) ?? null }, seen);
+    if (found !== null) return found;
+  }
+  return null;
+}
+
+/** Whether a known caller, or a bus on the way from it, runs a function in a transaction. */
+export function hasCallerWithTransaction(code: PhpCode, fn: Located, seen = new Set<PhpNode>()): boolean {
+  if (seen.has(fn.node)) return false;
+  seen.add(fn.node);
+  return callsOf(code, fn).some((call) => {
+    const site = code.project.locate(call.span);
+    const caller = site === null ? undefined : methodAround(site);
+    if (site === null) return false;
+    const isQuiet = ancestorsOf(site.node).some((node) => isQuietScope({ file: site.file, node }));
+    return (
+      (isInTransaction(site, call) && !isQuiet) ||
+      (caller !== undefined && hasCallerWithTransaction(code, caller, seen))
+    );
+  });
+}
+
+function isInTransaction({ file, node }: Located, { deliveries, effects }: ResolvedCall): boolean {
+  return (
+    (deliveries !== undefined && effects.transaction) ||
+    ancestorsOf(node).some((each) => isCall(each) && RUNS_TRANSACTION.test(nameOf(file, each)))
+  );
+}

@@ -1,0 +1,92 @@
+import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
+import { entriesOf, valueAt } from '../../../../frontends/symfony/config-value.js';
+import { loadConfig } from '../../../../frontends/symfony/documents.js';
+import { findKernels } from '../../../../frontends/symfony/kernels.js';
+import { constantReader } from '../../../../frontends/symfony/php/constants.js';
+import { entityManagerQuestion } from '../../../engine/questions/databases.js';
+import { questionId } from '../../../engine/verdict.js';
+import { describe, nameOf, parametersOf, type Located } from '../source/nodes.js';
+import { classAround, declaredClass, findMethod } from '../source/project.js';
+import { oncePerService, type PhpCode } from '../trace/code.js';
+import { isWrite, levelsOf, type TraceStep } from '../trace/steps.js';
+import { isWiredByName } from '../trace/wiring.js';
+import type { ScopePlan } from './plan-state.js';
+
+/** The tables are on the default connection, and so is the transaction. Asks if a write may use another one. */
+export function checkConnection(plan: ScopePlan): void {
+  const { code } = plan;
+  const { connections, entityManagers, messenger } = code.settings;
+  if (connections.length <= 1 && entityManagers.length <= 1) return;
+  const writes = plan.steps.filter(isWrite);
+  const hasOtherMiddleware = [...messenger.transactionManagers.values()].some((name) => name !== entityManagers[0]);
+  const doubtful = writes.find((write) => mayUseOther(code, write));
+  const own = questionId('database', plan.subject.file, plan.subject.name);
+  // One answer serves every handler that reaches the same write. An answer for this handler alone comes first.
+  const isShared =
+    doubtful !== undefined &&
+    doubtful.file.path !== plan.subject.file &&
+    plan.verdict.answerTo(own) === undefined &&
+    writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
+  if (doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code)))
+    plan.verdict.decide({
+      id: isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
+      ...entityManagerQuestion(doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful)),
+    });
+}
+
+function mayUseOther(code: PhpCode, write: TraceStep): boolean {
+  const { file, node, frame } = write;
+  const isOfEntity = /getEntityManager\(|->_em\b|getManagerForClass\(/.test(sourceOf(file, frame.fn));
+  if (isOfEntity && hasOtherMappings(code)) return true;
+  if (/->get(?:Manager|Connection)\(\s*(?!\)|['"]default['"])/.test(file.text)) return true;
+  // A connection may be handed down from any class on the way.
+  const isOwn = /^\$this->/.test(sourceOf(file, fieldOf(node, 'object')));
+  return (isOwn ? [write] : levelsOf(write)).some((level) => isGivenOther(code, level));
+}
+
+/** Whether a function or its class is given a connection or a manager other than the default one. */
+function isGivenOther(code: PhpCode, place: Located): boolean {
+  const { project, settings } = code;
+  const names = [...settings.connections.slice(1), ...settings.entityManagers.slice(1)].map(plain);
+  const own = classAround(place)?.name ?? '';
+  const family = [
+    ...project.lineage(own).flatMap((name) => project.findClass(name) ?? []),
+    ...project.descendants(own),
+  ];
+  return family.some((owner) =>
+    (fieldOf(owner.node, 'body')?.children ?? []).flatMap(parametersOf).some((node) => {
+      const parameter = { file: owner.file, node };
+      if (!/^Doctrine\\.*(?:Connection|Manager(?:Interface)?)$/.test(declaredClass(parameter) ?? '')) return false;
+      const isInjected = node.parent?.parent === findMethod(owner, '__construct');
+      return (
+        names.some((name) => plain(nameOf(owner.file, node)).startsWith(name)) ||
+        (isInjected && isWiredByName(code, parameter))
+      );
+    }),
+  );
+}
+
+function plain(name: string): string {
+  return name.replace(/[^a-z0-9]/gi, '').toLowerCase();
+}
+
+/** Whether an entity manager other than the default one has entities. Some only serve migrations. */
+const hasOtherMappings = oncePerService(({ context: { workspace }, settings }: PhpCode): boolean => {
+  const constant = constantReader(workspace, settings.root);
+  return findKernels(workspace, settings.root)
+    .flatMap((kernel) => loadConfig({ workspace, kernel, constant, report: () => undefined }).documents)
+    .flatMap(({ content }) => entriesOf(valueAt(content, 'doctrine', 'orm', 'entity_managers')))
+    .some(
+      ([name, manager]) =>
+        name !== settings.entityManagers[0] &&
+        (valueAt(manager, 'mappings') ?? valueAt(manager, 'auto_mapping')) !== undefined,
+    );
+});
+
+const NOT_IN_TRANSACTION =
+  /['"\n]\s*(?:TRUNCATE\s|(?:CREATE|ALTER|DROP)\s+(?:UNIQUE\s+|TEMPORARY\s+)?(?:TABLE|INDEX|VIEW|SCHEMA|DATABASE)\b|LOCK\s+TABLES?\b|VACUUM\b|(?:START\s+TRANSACTION|BEGIN|COMMIT)\s*;?['"])/;
+
+/** Whether a statement changes the schema, locks tables or ends a transaction. */
+export function needsOwnTransaction(step: TraceStep): boolean {
+  return NOT_IN_TRANSACTION.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn));
+}

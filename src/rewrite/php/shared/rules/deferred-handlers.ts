@@ -1,0 +1,51 @@
+import type { ResolvedCall } from '../../../../core/finding.js';
+import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { argumentValues, describe, type Located } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+import { assignedValues } from '../trace/types.js';
+import { callsOf, methodAround } from './callers.js';
+import type { ScopePlan } from './plan-state.js';
+
+/** Messenger runs the handlers of a deferred message when the outermost dispatch ends, which may be after the scope. */
+export function checkDeferredHandlers({ code, region, findings, verdict }: ScopePlan): void {
+  const deferred = findings
+    .flatMap(({ publish, writes }) => [publish, ...writes].flatMap(({ path }) => path))
+    .flatMap(({ bus, span }) => (bus === 'messenger' ? (code.project.locate(span) ?? []) : []))
+    .find(hasStamp);
+  const method = methodAround({ file: region.file, node: region.statements[0] ?? region.fn });
+  if (deferred !== undefined && method !== undefined && mayRunInBus(code, method, new Set()))
+    verdict.refuse(
+      'publish-in-closure',
+      `The handlers of ${describe(deferred)} run when the current message has been handled, after any scope has ended. Route that message to a transport, or remove its 'DispatchAfterCurrentBusStamp', and run this again.`,
+    );
+}
+
+function hasStamp({ file, node }: Located): boolean {
+  const variables = argumentValues(node).filter(({ type }) => type === 'variable_name');
+  return [node, ...variables.flatMap((each) => assignedValues({ file, node: each }))].some((each) =>
+    sourceOf(file, each).includes('DispatchAfterCurrentBusStamp'),
+  );
+}
+
+function isOfMessenger({ callee }: ResolvedCall): boolean {
+  return callee.kind === 'external' && callee.module.includes('\\Messenger\\');
+}
+
+function mayRunInBus(code: PhpCode, method: Located, seen: Set<PhpNode>): boolean {
+  if (seen.has(method.node)) return false;
+  seen.add(method.node);
+  const { subscribers, findings } = code.context.analysis.result;
+  const entries = [
+    ...subscribers,
+    ...findings
+      .map(({ handler }) => handler)
+      .filter(({ entry, name }) => entry === 'subscriber' && name.endsWith('.__invoke')),
+  ];
+  if (/\b(?:AsMessageHandler|MessageHandlerInterface)\b/.test(method.file.text)) return true;
+  if (entries.some(({ span }) => span.file === method.file.path && span.end === method.node.end)) return true;
+  return callsOf(code, method).some((call) => {
+    const site = code.project.locate(call.span);
+    const caller = site === null ? undefined : methodAround(site);
+    return isOfMessenger(call) || (caller !== undefined && mayRunInBus(code, caller, seen));
+  });
+}

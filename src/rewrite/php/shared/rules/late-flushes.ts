@@ -1,0 +1,79 @@
+import { describe, nameOf, type Located } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+import { listenersAfter, ownMiddleware } from '../trace/middleware.js';
+import {
+  catchAround,
+  finallyAround,
+  flushesAmong,
+  isInside,
+  levelsOf,
+  mayPrecede,
+  picking,
+  publishesAmong,
+  type TraceStep,
+} from '../trace/steps.js';
+import { surveyOf } from '../trace/traces.js';
+import { alwaysFollows } from './flushes.js';
+import { describeSubject, type Plan } from './plan-state.js';
+
+interface LateFlush {
+  readonly flush: TraceStep;
+  /** It changes nothing itself, so it is there to save what handlers leave. */
+  readonly isForOthers: boolean;
+}
+
+/** Returns the flushes of middleware and listeners that run when the handler has ended. */
+function findLateFlushes(code: PhpCode, ends: readonly ('message' | 'request')[]): readonly LateFlush[] {
+  return [...ownMiddleware(code), ...ends.flatMap((end) => listenersAfter(code, end))].flatMap((method) => {
+    const steps = surveyOf(code, method);
+    const flush = steps.find(({ kind }) => kind === 'flush');
+    return flush === undefined ? [] : { flush, isForOthers: !steps.some(({ kind }) => kind === 'change') };
+  });
+}
+
+export function flushesAfterRequest(code: PhpCode): boolean {
+  return listenersAfter(code, 'request').some((method) => surveyOf(code, method).some(({ kind }) => kind === 'flush'));
+}
+
+const throwsAmong = picking('throw');
+
+export function isAlwaysFlushed(steps: readonly TraceStep[], change: TraceStep): boolean {
+  const clause = catchAround(change);
+  const isReached = (flush: TraceStep): boolean =>
+    clause === undefined ||
+    isInside(flush, clause) ||
+    throwsAmong(steps).every((step) => !isInside(step, clause)) ||
+    finallyAround(flush) !== undefined;
+  return flushesAmong(steps).some((step) => alwaysFollows(step, change) && isReached(step));
+}
+
+/** Returns why the inbox's record would commit before the handler's changes are flushed, or null. */
+export function findFlushAfterInbox(plan: Plan, steps: readonly TraceStep[]): string | null {
+  const open = steps.filter((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step));
+  const flushes = open.length === 0 ? [] : findLateFlushes(plan.code, ['message']);
+  const late = flushes[0]?.flush;
+  // A `persist` that no flush follows counts on one elsewhere, also where that cannot be seen.
+  const isLeft = (change: TraceStep): boolean =>
+    /^(?:persist|remove)$/.test(nameOf(change.file, change.node)) &&
+    !flushesAmong(steps).some((step) => mayPrecede(change, step));
+  const isOwn = (change: TraceStep): boolean =>
+    levelsOf(change).every((level) => plan.code.resolved(level)?.deliveries === undefined);
+  const isSavedLate = (change: TraceStep): boolean => flushes.some(({ isForOthers }) => isForOthers || isOwn(change));
+  const change = open.find(isLeft) ?? open.find(isSavedLate);
+  if (change === undefined) return null;
+  return `${describeSubject(plan)} can end without flushing ${describe(change)}. If ${late === undefined ? 'a later flush' : describe(late)} then fails, the inbox has recorded the message, and its retry is skipped. Call 'flush' in the handler, or add 'doctrine_transaction' to its bus.`;
+}
+
+/** Refuses a scope that would commit a message about a change which a middleware or a listener flushes afterwards. */
+export function checkFlushAfterScope(plan: Plan, handler: Located): void {
+  const steps = surveyOf(plan.code, handler);
+  const isAnnounced = (change: TraceStep): boolean => publishesAmong(steps).some((step) => mayPrecede(change, step));
+  const change = steps.find((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step) && isAnnounced(step));
+  const flushes = change === undefined ? [] : findLateFlushes(plan.code, ['message', 'request']);
+  const late = flushes.find(({ isForOthers }) => isForOthers)?.flush;
+  if (change !== undefined && late !== undefined)
+    plan.verdict.refuse(
+      'transaction-handed-in',
+      `${describeSubject(plan)} can end without flushing ${describe(change)}, and ${describe(late)} does so after the message would be stored. Call 'flush' before the publish.`,
+    );
+}

@@ -1,0 +1,19 @@
+/** Finds where Messenger's middleware releases a lock. */
+import { ownMiddleware } from '../trace/middleware.js';
+import { isWrite, levelsOf, type Level, type TraceStep } from '../trace/steps.js';
+import { surveyOf } from '../trace/traces.js';
+import type { ScopePlan } from './plan-state.js';
+
+/** A middleware that locks does so around the handlers that a dispatch runs at once. */
+export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | undefined {
+  const isDispatch = (level: Level): boolean => {
+    const callee = code.resolved(level)?.callee;
+    return callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
+  };
+  if (!steps.some((step) => isWrite(step) && step.transactions.every(isDispatch) && levelsOf(step).some(isDispatch)))
+    return undefined;
+  return ownMiddleware(code)
+    .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
+    .flatMap((handle) => surveyOf(code, handle))
+    .find(({ kind }) => kind === 'lock' || kind === 'unlock');
+}

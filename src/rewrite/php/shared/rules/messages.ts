@@ -1,0 +1,113 @@
+import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
+import { shortName } from '../../../../ir/php.js';
+import { isInService } from '../../../../workspace/services.js';
+import { consumerQuestion, entityQuestion, eventIdQuestion } from '../../../engine/questions/messages.js';
+import { describeSecrets, describeUnseenFields, isIdName } from '../../../engine/secrets.js';
+import { questionId } from '../../../engine/verdict.js';
+import { describe, enclosingFunction, findAll, ofType, type Located } from '../source/nodes.js';
+import { findMethod, propertiesOf, type PhpClass } from '../source/project.js';
+import type { PhpCode } from '../trace/code.js';
+import { isEntity } from '../trace/entities.js';
+import type { Plan } from './plan-state.js';
+
+/** Checks that messages of a class can be stored. */
+export function checkMessage(plan: Plan, message: string): void {
+  const { code, verdict } = plan;
+  const held = familyOf(code, message)
+    .flatMap(propertiesOf)
+    .flatMap(({ type }) => (type === null ? [] : (code.project.findClass(type) ?? [])))
+    .find((each) => isEntity(code, each));
+  if (held !== undefined)
+    verdict.decide({ id: questionId('entity', message), ...entityQuestion(shortName(message), shortName(held.name)) });
+  noteFields(plan, message);
+  checkEventId(plan, message);
+}
+
+/** Names the secrets in a message, its subclasses and the objects that they hold, and says what cannot be seen. */
+function noteFields(plan: Plan, message: string): void {
+  const { code, verdict } = plan;
+  const subject = `'${shortName(message)}'`;
+  if (code.project.findClass(message) === null) return verdict.notes.add(describeUnseenFields(subject));
+  const [names, unseen] = [new Set<string>(), new Set<string>()];
+  // The loop also visits the classes that it adds.
+  const owners = new Set([...familyOf(code, message), ...code.project.descendants(message)]);
+  for (const owner of owners) {
+    for (const { name, type, node } of propertiesOf(owner)) {
+      names.add(name);
+      const held = type === null ? null : code.project.findClass(type);
+      if (held !== null && isEntity(code, held)) {
+        const columns = familyOf(code, held.name).flatMap((each) => propertiesOf(each).map((column) => column.name));
+        verdict.notes.add(() => describeSecrets(subject, columns, shortName(held.name)));
+      } else if (held !== null && held.node.type !== 'interface_declaration')
+        familyOf(code, held.name).forEach((each) => owners.add(each));
+      else if (!PLAIN_TYPE.test(sourceOf(owner.file, fieldOf(node, 'type'))) && !isIdName(name))
+        unseen.add(`'${name}'`);
+    }
+  }
+  verdict.notes.add(() => describeSecrets(subject, [...names]));
+  if (unseen.size > 0) verdict.notes.add(describeUnseenFields(`${[...unseen].slice(0, 5).join(', ')} in ${subject}`));
+}
+
+const PLAIN_TYPE = /^(?:[?|\\]*(?:int|float|bool|string|null|DateTime\w*|U[ul]id\w*)\b)+$/i;
+
+/** Names the secrets among the array keys that a call of a client sends, in its arguments or through variables. */
+export function noteCallSecrets({ verdict }: Plan, call: Located): void {
+  const assignments = findAll([enclosingFunction(call.node) ?? call.node], ofType('assignment_expression'));
+  // The loop also visits the texts that it adds.
+  const texts = new Set([sourceOf(call.file, call.node)]);
+  for (const text of texts)
+    for (const each of assignments) {
+      const [variable] = /^\$(?!this\b)\w+/.exec(sourceOf(call.file, each)) ?? [];
+      if (variable !== undefined && text.match(/\$\w+/g)?.includes(variable) === true && !isIdName(variable.slice(1)))
+        texts.add(sourceOf(call.file, each));
+    }
+  const keys = [...texts].flatMap((text) => text.match(/(?<=['"])[\w-]+(?=['"](?:\s*=>|\]\s*=[^=]))/g) ?? []);
+  verdict.notes.add(() => describeSecrets(`the message of ${describe(call)}`, keys));
+}
+
+/** The class with its parents. */
+function familyOf({ project }: PhpCode, message: string): readonly PhpClass[] {
+  return project.lineage(message).flatMap((name) => project.findClass(name) ?? []);
+}
+
+/** Returns the class that gives a message an `eventId` which may be a UUID. */
+export function findEventIdOwner(code: PhpCode, message: string): PhpClass | undefined {
+  return familyOf(code, message).find((owner) => {
+    const property = propertiesOf(owner).find(({ name }) => name === 'eventId')?.node;
+    const getter = findMethod(owner, 'getEventId') ?? findMethod(owner, 'eventId');
+    const type = property === undefined ? getter && fieldOf(getter, 'return_type') : fieldOf(property, 'type');
+    return (property ?? getter) !== undefined && !/^\??int$/.test(sourceOf(owner.file, type));
+  });
+}
+
+/** A message's own `eventId` is taken for its identity. It might be the id of a concert. */
+export function checkEventId({ code, verdict }: Plan, message: string): void {
+  const owner = findEventIdOwner(code, message);
+  if (owner === undefined) return;
+  const isGenerated = /eventId\b[^;{]*(?:=|\?\?|\?:)[^;]*(?:U[ul]id\w*::|new \S*U[ul]id|uuid_create)/i.test(
+    owner.file.text,
+  );
+  if (isGenerated || /\boccurred(?:On|At)\b/.test(owner.file.text)) return;
+  verdict.decide({
+    id: questionId('event-id', owner.name),
+    ...eventIdQuestion(shortName(owner.name), owner.file.path),
+  });
+}
+
+/** Messenger cannot decode an envelope with a stamp whose class it lacks, and drops it. */
+export function checkConsumer({ code, verdict }: Plan, message: string): void {
+  const { project, context } = code;
+  const names = [...project.lineage(message), ...project.descendants(message).map(({ name }) => name)].map(shortName);
+  const isConsumed = context.analysis.result.subscribers.some(
+    ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),
+  );
+  // The messages of Symfony and of its bundles have their handlers there.
+  if (
+    isConsumed ||
+    message.startsWith('Symfony\\') ||
+    (/Bundle\\/.test(message) && project.findClass(message) === null)
+  )
+    return;
+  const stamp = code.generatedClass('EventIdStamp');
+  verdict.decide({ id: questionId('consumer', message), ...consumerQuestion(shortName(message), stamp) });
+}

@@ -1,0 +1,58 @@
+/** Messages for a `doctrine://` transport on the connection of the writes. They need a transaction, and no outbox. */
+import type { Finding } from '../../../../core/finding.js';
+import { isSameSpan } from '../../../../core/place.js';
+import { sourceOf } from '../../../../frontends/php/syntax.js';
+import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
+import { spanOf } from '../source/nodes.js';
+import { messageClass } from '../trace/message-class.js';
+import { transportsOf } from '../trace/routing.js';
+import { levelsOf, type TraceStep } from '../trace/steps.js';
+import type { ScopePlan } from './plan-state.js';
+
+export const ONE_TRANSACTION =
+  'The messages go into a table of the same database, so the handler needs no outbox and no further stage. They now commit together with the writes, and an error before the last of them rolls all back.';
+
+const KEEP_DSN =
+  "Check that production does not replace the transport's 'doctrine://' DSN. If it does, set that DSN in '.env.prod', undo this and run it again.";
+
+export const OWN_DATABASE = `Before this goes live, run 'bin/console messenger:setup-transports': a transport cannot create its table inside a transaction. ${KEEP_DSN}`;
+
+export const QUIET_OWN_DATABASE = `A message for 'doctrine://' goes into a table of the same database and now commits with the write, so it needs no relay and no further stage. ${KEEP_DSN}`;
+
+export function needsOnlyTransaction({ publish, stage }: Finding): boolean {
+  return publish.transport === 'same-database' && publish.bus === 'messenger' && stage === 'legacy';
+}
+
+/** Whether Messenger may hold a dispatch of the region back until the current message is handled. */
+export function hasDeferredDispatch({ steps }: ScopePlan): boolean {
+  return steps
+    .filter(({ kind }) => kind === 'publish')
+    .flatMap(levelsOf)
+    .some(({ file, frame }) => sourceOf(file, frame.fn).includes('DispatchAfterCurrentBusStamp'));
+}
+
+/** Whether such messages go straight to their transport. Only `transactional()` takes a deferred one without storing it. */
+export function sendsInTransaction(plan: ScopePlan): boolean {
+  return !plan.isSubscriber && (plan.findings.every(needsOnlyTransaction) || !hasDeferredDispatch(plan));
+}
+
+/** Whether a publish or a queued mail is an insert in the open transaction. */
+export function isToOwnDatabase(plan: ScopePlan, step: TraceStep): boolean {
+  const { code, findings } = plan;
+  if (!findings.some(needsOnlyTransaction) || !sendsInTransaction(plan)) return false;
+  const { messenger, connections } = code.settings;
+  const isOwn = (each: MessengerTransport): boolean =>
+    each.kind === 'sync' || (each.kind === 'doctrine' && each.connection === connections[0]);
+  const paired = findings.filter(({ publish }) =>
+    [publish.path[0] ?? publish, publish].every(({ span }) =>
+      levelsOf(step).some((each) => isSameSpan(spanOf(each), span)),
+    ),
+  );
+  if (paired.length > 0) return paired.every(needsOnlyTransaction);
+  const callee = code.resolved(step)?.callee;
+  if (step.kind !== 'mail' && !(callee?.kind === 'external' && callee.module.includes('\\Messenger\\'))) return false;
+  const type =
+    step.kind === 'mail' ? 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage' : messageClass(code, step, 0);
+  const routed = type === null ? [] : transportsOf(code, type);
+  return (routed.length > 0 ? routed : [...messenger.transports.values()]).every(isOwn);
+}

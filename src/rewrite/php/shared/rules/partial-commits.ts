@@ -1,0 +1,58 @@
+/** Where a scope commits before its end, and whether it keeps its work after an error. */
+import type { PhpNode } from '../../../../frontends/php/syntax.js';
+import { isBlock, isJump } from '../source/flow.js';
+import { ancestorsOf, contains, enclosingFunction, findOwn } from '../source/nodes.js';
+import { followsCommit, isInside, rootOf, loopsAround, type TraceStep } from '../trace/steps.js';
+import type { ScopePlan } from './plan-state.js';
+
+/** The place of a `commitSoFar()`. */
+export interface CommitPoint {
+  readonly statement: PhpNode;
+  readonly side: 'before' | 'after';
+}
+
+/** A statement that goes into an `afterCommit()`. */
+export interface Deferral {
+  readonly statement: PhpNode;
+  readonly steps: readonly TraceStep[];
+  /** The variables that it reads, with the `$`. */
+  readonly uses: readonly string[];
+  /** Whether the error of one of its calls can leave it. */
+  readonly mayThrow: boolean;
+}
+
+/** What the rules of one scope have decided so far. */
+export interface PartialCommits {
+  readonly points: CommitPoint[];
+  readonly deferrals: Deferral[];
+  keeps: boolean;
+}
+
+/** Returns the statements of the region's own function around a step that are in a block, innermost first. */
+export function statementsAround({ region }: ScopePlan, step: TraceStep): readonly PhpNode[] {
+  return ancestorsOf(rootOf(step).node, region.fn).filter(
+    (node) =>
+      node.parent !== null && isBlock(node.parent) && contains(region, node) && enclosingFunction(node) === region.fn,
+  );
+}
+
+/** Whether every way from one step to another passes a commit. */
+export function isCommittedBetween(points: readonly CommitPoint[], first: TraceStep, second: TraceStep): boolean {
+  return points.some(({ statement, side }) => {
+    const [from, to] = [rootOf(first).node, rootOf(second).node];
+    const block = statement.parent ?? statement;
+    const part = side === 'before' ? { ...block, start: statement.start } : { ...block, end: statement.end };
+    if (!contains(part, side === 'before' ? to : from)) return false;
+    const repeatsInPart = loopsAround(first).some(
+      (loop) => isInside(second, loop) && contains(part, rootOf(loop).node),
+    );
+    if (contains(part, from) && contains(part, to) && (first.index < second.index || repeatsInPart)) return false;
+    return side === 'before' || !findOwn([block], isJump).some((jump) => jump.start > from.end && contains(part, jump));
+  });
+}
+
+/** Whether a write that is committed today when a step runs would still be uncommitted. */
+export function followsOpenWrite({ steps, partial }: Pick<ScopePlan, 'steps' | 'partial'>, step: TraceStep): boolean {
+  const points = partial?.points ?? [];
+  return followsCommit(steps, step, (write) => !isCommittedBetween(points, write, step));
+}

@@ -1,0 +1,93 @@
+/** Finds the code that answers an error with effects of its own, so that it may undo or repeat the failed work. */
+import { childrenOfType, fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { ancestorsOf, contains, findOwn, isLoop, type Located } from '../source/nodes.js';
+import type { PhpCode } from '../trace/code.js';
+import { isUnknownCall } from '../trace/external-calls.js';
+import { outsideEffectOf } from '../trace/outside-effects.js';
+import { caughtTypes, isWrite, rethrows, rootOf, type TraceStep } from '../trace/steps.js';
+import { surveyOf } from '../trace/traces.js';
+import { callsOf, methodAround } from './callers.js';
+import { SEND_ERRORS } from './sends.js';
+
+/** Returns a `catch` that reacts to a failed send, in the handler or below it. `calls` lead from the handler to the send. */
+export function findSendReaction(code: PhpCode, calls: readonly Located[]): Located | undefined {
+  return findAround({ code, types: SEND_ERRORS, seen: null }, calls.toReversed());
+}
+
+/** Returns a `catch` or `finally` that reacts to a failed send whose error leaves its function, also in a known caller. */
+export function findThrownSendReaction(code: PhpCode, dispatch: Located): Located | undefined {
+  return findAround({ code, types: SEND_ERRORS, seen: new Set() }, [dispatch]);
+}
+
+/** Returns a `catch` or `finally` that reacts to any error of a call, in its function or in a known caller. */
+export function findReaction(code: PhpCode, call: Located): Located | undefined {
+  return findAround({ code, types: /^/, seen: new Set() }, [call]);
+}
+
+interface Search {
+  readonly code: PhpCode;
+  /** The short names of the classes that the error may have. */
+  readonly types: RegExp;
+  /** The methods whose callers have been searched. Null if the error stops unless a `catch` needs it. */
+  readonly seen: Set<PhpNode> | null;
+}
+
+/** `places` are the calls that the error passes, innermost first. */
+function findAround({ code, types: given, seen }: Search, places: readonly Located[]): Located | undefined {
+  let types = given;
+  for (const { file, node } of places)
+    for (const statement of ancestorsOf(node).filter(({ type }) => type === 'try_statement')) {
+      const catches = childrenOfType(statement, 'catch_clause').filter(
+        (clause) =>
+          contains(fieldOf(statement, 'body') ?? statement, node) &&
+          caughtTypes({ file, node: clause }).some((type) => types.test(type)),
+      );
+      const last = childrenOfType(statement, 'finally_clause').filter((clause) => !contains(clause, node));
+      const found = [...catches, ...(seen === null ? [] : last)].find((clause) => reacts(code, { file, node: clause }));
+      if (found !== undefined) return { file, node: found };
+      const takesAll = (clause: PhpNode): boolean =>
+        caughtTypes({ file, node: clause }).some((type) => /^(?:Throwable|Exception)$/.test(type));
+      const throws = (clause: PhpNode): boolean =>
+        findOwn([clause], ({ type }) => type === 'throw_expression').length > 0;
+      const answers = (clause: PhpNode): boolean =>
+        findOwn([clause], ({ type, children }) => type === 'return_statement' && children.length > 0).length > 0;
+      if (catches.some(takesAll) && !catches.some(throws) && !catches.some(answers)) return undefined;
+      // It may throw another class.
+      if (catches.some(throws)) types = /^/;
+    }
+  const method = methodAround(places.at(-1) as Located);
+  if (seen === null || method === undefined || seen.has(method.node)) return undefined;
+  seen.add(method.node);
+  for (const call of callsOf(code, method)) {
+    const site = code.project.locate(call.span);
+    // Messenger wraps the errors of a handler.
+    const next = { code, types: call.deliveries === undefined ? types : /^/, seen };
+    const found = site === null || code.isGenerated(site.file.path) ? undefined : findAround(next, [site]);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+function reacts(code: PhpCode, clause: Located): boolean {
+  const steps = surveyOf(code, clause);
+  if (clause.node.type === 'finally_clause') return steps.some((step) => isWrite(step) || step.kind === 'publish');
+  return steps.some((step) => hasEffect(code, step)) || (!rethrows(clause.node) && leavesItToLater(code, clause));
+}
+
+/** Logging, reporting and cleaning up do not count. */
+function hasEffect(code: PhpCode, step: TraceStep): boolean {
+  if (step.kind === 'external') return outsideEffectOf(code, step) === 'unknown';
+  if (step.kind === 'library') return isUnknownCall(code, step);
+  return isWrite(step) || step.kind === 'publish' || step.kind === 'change';
+}
+
+/** Whether a loop may try again after a `catch`, or a later write may depend on what it has assigned. */
+function leavesItToLater(code: PhpCode, clause: Located): boolean {
+  const method = methodAround(clause);
+  if (ancestorsOf(clause.node).some((node) => isLoop(node) && node.type !== 'foreach_statement')) return true;
+  return (
+    method !== undefined &&
+    findOwn([clause.node], ({ type }) => type === 'assignment_expression').length > 0 &&
+    surveyOf(code, method).some((step) => isWrite(step) && rootOf(step).node.start >= clause.node.end)
+  );
+}

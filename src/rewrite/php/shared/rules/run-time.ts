@@ -1,0 +1,63 @@
+/** What the generated code of a service can do. That of an earlier release lacks some of it until `update` has run. */
+import { supports } from '../../../../scaffold/api-level.js';
+import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
+import { readClass } from '../../../../scaffold/common/php-layout.js';
+import { composerVersion } from '../../../../workspace/composer.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import type { Plan } from './plan-state.js';
+
+/** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */
+export function hasCurrentScopes({ code: { context } }: Plan): boolean {
+  return supports(context.workspace, context.service, 'commitSoFar');
+}
+
+/** The interface does not require every method, so a team's own implementation may lack one. */
+function findImplementationWithout({ code: { project, context } }: Plan, method: string): string | undefined {
+  return project.filesMentioning('OutboxInterface').find((file) => {
+    const text = context.workspace.read(file) ?? '';
+    return /\bimplements\s[\w\s\\,]*\bOutboxInterface\b/.test(text) && !text.includes(`function ${method}(`);
+  });
+}
+
+export function hasAfterCommit(plan: Plan): boolean {
+  const { workspace, service } = plan.code.context;
+  return findImplementationWithout(plan, 'afterCommit') === undefined && supports(workspace, service, 'phpAfterCommit');
+}
+
+/** A quiet scope works below DBAL, through the middleware classes of DBAL 3.3. */
+export function canHoldCommits({ workspace, service }: CodemodContext): boolean {
+  const [major = Infinity, minor = Infinity] = composerVersion(workspace, service.root, 'doctrine/dbal') ?? [];
+  return major > 3 || (major === 3 && minor >= 3);
+}
+
+/** Whether recovery or a relay sends the stored messages. Code that is yet to be generated has recovery. */
+export function sendsStoredMessages({ workspace, service }: CodemodContext): boolean {
+  return !hasSymfonyCode(workspace, service, 'outbox') || readClass(workspace, service, 'Relay/Relay.php') !== null;
+}
+
+/** Refuses generated code whose quiet scope is missing, or lacks a feature. PHP throws over an option that it does not know. */
+export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcome'): void {
+  const { workspace, service } = plan.code.context;
+  const lacking = findImplementationWithout(plan, 'quiet');
+  if (!supports(workspace, service, feature) || (lacking !== undefined && plan.code.isGenerated(lacking)))
+    plan.verdict.refuse(
+      'no-outbox',
+      `The code in '${service.outbox}' lacks what this rewrite calls. ${plan.code.context.advise('update')}`,
+    );
+  else if (lacking !== undefined)
+    plan.verdict.refuse(
+      'no-outbox',
+      `'${lacking}' implements 'OutboxInterface' without the method 'quiet', which this rewrite calls. Add it, and run this again.`,
+    );
+}
+
+/** Refuses generated code that is too old, or lacks a file. */
+export function requireGenerated(plan: Plan, file: string): void {
+  const { workspace, service } = plan.code.context;
+  const isMissing = readClass(workspace, service, file) === null;
+  if (hasSymfonyCode(workspace, service, 'outbox') && (isMissing || !hasCurrentScopes(plan)))
+    plan.verdict.refuse(
+      'no-outbox',
+      `The code in '${service.outbox}' lacks what this rewrite calls. ${plan.code.context.advise('update')}`,
+    );
+}

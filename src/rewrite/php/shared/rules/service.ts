@@ -1,0 +1,47 @@
+import { supports } from '../../../../scaffold/api-level.js';
+import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
+import { isInFolder } from '../../../../workspace/paths.js';
+import { findOuterUsers } from '../../../../workspace/php-sources.js';
+import { checkKernelWiring } from './kernels.js';
+import { describeSubject, type Plan } from './plan-state.js';
+import { checkTenantTables } from './tenants.js';
+
+/** Refuses a service that lacks the generated class, or cannot have it. */
+export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
+  const { workspace, service } = plan.code.context;
+  const { verdict } = plan;
+  if (service.database === 'sqlite' || service.database === 'mongodb')
+    verdict.refuse(
+      'database-unsupported',
+      `The database of '${service.name}' is '${service.database}'. The generated PHP needs PostgreSQL, MySQL or MariaDB.`,
+    );
+  else if (!isOwnCode(plan))
+    verdict.refuse(
+      'shared-library',
+      `${describeSubject(plan)} does not belong to exactly one service, so it has no ${role}. Put the scope around its call in each service, by hand.`,
+    );
+  else if (service.orm !== 'doctrine')
+    verdict.refuse(
+      role === 'outbox' ? 'no-outbox' : 'no-inbox',
+      `The ${role} needs Doctrine ORM, which was not found in '${service.name}'. Run 'composer require doctrine/orm', and set 'orm' of the service to 'doctrine' in outboxify.json.`,
+    );
+  else if (!hasSymfonyCode(workspace, service, role))
+    verdict.refuse(
+      role === 'outbox' ? 'no-outbox' : 'no-inbox',
+      `'${service.outbox}' has no class for the ${role}. ${plan.code.context.advise(role)}`,
+    );
+  else if (isReadCommitted && !supports(workspace, service, 'isolation'))
+    verdict.refuse(
+      role === 'outbox' ? 'no-outbox' : 'no-inbox',
+      `The code in '${service.outbox}' is too old to set an isolation level. ${plan.code.context.advise('update')}`,
+    );
+  else checkKernelWiring(plan, role);
+  checkTenantTables(plan, role);
+}
+
+/** Another application that loads the class would not find this one's generated code. */
+function isOwnCode({ code, subject: { file } }: Plan): boolean {
+  const { workspace, service } = code.context;
+  const users = findOuterUsers(workspace, file);
+  return users.every((root) => root === service.root) && (users.length > 0 || isInFolder(file, service.root));
+}

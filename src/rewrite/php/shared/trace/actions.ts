@@ -1,0 +1,190 @@
+/** What each call, throw and assignment does by itself. That is the same in every trace, so it is worked out once. */
+import { findBundleWrite, QUERY_SETTER } from '../../../../adapters/symfony-bundles.js';
+import type { ResolvedCall } from '../../../../core/finding.js';
+import { getOrMake } from '../../../../core/memo.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import {
+  ancestorsOf,
+  contains,
+  findAll,
+  isCall,
+  isClosure,
+  isLoop,
+  nameOf,
+  ofType,
+  type Located,
+} from '../source/nodes.js';
+import type { PhpCode } from './code.js';
+import { findCountedEntities } from './collections.js';
+import { assignedProperty } from './entity-changes.js';
+import { isExternal, isQueuedMail, mayBeOfPackage, mayThrow, receiverClass } from './external-calls.js';
+import { dropsLock, isDrop, lockUseOf } from './locks.js';
+import { outsideEffectOf } from './outside-effects.js';
+import type { TraceFrame, StepKind } from './steps.js';
+
+/** A step, or something whose steps depend on the trace. */
+export type Effect = StepKind | 'call' | 'dispatch' | 'assign' | 'assign-or-unlock' | 'flush-and-listeners';
+
+/** A node that adds steps to a trace, with what surrounds it among the statements that run. */
+export interface Action {
+  readonly node: PhpNode;
+  readonly effects: readonly Effect[];
+  /** The calls that run a closure around it in a transaction, outermost first. */
+  readonly runners: readonly PhpNode[];
+  /** The innermost `try`, `catch` or `finally`. */
+  readonly guard: PhpNode | undefined;
+  readonly isInLoop: boolean;
+}
+
+const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
+  [/^beginTransaction$/i, 'begin'],
+  [/^commit$/i, 'commit'],
+  [/^rollBack$/i, 'rollback'],
+  [/^clear$/, 'clear'],
+  [
+    /^(?:close|resetManager|isTransactionActive|getTransactionNestingLevel|set(?:TransactionIsolation|AutoCommit|RollbackOnly|NestTransactionsWithSavepoints))$/,
+    'connection',
+  ],
+];
+/** The calls that reach the database at once. `persist` and an entity's setters wait for a flush. */
+const WRITES = /^(?:execute\w*|exec|query|insert|update|delete|fetch\w+|get\w*Result|dispatch|handle|doHandle)$/;
+const READS =
+  /^(?:find\w*|fetch\w+|count|matching|refresh|execute(?:Query)?|query|get(?!First)\w*Result|toIterable|iterate)$/;
+export const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
+
+const actions = new WeakMap<readonly PhpNode[], readonly Action[]>();
+
+/** Returns the actions of some statements, in the order in which they complete. */
+export function actionsIn(
+  code: PhpCode,
+  { file, fn, statements }: Pick<TraceFrame, 'file' | 'fn' | 'statements'>,
+): readonly Action[] {
+  const runs = (node: PhpNode): boolean => statements.some((statement) => contains(statement, node));
+  const toAction = (node: PhpNode): Action | [] => {
+    const effects = effectsOf(code, { file, node });
+    if (effects.length === 0) return [];
+    const around = ancestorsOf(node, fn).filter(runs);
+    const runners = around
+      .filter(isClosure)
+      .flatMap((closure) => closure.parent?.parent?.parent ?? [])
+      .filter((call) => isCall(call) && runs(call) && runsTransaction(code, { file, node: call }))
+      .reverse();
+    return { node, effects, runners, guard: around.find(isGuard), isInLoop: around.some(isLoop) };
+  };
+  return getOrMake(actions, statements, () =>
+    findAll(statements, isEvent, ({ type }) => type === 'declaration_list')
+      .toSorted((a, b) => a.end - b.end || b.start - a.start)
+      .flatMap(toAction),
+  );
+}
+
+const isGuard = ofType('try_statement', 'catch_clause', 'finally_clause');
+const isThrowOrExit = ofType('throw_expression', 'exit_statement');
+
+function isEvent(node: PhpNode): boolean {
+  return (
+    isCall(node) ||
+    isDrop(node) ||
+    assignedProperty(node) !== undefined ||
+    isThrowOrExit(node) ||
+    node.type === 'shell_command_expression' ||
+    (node.type === 'name' && node.parent?.type === 'expression_statement')
+  );
+}
+
+/** Whether a call is `dualPublish`, `storeOnly` or `transactional` of a quiet scope. */
+export function isQuietScope({ file, node }: Located): boolean {
+  const object = fieldOf(node, 'object');
+  return object !== undefined && isCall(object) && nameOf(file, object) === 'quiet';
+}
+
+function runsTransaction(code: PhpCode, call: Located): boolean {
+  if (isQuietScope(call)) return false;
+  const name = nameOf(call.file, call.node);
+  // What such a scope has written may stand before its end, as it would without the scope.
+  if (/\bkeep:\s*true\b|->commitSoFar\(/.test(sourceOf(call.file, call.node)) && name !== 'handleOnce') return false;
+  return RUNS_TRANSACTION.test(name) || code.resolved(call)?.effects.transaction === true;
+}
+
+function effectsOf(code: PhpCode, place: Located): readonly Effect[] {
+  const { node } = place;
+  if (node.type === 'throw_expression') return ['throw'];
+  if (isDrop(node) && dropsLock(place)) return ['assign-or-unlock'];
+  if (isDrop(node) || assignedProperty(node) !== undefined) return ['assign'];
+  if (!isCall(node)) return [node.type === 'shell_command_expression' ? 'external' : 'exit'];
+  const resolved = code.resolved(place);
+  const use = lockUseOf(code, place, resolved);
+  const effects = effectsOfCall(code, place, resolved);
+  if (use === null) return effects;
+  return use === 'lock' ? [use, ...effects] : [...effects, use];
+}
+
+function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): readonly Effect[] {
+  const name = nameOf(call.file, call.node);
+  const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
+  if (call.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name)) return ['exit'];
+  if (isQuietScope(call) || (name === 'quiet' && /outbox/i.test(receiverClass(code, call, resolved) ?? ''))) return [];
+  if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
+    return ['flush-and-listeners'];
+  if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];
+  if (name === 'commitSoFar' || (name === 'afterCommit' && /outbox/i.test(receiverClass(code, call, resolved) ?? '')))
+    return [];
+  if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
+  if (findCountedEntities(code, call).length > 0) return ['read'];
+  const ofBundle = effectsOfBundle(call, resolved);
+  if (ofBundle !== null) return ofBundle;
+  const isDoctrine = isOfDoctrine(call, resolved);
+  if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
+  if (resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved))
+    return [/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement'];
+  const control = isDoctrine ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
+  if (control !== undefined) return [control];
+  const read: readonly Effect[] = READS.test(name) && (isDoctrine || isOfRepository(resolved)) ? ['read'] : [];
+  if (isQueuedMail(code, call, resolved)) return [...read, 'mail'];
+  if (isExternal(code, call, resolved)) return [...read, 'external'];
+  if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
+  if (changesEntity(call, resolved)) return [...read, 'change'];
+  return mayThrow(call, resolved) ? [...read, 'library'] : read;
+}
+
+/** The hooks that a bundle runs after its flush may do anything. */
+function effectsOfBundle({ file, node }: Located, resolved: ResolvedCall | undefined): readonly Effect[] | null {
+  // Of the services that are called like a function, only a bundle's are known to write.
+  if (
+    node.type === 'function_call_expression' &&
+    resolved?.effects.write === true &&
+    sourceOf(file, node).startsWith('($this->')
+  )
+    return ['change', 'flush-and-listeners'];
+  if (resolved?.callee.kind !== 'external') return null;
+  const write = findBundleWrite(resolved.callee.module, nameOf(file, node));
+  if (write === undefined) return null;
+  if (!resolved.effects.write) return ['change'];
+  return write.runsHooks === true ? ['change', 'flush-and-listeners', 'external'] : ['change', 'flush-and-listeners'];
+}
+
+function changesEntity(call: Located, resolved: ResolvedCall | undefined): boolean {
+  const name = nameOf(call.file, call.node);
+  if (/^(?:persist|remove)$/.test(name) && isOfDoctrine(call, resolved)) return true;
+  if (QUERY_SETTER.test(name)) return false;
+  // A call that was not resolved, one on a collection, or a state machine's.
+  if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Workflow\\')) return name === 'apply';
+  const isOpen = resolved?.callee.kind !== 'external' || resolved.callee.module.includes('Collection');
+  return isOpen && /^(?:set|add|remove|mark)(?:[A-Z]|$)/.test(name) && fieldOf(call.node, 'object') !== undefined;
+}
+
+function isOfDoctrine({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
+  if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\'))
+    return /^(?:Doctrine\\(?:ORM\\(?!Persistent)|DBAL\\(?!Result)|Persistence\\)|Symfony\\Bridge\\Doctrine\\)/.test(
+      resolved.callee.module,
+    );
+  return /(?:\b_?em|manager|conn(?:ection)?|\bdb)(?:\(\))?$/i.test(sourceOf(file, fieldOf(node, 'object')));
+}
+
+function isOfRepository(resolved: ResolvedCall | undefined): boolean {
+  return resolved?.callee.kind === 'external' && resolved.callee.module.endsWith('\\ServiceEntityRepository');
+}
+
+function isOfOtherStore({ callee }: ResolvedCall): boolean {
+  return callee.kind === 'external' && /^(?:Doctrine\\ODM\\|PDO|mysqli)/.test(callee.module);
+}

@@ -1,0 +1,95 @@
+/** Which functions of the project a call, a dispatch or a flush runs. */
+import type { FunctionRef, ResolvedCall } from '../../../../core/finding.js';
+import { getOrMake, oncePerObject } from '../../../../core/memo.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { shortName } from '../../../../ir/php.js';
+import { argumentValues, contains, findAll, isClosure, oncePerNode, type Located } from '../source/nodes.js';
+import { classAround, findMethod, type PhpProject } from '../source/project.js';
+import type { PhpCode } from './code.js';
+import { messageClass } from './message-class.js';
+import { levelsOf, type Level } from './steps.js';
+import { parameterOf } from './types.js';
+
+export const isOnThis = oncePerNode(({ file, node }) =>
+  /^(?:\$this|self|static|parent)$/.test(sourceOf(file, fieldOf(node, 'object') ?? fieldOf(node, 'scope'))),
+);
+
+/** By call, and then by the class of `$this` where that matters. */
+const callees = new WeakMap<PhpNode, Map<string | null, readonly Located[]>>();
+
+/** Returns the functions that a call of the project's code may run. */
+export function calleesOf(code: PhpCode, caller: Level): readonly Located[] {
+  const known = getOrMake(callees, caller.node, () => new Map<string | null, readonly Located[]>());
+  return getOrMake(known, isOnThis(caller) ? caller.frame.self : null, () => {
+    const callee = code.resolved(caller)?.callee;
+    return locateAll(code, caller, callee?.kind === 'project' ? callee.functions : []);
+  });
+}
+
+/** Returns those of some functions that are not generated and can run at a call, each once. */
+export function locateAll(code: PhpCode, caller: Level, functions: readonly FunctionRef[]): readonly Located[] {
+  const found = functions.flatMap(({ span }) =>
+    code.isGenerated(span.file) ? [] : (code.project.functionAt(span) ?? []),
+  );
+  return [...new Map(possibleCallees(code, caller, found).map((each) => [each.node, each])).values()];
+}
+
+/** A base class's call of an abstract method resolves to every subclass. Only relatives of this frame's class can run. */
+function possibleCallees({ project }: PhpCode, caller: Level, callees: readonly Located[]): readonly Located[] {
+  const { self } = caller.frame;
+  if (callees.length <= 1 || self === null || !isOnThis(caller)) return callees;
+  const relatives = [self, ...project.descendants(self).map(({ name }) => name)].flatMap(project.lineage);
+  const related = callees.filter((callee) => {
+    const owner = classAround(callee);
+    return owner?.node.type !== 'class_declaration' || relatives.includes(owner.name);
+  });
+  return related.length > 0 ? related : callees;
+}
+
+/** Whether a callee is a closure that is traced where it is written. */
+export function isHandedDown(closure: Located, caller: Level): boolean {
+  if (!isClosure(closure.node)) return false;
+  const callee = fieldOf(caller.node, 'function');
+  const isParameter = callee !== undefined && parameterOf({ file: caller.file, node: callee }) !== undefined;
+  return (
+    (isParameter && caller.frame.caller !== null) ||
+    levelsOf(caller).some(
+      ({ frame }) => frame.file === closure.file && frame.statements.some((each) => contains(each, closure.node)),
+    )
+  );
+}
+
+/** The analysis lists what a bus of the project delivers for any caller. This caller's message narrows that. */
+export function listenersOf(code: PhpCode, level: Level, resolved: ResolvedCall | undefined): readonly FunctionRef[] {
+  const deliveries = resolved?.deliveries ?? [];
+  if (new Set(deliveries.map(({ destination }) => destination)).size <= 1 && !code.isPublish(level))
+    return deliveries.flatMap(({ listeners }) => listeners);
+  const { project } = code;
+  const type = messageClass(code, level, 0);
+  const isKnown = type !== null && project.findClass(type) !== null && argumentValues(level.node).length === 1;
+  if (!isKnown) return deliveries.flatMap(({ listeners }) => listeners);
+  const names = [...project.lineage(type), ...project.descendants(type).map(({ name }) => name)].map(shortName);
+  return deliveries
+    .filter(({ destination }) => destination === null || names.includes(shortName(destination)))
+    .flatMap(({ listeners }) => listeners);
+}
+
+const listenersByEvent = oncePerObject((_: PhpProject) => new Map<string, readonly Located[]>());
+
+/** Returns the project's listeners of a Doctrine event that every flush fires. */
+export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'postFlush'): readonly Located[] {
+  const known = listenersByEvent(code.project);
+  const listeners =
+    known.get(event) ??
+    code.project
+      .sourcesMentioning(`function ${event}(`)
+      .filter(({ path }) => !code.isGenerated(path))
+      .flatMap((file) =>
+        findAll([file.root], ({ type }) => type === 'class_declaration').flatMap((owner) => {
+          const node = findMethod({ file, node: owner }, event);
+          return node === undefined ? [] : { file, node };
+        }),
+      );
+  known.set(event, listeners);
+  return listeners;
+}

@@ -1,0 +1,82 @@
+import type { Analysis } from '../../../../analysis/analysis.js';
+import { isMail, isStorable, otherPublishes, type ResolvedCall } from '../../../../core/finding.js';
+import { groupBy } from '../../../../core/group.js';
+import { getOrMake, oncePerObject, oncePerText } from '../../../../core/memo.js';
+import type { Span } from '../../../../core/place.js';
+import { readSymfonySettings } from '../../../../frontends/symfony/read-settings.js';
+import type { SymfonySettings } from '../../../../ir/symfony-settings.js';
+import { generatedClassName } from '../../../../scaffold/common/php-application.js';
+import { isInFolder } from '../../../../workspace/paths.js';
+import type { Workspace } from '../../../../workspace/workspace.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { spanOf, type Located } from '../source/nodes.js';
+import { PhpProject } from '../source/project.js';
+
+const spanKey = ({ file, start, end }: Span): string => `${file}:${start}:${end}`;
+
+/** What all previews of one scan share. */
+const sharedBy = oncePerObject((analysis: Analysis) => {
+  const { findings } = analysis.result;
+  const publishes = findings.filter(isStorable).map(({ publish }) => publish);
+  const unpaired = otherPublishes(analysis.result).filter(
+    (each) => !isMail(each) && (each.reason === 'no-write' || each.reason === 'exclusive-branches'),
+  );
+  const byFile = groupBy([...analysis.calls()], ({ span }) => span.file);
+  return {
+    calls: oncePerText(
+      (file) => new Map(byFile.get(file)?.map((call) => [`${call.span.start}:${call.span.end}`, call])),
+    ),
+    publishes: new Set([...publishes, ...unpaired].map(({ span }) => spanKey(span))),
+    messages: new Set(publishes.flatMap(({ messageClasses = [] }) => messageClasses)),
+    services: new Map<string, { readonly project: PhpProject; readonly settings: SymfonySettings }>(),
+  };
+});
+
+/** A service's PHP and configuration, joined with what the analysis knows about its calls. */
+export class PhpCode {
+  readonly project: PhpProject;
+  readonly settings: SymfonySettings;
+
+  constructor(readonly context: CodemodContext) {
+    const { analysis, workspace, service } = context;
+    const shared = getOrMake(sharedBy(analysis).services, service.root, (root) => ({
+      project: new PhpProject(workspace, root, analysis.facts),
+      settings: readSymfonySettings(workspace, root),
+    }));
+    this.project = shared.project;
+    this.settings = shared.settings;
+  }
+
+  get isOnMysql(): boolean {
+    return this.context.service.database === 'mysql' || this.context.service.database === 'mariadb';
+  }
+
+  resolved(call: Located): ResolvedCall | undefined {
+    return sharedBy(this.context.analysis).calls(call.file.path).get(`${call.node.start}:${call.node.end}`);
+  }
+
+  /** Whether a call may hand a message to a broker. */
+  isPublish(call: Located): boolean {
+    return sharedBy(this.context.analysis).publishes.has(spanKey(spanOf(call)));
+  }
+
+  /** Whether some finding publishes messages of this class. */
+  isPublished(name: string): boolean {
+    return sharedBy(this.context.analysis).messages.has(name);
+  }
+
+  isGenerated(file: string): boolean {
+    return isInFolder(file, this.context.service.outbox);
+  }
+
+  /** The fully qualified name of a generated class, such as `Routing/Route`. */
+  generatedClass(name: string): string {
+    return generatedClassName(this.context.workspace, this.context.service, name);
+  }
+}
+
+/** A function of a service's code and configuration, worked out once for all plans on one analysis and workspace. */
+export function oncePerService<V>(make: (code: PhpCode) => V): (code: PhpCode) => V {
+  const known = oncePerObject((_: PhpProject) => new WeakMap<Workspace, V>());
+  return (code) => getOrMake(known(code.project), code.context.workspace, () => make(code));
+}

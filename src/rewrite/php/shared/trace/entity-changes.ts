@@ -1,0 +1,38 @@
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { ofType, type Located } from '../source/nodes.js';
+import { classAround } from '../source/project.js';
+import type { PhpCode } from './code.js';
+import { isEntity } from './entities.js';
+import { assignedValues, classOf } from './types.js';
+
+const isAssignment = ofType('assignment_expression', 'augmented_assignment_expression', 'update_expression');
+
+/** Returns `$a->b` for `$a->b = …`, `$a->b[] = …`, `$a->b += …` and `++$a->b`. */
+export function assignedProperty(node: PhpNode): PhpNode | undefined {
+  if (!isAssignment(node)) return undefined;
+  let target = fieldOf(node, 'left') ?? fieldOf(node, 'argument');
+  while (target?.type === 'subscript_expression') [target] = target.children;
+  return target?.type === 'member_access_expression' ? target : undefined;
+}
+
+/** Whether an object may be an entity that Doctrine manages, so that a later flush saves its changes. */
+export function mayBeManaged(code: PhpCode, object: Located): boolean {
+  const answer = answers.get(object.node) ?? isOfEntity(code, object);
+  answers.set(object.node, answer);
+  return answer;
+}
+
+const answers = new WeakMap<PhpNode, boolean>();
+
+function isOfEntity(code: PhpCode, { file, node }: Located): boolean {
+  const isThis = sourceOf(file, node) === '$this';
+  const values = node.type === 'variable_name' && !isThis ? assignedValues({ file, node }) : [];
+  // A new one is saved only after a `persist`, or through a change to another entity.
+  if (values.length > 0 && values.every(({ type }) => type === 'object_creation_expression')) return false;
+  const type = isThis ? (classAround({ file, node })?.name ?? null) : classOf(code.project, { file, node });
+  if (type === null) return true;
+  const owner = code.project.findClass(type);
+  return (
+    owner !== null && (isEntity(code, owner) || code.project.descendants(type).some((each) => isEntity(code, each)))
+  );
+}

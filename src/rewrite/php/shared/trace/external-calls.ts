@@ -1,0 +1,185 @@
+import { MAILER, type ResolvedCall } from '../../../../core/finding.js';
+import { classNameOf } from '../../../../frontends/php/names.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { SEND_EMAIL_MESSAGE } from '../../../../ir/php.js';
+import { isCall, isMethodCall, isName, nameOf, unwrap, type Located } from '../source/nodes.js';
+import { classAround } from '../source/project.js';
+import type { PhpCode } from './code.js';
+import { isAsynchronous } from './routing.js';
+import { assignedValues, classOf, parameterOf } from './types.js';
+
+/** PHP's functions that wait, or act outside the process. */
+const EXTERNAL_FUNCTIONS =
+  /^(?:u?sleep|time_nanosleep|time_sleep_until|(?:mb_send_)?mail|curl_(?:multi_)?exec|p?fsockopen|stream_socket_\w+|socket_(?:connect|send\w*|write)|file_put_contents|fwrite|fputs|fputcsv|unlink|rename|copy|rmdir|move_uploaded_file|flock|exec|shell_exec|system|passthru|proc_open|popen|pcntl_(?:fork|exec)|(?:ftp|ssh2|ldap|imap)_\w+|apcu_(?:store|add|inc|dec|cas|entry|delete|clear_cache)|shmop_write|shm_put_var|msg_send|posix_kill|touch|(?:sym)?link|session_(?:write_close|commit)|flush|ob_(?:end_)?flush|(?:fastcgi|litespeed|frankenphp)_finish_request)$/i;
+
+/** Packages that compute in the process, only log and measure, or use the connection that the transaction is on. */
+const LOCAL_PACKAGES =
+  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|Hashids\\|Sqids\\|Nette\\Utils\\(?!FileSystem)|Illuminate\\Support\\|PhpAmqpLib\\(?:Message|Wire)\\|EasyCorp\\|Lexik\\Bundle\\JWT|SM\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
+
+/** Services of any package whose name says that they compute. */
+const LOCAL_SERVICES =
+  /(?:Signer|Slugger|Hasher|Encoder|[nN]ormalizer|Serializer|Formatter|Parser|Mapper|Factory|(?:Url|Token|Id|Uuid)Generator|Clock|Logger|IriConverter|NameConverter|ClassResolver|Validator|Calculator|Sanitizer|Purifier|Inflector|Translator|Router|Paginator|Hydrator|Transformer)(?:Interface)?$/;
+
+/** Classes and functions that make a value whose methods only compute, and return such values or scalars. */
+const VALUE_MAKERS =
+  /^(?:u|Date(?:Time(?:Immutable|Zone)?|Interval)|Doctrine\\Common\\Collections\\Criteria|(?:Carbon|Cake\\Chronos|Ramsey\\Uuid|Brick\\(?:Math|Money|DateTime)|Money|Symfony\\Component\\(?:Mime|String|Uid))\\.+)$/;
+const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
+
+/** Clients, of which any method but a few may leave the process. */
+const CLIENTS =
+  /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
+const CACHES = /\\(?:Simple)?Cache\\/;
+const READS = /^(?:get|is|has|find|to)/;
+const SENDS = /^(?:(?:send|upload|download|notify|publish)\w*|request|post|flush|deliver|charge|refund)$/;
+const NEVER_FAIL =
+  /^(?:(?:get|is|has|to|with|set)(?:[A-Z0-9]|$)|(?:id|value|count|format|now|v[47]|map|filter|first|last|contains|u[ak]?sort|equals|addFlash|trans|createQueryBuilder|expr|(?:add)?(?:[sS]elect|[oO]rderBy|[gG]roupBy)|(?:and|or)?[wW]here|(?:left|inner)?[jJ]oin)$)/;
+/** Methods of any service that describe it, or convert a value. */
+const COMPUTES =
+  /^(?:get(?:Class(?:Name|Metadata)?|Name|Alias|Locale|Options?|Parameter)|supports\w*|(?:en|de)code|(?:de)?normalize|(?:de|un)?serialize|slugify|hash|format\w*|createNew)$/;
+/** Methods of a value whose class is not known: an entity's recorded events, a date or an id. */
+const CONVERTS = /^(?:(?:release|pull|pop)\w*Events|modify|diff|\w*Id|uuid|name|__toString)$/;
+const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
+
+/** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
+export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
+  const { file, node } = call;
+  const name = nameOf(file, node);
+  if (node.type === 'object_creation_expression') return false;
+  if (node.type === 'function_call_expression')
+    return (
+      EXTERNAL_FUNCTIONS.test(name) ||
+      (/^(?:file_get_contents|fopen)$/.test(name) && /url|http/i.test(sourceOf(file, node)))
+    );
+  const receiver = fieldOf(node, 'object');
+  const type = receiverClass(code, call, resolved);
+  if (name === 'sleep' || (name === 'move' && /File$/.test(type ?? ''))) return true;
+  if (/^send(?:Headers|Content)?$/.test(name) && /Response$/.test(type ?? '')) return true;
+  if (type === 'Doctrine\\ORM\\Cache') return name.startsWith('evict');
+  if (type === null) return isMethodCall(node) && isUnknownClient(sourceOf(file, receiver), name);
+  if (CACHES.test(type))
+    return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
+  if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
+  if (LOCAL_PACKAGES.test(type) || LOCAL_SERVICES.test(type) || COMPUTES.test(name) || !type.includes('\\'))
+    return false;
+  const own = code.project.findClass(type);
+  // An interface whose implementation was not found.
+  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
+  return (
+    isService(call) ||
+    SENDS.test(name) ||
+    (/(?:Client|Api|Gateway|Transport|Sender|Producer)$/.test(type) && !BUILDERS.test(name))
+  );
+}
+
+/** Whether nothing tells what a call outside the project does: it runs a callable, or a method of an unknown class. */
+export function isUnknownCall(code: PhpCode, call: Located): boolean {
+  const name = nameOf(call.file, call.node);
+  if (call.node.type === 'function_call_expression') return /^(?:[$(]|call_user_func)/.test(name);
+  const resolved = code.resolved(call);
+  const type = receiverClass(code, call, resolved);
+  if (call.node.type === 'scoped_call_expression' && ENUM_METHODS.test(name) && isOnEnum(code, call)) return false;
+  if (type === null) return !COMPUTES.test(name) && !CONVERTS.test(name) && !isOnValue(code, call);
+  const own = code.project.findClass(type);
+  if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
+  return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !LOCAL_SERVICES.test(type) && !COMPUTES.test(name);
+}
+
+function isOnEnum(code: PhpCode, call: Located): boolean {
+  const isOwn = /^(?:self|static)$/.test(sourceOf(call.file, fieldOf(call.node, 'scope')));
+  const owner = isOwn ? classAround(call) : code.project.findClass(receiverClass(code, call, undefined) ?? '');
+  return owner?.node.type === 'enum_declaration';
+}
+
+/** Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable may hold its start. */
+function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
+  const seen = new Set<PhpNode>();
+  const isValue = (written: PhpNode | undefined): boolean => {
+    if (written === undefined) return false;
+    const place = { file, node: unwrap(written) };
+    const { node } = place;
+    if (VALUE_MAKERS.test(classOf(code.project, place) ?? '')) return true;
+    if (node.type === 'function_call_expression') return VALUE_MAKERS.test(nameOf(file, node));
+    if (node.type === 'scoped_call_expression') return VALUE_MAKERS.test(receiverClass(code, place, undefined) ?? '');
+    if (isMethodCall(node)) return isValue(fieldOf(node, 'object'));
+    if (node.type !== 'variable_name' || parameterOf(place) !== undefined) return false;
+    const values = assignedValues(place);
+    return values.length > 0 && values.every((value) => seen.has(value) || (seen.add(value) && isValue(value)));
+  };
+  return isValue(fieldOf(call, 'object'));
+}
+
+/** Whether a call may run code that writes through the project's connection. A known client does not. */
+export function mayWriteUnseen(code: PhpCode, call: Located): boolean {
+  if (!isCall(call.node) || !isUnknownCall(code, call)) return false;
+  const type = receiverClass(code, call, code.resolved(call)) ?? '';
+  return !CLIENTS.test(type) && !CACHES.test(type);
+}
+
+/** Returns the class of a package that a call is on, unless the class or the method's name shows that it leaves the process. */
+export function findUnknownLibrary(code: PhpCode, call: Located): string | null {
+  if (!isCall(call.node) || SENDS.test(nameOf(call.file, call.node))) return null;
+  const type = receiverClass(code, call, code.resolved(call));
+  const isOfPackage = type !== null && type.includes('\\') && code.project.findClass(type) === null;
+  return isOfPackage && mayWriteUnseen(code, call) ? type : null;
+}
+
+/** A project's class for the interface of a package's client may only be a test double, while production has the real one. */
+export function mayBeOfPackage(code: PhpCode, call: Located): boolean {
+  const type = receiverClass(code, call, undefined);
+  return (
+    type !== null &&
+    code.project.findClass(type) === null &&
+    CLIENTS.test(type) &&
+    isExternal(code, call, undefined) &&
+    !isQueuedMail(code, call, undefined)
+  );
+}
+
+/** Whether a call is on something that the class was given, such as `$this->stripe->charges`. */
+function isService({ file, node }: Located): boolean {
+  return /^\$this(?:\s*->\w+)+$/.test(sourceOf(file, fieldOf(node, 'object')));
+}
+
+/** Whether a call hands a mail to a transport of Messenger. A scope holds that back until the commit. */
+export function isQueuedMail(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
+  return (
+    receiverClass(code, call, resolved)?.startsWith('Symfony\\Component\\Mailer\\Mailer') === true &&
+    code.settings.mail.buses.get(MAILER) !== false &&
+    isAsynchronous(code, SEND_EMAIL_MESSAGE)
+  );
+}
+
+export function receiverClass(
+  code: PhpCode,
+  { file, node }: Located,
+  resolved: ResolvedCall | undefined,
+): string | null {
+  if (resolved?.callee.kind === 'external') return resolved.callee.module;
+  const [receiver, scope] = [fieldOf(node, 'object'), fieldOf(node, 'scope')];
+  if (scope !== undefined) return isName(scope) ? classNameOf(file, scope) : null;
+  return receiver === undefined ? null : classOf(code.project, { file, node: receiver });
+}
+
+/** Whether a call outside the project may throw on ordinary input, as a validator or a state machine does. */
+export function mayThrow({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
+  const name = nameOf(file, node);
+  if (resolved?.callee.kind === 'external' && /^Doctrine\\Common\\Collections\\/.test(resolved.callee.module))
+    return false;
+  if (resolved?.callee.kind === 'external' && /\\Console\\(?:Style|Output|Helper)\\/.test(resolved.callee.module))
+    return false;
+  if (node.type === 'object_creation_expression') return false;
+  if (node.type === 'function_call_expression')
+    return (
+      /^(?:\$|(?:intdiv|assert|call_user_func\w*)$)/.test(name) || sourceOf(file, node).includes('JSON_THROW_ON_ERROR')
+    );
+  return !NEVER_FAIL.test(name) && !/log\w*$/i.test(sourceOf(file, fieldOf(node, 'object')));
+}
+
+/** Without a type, only the names tell. */
+function isUnknownClient(receiver: string, method: string): boolean {
+  return (
+    SENDS.test(method) ||
+    (/(?:client|mailer|gateway|api|redis|filesystem|storage)['"]?\)?$/i.test(receiver) &&
+      !/^(?:get[A-Z]|set[A-Z]|is|has)/.test(method))
+  );
+}

@@ -1,0 +1,46 @@
+import { getOrMake } from '../../../../core/memo.js';
+import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { argumentValues, parameterNames, type Located } from '../source/nodes.js';
+import type { PhpCode } from './code.js';
+import type { Level } from './steps.js';
+import { assignedValues, classOf, parameterOf, withoutEnvelope } from './types.js';
+
+/** An expression that an argument may come from. */
+interface Source {
+  /** Its name, if it is a variable that is never assigned. */
+  readonly variable: string | null;
+  readonly type: string | null;
+}
+
+/** By call, and then by the argument's position. */
+const sources = new WeakMap<PhpNode, (readonly Source[])[]>();
+
+/** Returns the class of a call's argument, following a parameter up to the callers in this trace. */
+export function messageClass(code: PhpCode, level: Level, index: number): string | null {
+  const { frame, file, node } = level;
+  const known = getOrMake(sources, node, (): (readonly Source[])[] => []);
+  const classes = (known[index] ??= readSources(code, level, index)).map(({ variable, type }) => {
+    if (variable === null || frame.caller === null) return type;
+    const position = parameterNames({ file, node: frame.fn }).indexOf(variable);
+    return (position === -1 ? null : messageClass(code, frame.caller, position)) ?? type;
+  });
+  return classes.every((each) => each === classes[0]) ? (classes[0] ?? null) : null;
+}
+
+function readSources({ project }: PhpCode, { file, node: call }: Located, index: number): readonly Source[] {
+  const argument = argumentValues(call)[index];
+  return (argument === undefined ? [] : sourcesOf({ file, node: argument }, 0)).map((node) => ({
+    variable:
+      node.type === 'variable_name' && assignedValues({ file, node }).length === 0 ? sourceOf(file, node) : null,
+    type: classOf(project, { file, node }),
+  }));
+}
+
+/** The expressions that a value may come from, through local variables, conditions and envelopes. */
+function sourcesOf({ file, node: written }: Located, depth: number): readonly PhpNode[] {
+  const node = withoutEnvelope({ file, node: written });
+  const isLocal = node.type === 'variable_name' && parameterOf({ file, node }) === undefined;
+  const arms = node.type === 'conditional_expression' ? node.children.slice(-2) : [];
+  const inner = isLocal ? assignedValues({ file, node }) : arms;
+  return inner.length === 0 || depth > 3 ? [node] : inner.flatMap((each) => sourcesOf({ file, node: each }, depth + 1));
+}

@@ -1,0 +1,67 @@
+import { getOrMake } from '../../../../core/memo.js';
+import { findAll, nameOf, type Located } from '../source/nodes.js';
+import { classesIn, findMethod, namesIn, type PhpClass } from '../source/project.js';
+import { oncePerService, type PhpCode } from './code.js';
+
+/** Returns the `handle` method of each of the project's middleware that a bus lists. */
+export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] => {
+  const { project, settings } = code;
+  const classOfService = (id: string): string => {
+    const target = settings.aliases.get(id) ?? id;
+    return settings.services.get(target)?.className ?? target;
+  };
+  const listed = [...settings.messenger.buses.values()].flat().map(classOfService);
+  // Where the configuration was not read completely, any of them may be listed.
+  const unlisted =
+    settings.problems.length === 0
+      ? []
+      : project.sourcesMentioning('MiddlewareInterface').flatMap(classesIn).filter(isMiddleware);
+  return [...new Set([...listed, ...unlisted.map(({ name }) => name)])].flatMap((name) =>
+    project
+      .lineage(name)
+      .flatMap((each) => project.findClass(each) ?? [])
+      .filter(({ file }) => !code.isGenerated(file.path))
+      .flatMap((owner) => {
+        const node = findMethod(owner, 'handle');
+        return node === undefined ? [] : { file: owner.file, node };
+      }),
+  );
+});
+
+function isMiddleware(owner: PhpClass): boolean {
+  return namesIn(owner, 'class_interface_clause').some((name) =>
+    name.endsWith('\\Messenger\\Middleware\\MiddlewareInterface'),
+  );
+}
+
+const LATER_EVENTS = {
+  message: ['WorkerMessageHandledEvent', 'WorkerMessageFailedEvent', 'WorkerRunningEvent', 'WorkerStoppedEvent'],
+  request: [
+    ...['RESPONSE', 'TERMINATE', 'FINISH_REQUEST'].flatMap((name) => [
+      `KernelEvents::${name}`,
+      `kernel.${name.toLowerCase()}`,
+    ]),
+    ...['ResponseEvent', 'TerminateEvent', 'FinishRequestEvent', 'ConsoleEvents::TERMINATE'],
+  ],
+} as const;
+
+/** Returns the methods of the classes that listen to the end of a message's handling, or of a request. */
+export function listenersAfter(code: PhpCode, what: keyof typeof LATER_EVENTS): readonly Located[] {
+  return getOrMake(laterListeners(code), what, () => findListeners(code, LATER_EVENTS[what]));
+}
+
+const laterListeners = oncePerService(() => new Map<string, readonly Located[]>());
+
+function findListeners(code: PhpCode, events: readonly string[]): readonly Located[] {
+  const configured = [...code.settings.services.values()]
+    .filter(({ tags }) => tags.some(({ attributes }) => events.some((event) => attributes['event']?.endsWith(event))))
+    .flatMap(({ className }) => code.project.findClass(className)?.file ?? []);
+  const files = new Set([...events.flatMap((event) => code.project.sourcesMentioning(event)), ...configured]);
+  return [...files]
+    .filter(({ path }) => !code.isGenerated(path))
+    .flatMap((file) =>
+      findAll([file.root], ({ type }) => type === 'method_declaration')
+        .filter((node) => nameOf(file, node) !== '__construct')
+        .map((node) => ({ file, node })),
+    );
+}

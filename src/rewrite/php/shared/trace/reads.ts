@@ -1,0 +1,45 @@
+/** Which rows the reads of a trace depend on, as far as their text tells. */
+import { oncePerText } from '../../../../core/memo.js';
+import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
+import { shortName } from '../../../../ir/php.js';
+import { toTableKey } from '../../../engine/shared-transaction.js';
+import { nameOf } from '../source/nodes.js';
+import type { PhpCode } from './code.js';
+import { findCountedEntities } from './collections.js';
+import { expand } from './row-changes.js';
+import type { TraceStep } from './steps.js';
+import { classOf } from './types.js';
+
+const AGGREGATE = /['"\s>](?:COUNT|SUM|MAX|MIN|AVG|EXISTS) ?\((?!\$)/i;
+const BY_ID = /(?<![$>])\bid['"`]?\s*(?:=\s*[?:\d$'"{]|=>|IN\b)/i;
+
+/** Returns whether a read gets a known row, searches for rows, or depends on all the rows that match. */
+export function reachOf(read: TraceStep): 'row' | 'search' | 'set' {
+  const [name, text] = [nameOf(read.file, read.node), textOf(read)];
+  if (/^(?:count|isEmpty|findBy\w*|matching)$/.test(name) || AGGREGATE.test(text)) return 'set';
+  return /^(?:find|findOneById|refresh)$/.test(name) || (BY_ID.test(text) && !/join\b/i.test(text)) ? 'row' : 'search';
+}
+
+const keyOf = oncePerText((word) => toTableKey(shortName(word).replace(/^Doctrine|Repository(?:Interface)?$/g, '')));
+
+/** Returns each word of a read that may name its table, as a table's key. */
+export function tablesReadBy(code: PhpCode, read: TraceStep): ReadonlySet<string> {
+  const counted = findCountedEntities(code, read);
+  if (counted.length > 0) return new Set(counted.map(keyOf));
+  const receiver = fieldOf(read.node, 'object') ?? read.node;
+  const owner = classOf(code.project, { file: read.file, node: receiver }) ?? '';
+  const isFinderOfRepository = owner.endsWith('Repository') && code.project.findClass(owner) !== null && isFinder(read);
+  const text = isFinderOfRepository ? sourceOf(read.file, read.node) : textOf(read);
+  return new Set([read.frame.self ?? '', owner, ...(text.match(/\w+/g) ?? [])].map(keyOf));
+}
+
+/** The SQL or the query builder may be in a variable, or anywhere in a method that the handler calls. */
+function textOf(read: TraceStep): string {
+  const { file, node, frame } = read;
+  if (frame.caller !== null) return sourceOf(file, frame.fn);
+  return isFinder(read) ? sourceOf(file, node) : expand(read);
+}
+
+function isFinder({ file, node }: TraceStep): boolean {
+  return /^(?:find|count$)/.test(nameOf(file, node));
+}

@@ -1,0 +1,147 @@
+import {
+  transactionsOf,
+  type Finding,
+  type Publish,
+  type TransactionSite,
+  type Write,
+} from '../../../../core/finding.js';
+import { isSameSpan, isWithin, type Span } from '../../../../core/place.js';
+import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { isExclusive } from '../source/flow.js';
+import { ancestorsOf, bodyOf, contains, findAll, isCall, nameOf, spanOf, type Located } from '../source/nodes.js';
+import { findRegion, mergeRegions, type Region } from '../source/region.js';
+import type { PhpCode } from './code.js';
+import { levelsOf, publishesAmong, rootOf, type Level, type TraceStep } from './steps.js';
+import { surveyOf } from './traces.js';
+
+/** Returns the call in the handler that leads to a write or a publish. */
+export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publish | Write): PhpNode | undefined {
+  const site = [...path.map((each) => each.span), span].find((each) => isWithin(each, spanOf(handler)));
+  const node = site === undefined ? undefined : code.project.locate(site)?.node;
+  return node !== undefined && bodyOf(handler.node).some((each) => contains(each, node)) ? node : undefined;
+}
+
+/** Whether a transaction is always open before a handler starts: that of the middleware, or of each caller. */
+export function hasOuterTransaction(
+  handler: Located,
+  findings: readonly Finding[],
+  survey: readonly TraceStep[],
+): boolean {
+  const body = bodyOf(handler.node).map((node) => spanOf({ file: handler.file, node }));
+  const isInBody = ({ span }: TransactionSite): boolean => body.some((each) => isWithin(span, each));
+  let places: readonly Span[] | undefined;
+  const isBelow = ({ span }: TransactionSite): boolean =>
+    (places ??= placesOf(survey)).some((each) => isSameSpan(each, span));
+  return findings.every(({ publish, writes }) => {
+    // One bus adapter may open the transaction around the handler, and be called by it as well. Then the order decides.
+    const isAroundPublish = (site: TransactionSite): boolean =>
+      site.style === 'ambient' &&
+      publish.path.every(({ bus }) => bus !== 'messenger') &&
+      writes.some(({ order }) => order === 'pending') &&
+      writes.every(({ order }) => order !== 'committed');
+    const isOuter = (write: Write, site: TransactionSite | null): boolean => {
+      if (site === null || isInBody(site)) return false;
+      const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
+      if (site.style !== 'ambient') return write.order !== 'committed' && !isOnTheWay && !isBelow(site);
+      return (
+        isAroundPublish(site) || !(isOnTheWay || isBelow(site) || write.path.some(({ bus }) => bus === 'messenger'))
+      );
+    };
+    return writes.every((write) => transactionsOf(write).every((site) => isOuter(write, site)));
+  });
+}
+
+/** The spans of some steps and of the calls that lead to them, each once. */
+function placesOf(steps: readonly TraceStep[]): readonly Span[] {
+  const levels = new Map<PhpNode, Level>();
+  for (const step of steps)
+    for (let level: Level | null = step; level !== null; level = level.frame.caller) levels.set(level.node, level);
+  return [...levels.values()].map(spanOf);
+}
+
+/** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
+export function findRegions(code: PhpCode, handler: Located, findings: readonly Finding[]): readonly Region[] | null {
+  const survey = surveyOf(code, handler);
+  // `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope.
+  const isUnderMiddleware =
+    hasOuterTransaction(handler, findings, survey) &&
+    findings.every(({ writes }) => writes.flatMap(transactionsOf).some((site) => site?.style === 'ambient'));
+  const regions = findings.flatMap((finding) => {
+    const writes = isUnderMiddleware ? [] : finding.writes;
+    const anchors = writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
+    return publishAnchors(code, handler, finding, survey).map((publish) => {
+      const related = anchors.filter((write) => !isExclusive(...inOrder(write, publish)));
+      return findRegion(handler.file, withOwnTransactions(handler, [publish, ...related], survey), publish);
+    });
+  });
+  const isComplete = findings.every(({ publish }) => anchorOf(code, handler, publish) !== undefined);
+  return isComplete && regions.every((region) => region !== null) ? mergeRegions(regions) : null;
+}
+
+function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
+  return a.start <= b.start ? [a, b] : [b, a];
+}
+
+/** A finding shows one way to its publish. The handler may call the same helper in other places too. */
+export function publishAnchors(
+  code: PhpCode,
+  handler: Located,
+  { publish }: Finding,
+  survey: readonly TraceStep[],
+): readonly PhpNode[] {
+  const shown = anchorOf(code, handler, publish);
+  if (shown === undefined) return [];
+  const rest: readonly Span[] = [...publish.path.slice(1).map(({ span }) => span), publish.span];
+  const twins = publishesAmong(survey).flatMap((step) => {
+    const [root, ...below] = levelsOf(step);
+    if (root === undefined) return [];
+    const isSameWay =
+      below.length === rest.length && below.every((each, at) => isSameSpan(spanOf(each), rest[at] as Span));
+    // Through a port alone, another call is another message unless it names the same class.
+    const text = sourceOf(root.file, root.node);
+    const isSameMessage =
+      publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
+    return isSameWay && (isSameMessage || (rest.length > 1 && !/\bnew\s/.test(text))) ? root.node : [];
+  });
+  return [...new Set([shown, ...twins])];
+}
+
+/** A scope goes around the handler's own transaction, so that its messages are sent right after the commit. */
+export function withOwnTransactions(
+  handler: Located,
+  anchors: readonly PhpNode[],
+  survey: readonly TraceStep[],
+): readonly PhpNode[] {
+  const { file, node: fn } = handler;
+  const runners = anchors
+    .flatMap((anchor) => ancestorsOf(anchor, fn))
+    .filter((node) => isCall(node) && /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node)));
+  const openings = survey
+    .filter((step) => anchors.some((anchor) => contains(anchor, rootOf(step).node)))
+    .flatMap(({ transactions }) => transactions.slice(0, 1))
+    .map((opening) => rootOf(opening).node)
+    .filter((node) => !isInboxCall(handler, node));
+  const controls = survey
+    .filter(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')
+    .map((step) => ({ kind: step.kind, node: rootOf(step).node, isNested: step.transactions.length > 0 }));
+  const ends = openings.flatMap((opening) => {
+    const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
+    const next = later.findIndex(({ kind, isNested }) => kind === 'begin' && !isNested);
+    return controls.some(({ node }) => node === opening) ? later.slice(0, next === -1 ? undefined : next) : [];
+  });
+  return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];
+}
+
+function isInboxCall({ file }: Located, node: PhpNode): boolean {
+  return nameOf(file, node) === 'handleOnce';
+}
+
+/** Whether the inbox's transaction is open around a region. */
+export function isInInbox({ file, statements: [first] }: Region): boolean {
+  return first !== undefined && ancestorsOf(first).some((node) => isInboxCall({ file, node }, node) && isCall(node));
+}
+
+/** Returns the calls of these methods of the outbox in a function. */
+export function findOutboxCalls({ file, node }: Located, names: RegExp): readonly PhpNode[] {
+  return findAll([node], (each) => each.type === 'member_call_expression' && names.test(nameOf(file, each)));
+}

@@ -1,0 +1,210 @@
+/** Which rows the flushes and statements of a trace add or lock, as far as their text tells. */
+import { oncePerObject } from '../../../../core/memo.js';
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { shortName } from '../../../../ir/php.js';
+import { findReadTables, findWrite, isUpsert, lockingOf, type SqlWrite } from '../../../../sql/statements.js';
+import { toTableKey } from '../../../engine/shared-transaction.js';
+import { ancestorsOf, argumentValues, contains, findAll, isLoop, nameOf, parameterNames } from '../source/nodes.js';
+import { classAround, type PhpClass } from '../source/project.js';
+import type { PhpCode } from './code.js';
+import { isEntity } from './entities.js';
+import { assignedProperty } from './entity-changes.js';
+import { mayPrecede, type Level, type TraceStep } from './steps.js';
+import { assignedValues, classOf } from './types.js';
+
+export interface RowChange {
+  /** The statement, or the change to an entity. */
+  readonly source: Level;
+  /** The statement or flush that writes it. */
+  readonly step: TraceStep;
+  readonly kind: 'insert' | 'update';
+  readonly table: string;
+  /** The expressions that choose its rows, in terms of the handler's variables. */
+  readonly keys: () => readonly string[];
+  readonly entity: PhpClass | null;
+  /** The statement with its SQL, or the entity's file. */
+  readonly text: string;
+}
+
+/** Stands in a key for a variable that each round of a loop changes. */
+export const VARYING = '$*';
+
+/** `pending`: the changes to entities that wait for a flush when the steps begin. */
+export function findRowChanges(
+  code: PhpCode,
+  steps: readonly TraceStep[],
+  pending: readonly TraceStep[],
+): readonly RowChange[] {
+  const flushes = steps.filter(({ kind }) => kind === 'flush');
+  const flushOf = (change: TraceStep): TraceStep | undefined =>
+    flushes.find((flush) => flush.index > change.index && mayPrecede(change, flush)) ??
+    flushes.find((flush) => mayPrecede(change, flush));
+  return [
+    ...pending.map((change) => readEntityChange(code, change, flushes[0])),
+    ...steps.map((step) => (step.kind === 'change' ? readEntityChange(code, step, flushOf(step)) : null)),
+    ...steps.map((step) => (step.kind === 'statement' ? readStatement(step) : null)),
+    ...steps.filter(isLockingRead).map(readLock),
+  ]
+    .filter((change) => change !== null)
+    .toSorted((a, b) => a.step.index - b.step.index);
+}
+
+function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | undefined): RowChange | null {
+  const property = assignedProperty(change.node);
+  const method = property === undefined ? nameOf(change.file, change.node) : '';
+  const isOnManager = /^(?:persist|remove)$/.test(method);
+  const node = isOnManager ? argumentValues(change.node)[0] : fieldOf(property ?? change.node, 'object');
+  if (step === undefined || node === undefined) return null;
+  const origins = originsOf({ frame: change.frame, file: change.file, node });
+  const origin = origins.at(-1) ?? change;
+  // Few rules get as far as comparing keys.
+  let expanded: string | undefined;
+  const key = (): string => (expanded ??= expand(origin));
+  const isNew = /^(?:object_creation|scoped_call)_expression$/.test(origin.node.type);
+  const isLoaded = (): boolean => !isNew && (key().includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key()));
+  // Nobody else sees a new row, and `persist` of a loaded entity writes nothing.
+  if (method === 'persist' ? isLoaded() : isNew) return null;
+  let entity: PhpClass | null = null;
+  for (const each of origins) entity ??= findEntity(code, typeOf(code, each));
+  entity ??= findEntity(code, /(?<![\w\\])([\w\\]+)::(?:class|\w+\()/.exec(key())?.[1] ?? null);
+  if (entity === null) return null;
+  const { text } = entity.file;
+  const table = tableOf(entity);
+  const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
+  return { source, step, kind: method === 'persist' ? 'insert' : 'update', table, keys: () => [key()], entity, text };
+}
+
+const tableOf = oncePerObject(({ file, name }: PhpClass) =>
+  normalize(/\bTable\(\s*(?:name\s*[:=]\s*)?['"]([^'"]+)/.exec(file.text)?.[1] ?? name),
+);
+
+function typeOf({ project }: PhpCode, { file, node }: Level): string | null {
+  return sourceOf(file, node) === '$this'
+    ? (classAround({ file, node })?.name ?? null)
+    : classOf(project, { file, node });
+}
+
+function findEntity(code: PhpCode, name: string | null): PhpClass | null {
+  if (name === null) return null;
+  const exact = code.project.findClass(name);
+  const candidates = exact === null ? code.project.classesNamed(shortName(name)) : [exact];
+  const isMapped = (each: PhpClass): boolean => isEntity(code, each);
+  return candidates.find(isMapped) ?? code.project.descendants(name).find(isMapped) ?? null;
+}
+
+const WRITE_CALL = /->(insert|update|delete)\(\s*['"]?([\w."`\\:]+)/i;
+
+/** Returns the first write in a piece of source, be it SQL or a call of DBAL. */
+function firstWriteIn(text: string): Omit<SqlWrite, 'index'> | null {
+  const [sql, call] = [findWrite(text), WRITE_CALL.exec(text)];
+  if (call === null || (sql !== null && sql.index < call.index)) return sql;
+  const [, method = '', table = ''] = call;
+  return { kind: /^insert/i.test(method) && !isUpsert(text) ? 'insert' : 'update', table };
+}
+
+function readStatement(step: TraceStep): RowChange | null {
+  const { file, frame } = step;
+  const constant = (whole: string, name: string): string =>
+    new RegExp(`\\bconst\\s+(?:string\\s+)?${name}\\s*=\\s*([^;]+)`).exec(file.text)?.[1] ?? whole;
+  // A builder or a prepared statement may get its SQL in an earlier statement of the function.
+  const text = [expand(step), sourceOf(file, frame.fn)]
+    .map((each) => each.replace(/\b(?:self|static)::([A-Z_]+)\b/g, constant))
+    .find((each) => firstWriteIn(each) !== null);
+  const write = firstWriteIn(text ?? '');
+  if (text === undefined || write === null) return null;
+  const { kind, table } = write;
+  const keys = criteriaOf(step, text).map((node) => expand({ ...step, node }));
+  return {
+    source: step,
+    step,
+    kind,
+    table: normalize(table),
+    keys: () => keys.filter((key) => key.includes('$')),
+    entity: null,
+    text,
+  };
+}
+
+export function isLockingRead({ kind, file, node }: TraceStep): boolean {
+  const text = kind === 'read' ? sourceOf(file, node) : '';
+  return lockingOf(text) === 'waits' || /\bPESSIMISTIC_WRITE\b/i.test(text);
+}
+
+/** A read that locks its rows holds them as an update does. */
+function readLock(step: TraceStep): RowChange {
+  const text = sourceOf(step.file, step.node);
+  const table = findReadTables(text)[0] ?? /(\w+)::class/i.exec(text)?.[1] ?? '';
+  const keys = criteriaOf(step, text)
+    .map((node) => expand({ ...step, node }))
+    .filter((key) => key.includes('$'));
+  return { source: step, step, kind: 'update', table: normalize(table), keys: () => keys, entity: null, text };
+}
+
+/** Of `executeStatement('UPDATE … SET a = ? WHERE id = ?', [$a, $id])`, returns `$id`. In doubt, the whole call. */
+function criteriaOf({ file, node }: Level, text: string): readonly PhpNode[] {
+  const method = nameOf(file, node);
+  const list = argumentValues(node)[method === 'update' ? 2 : 1];
+  if (list?.type !== 'array_creation_expression') return [list ?? node];
+  const at = /^(?:update|delete)$/.test(method) ? -1 : text.search(/\bWHERE\b/i);
+  const skipped =
+    text
+      .slice(0, Math.max(at, 0))
+      .replace(/\?->|\?\?/g, '')
+      .split('?').length - 1;
+  return list.children.slice(skipped).flatMap(({ children: [name, value] }) => {
+    const isCriterion =
+      at < 0 || value === undefined || text.includes(`:${sourceOf(file, name).replace(/\W/g, '')}`, at);
+    return isCriterion ? (value ?? name ?? []) : [];
+  });
+}
+
+function normalize(name: string): string {
+  return toTableKey(
+    name
+      .replace(/::class$/, '')
+      .match(/\w+/g)
+      ?.at(-1) ?? '',
+  );
+}
+
+const MAXIMUM_DEPTH = 6;
+
+/** Returns an expression and what it stands for: a variable's only value, a parameter's argument, the object of `$this`. */
+function originsOf(level: Level, depth = 0): readonly Level[] {
+  const { file, node, frame } = level;
+  if (node.type !== 'variable_name' || depth > MAXIMUM_DEPTH) return [level];
+  const name = sourceOf(file, node);
+  const [value, second] = assignedValues(level);
+  if (value !== undefined && second === undefined && !contains(value, node))
+    return [level, ...originsOf({ ...level, node: value }, depth + 1)];
+  const { caller } = frame;
+  if (caller === null) return [level];
+  const position = parameterNames({ file, node: frame.fn }).indexOf(name);
+  const given = name === '$this' ? fieldOf(caller.node, 'object') : argumentValues(caller.node)[position];
+  return given === undefined ? [level] : [level, ...originsOf({ ...caller, node: given }, depth + 1)];
+}
+
+/** Returns the text of an expression with each variable replaced by its origin. */
+export function expand(level: Level, depth = 0): string {
+  const origin = originsOf(level).at(-1) ?? level;
+  const { file, node } = origin;
+  if (node.type === 'variable_name') return isLoopVariable(origin) ? VARYING : sourceOf(file, node);
+  if (depth > 2) return sourceOf(file, node);
+  return variablesIn(node).reduceRight(
+    (text, each) =>
+      text.slice(0, each.start - node.start) +
+      expand({ ...origin, node: each }, depth + 1) +
+      text.slice(each.end - node.start),
+    sourceOf(file, node),
+  );
+}
+
+const variablesIn = oncePerObject((node: PhpNode) => findAll([node], ({ type }) => type === 'variable_name'));
+
+function isLoopVariable({ file, node, frame }: Level): boolean {
+  const loops = ancestorsOf(node, frame.fn).filter(isLoop);
+  if (loops.length === 0) return false;
+  const name = `\\${sourceOf(file, node)}\\b`;
+  const changes = new RegExp(`\\bas\\s[^)]*${name}|(?:\\+\\+|--)${name}|${name}\\s*(?:\\+\\+|--|[-+]?=(?![=>]))`);
+  return loops.some((each) => changes.test(sourceOf(file, each)));
+}

@@ -1,0 +1,218 @@
+import { getOrMake } from '../../../../core/memo.js';
+import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { refuse } from '../../../engine/refusal.js';
+import { bodyOf, describe, nameOf, type Located } from '../source/nodes.js';
+import { classAround } from '../source/project.js';
+import { actionsIn, type Action, type Effect } from './actions.js';
+import { calleesOf, flushListeners, isHandedDown, isOnThis, listenersOf, locateAll } from './callees.js';
+import type { PhpCode } from './code.js';
+import { assignedProperty, mayBeManaged } from './entity-changes.js';
+import { flagsOf, isSwitchedOff } from './flags.js';
+import { messageClass } from './message-class.js';
+import { mayLeave } from './routing.js';
+import { levelsOf, rootOf, type TraceFrame, type Level, type TraceStep, type StepKind } from './steps.js';
+
+/** A trace enters at most this many functions, counting each once for each situation. */
+const MAXIMUM_FRAMES = 20_000;
+/** A trace has at most this many steps. Some rules compare them in pairs. */
+const MAXIMUM_STEPS = 50_000;
+/** The traces of one plan visit at most this many actions together. */
+export const MAXIMUM_COST = 2_000_000;
+
+export interface Trace {
+  readonly steps: readonly TraceStep[];
+  /** The number of actions that were visited. */
+  readonly cost: number;
+}
+
+/** Returns what happens while some statements run, in order, also in the functions and listeners below them. */
+export function trace(code: PhpCode, { file, fn, statements }: Pick<TraceFrame, 'file' | 'fn' | 'statements'>): Trace {
+  const tracer = new Tracer(code);
+  const self = classAround({ file, node: fn })?.name ?? null;
+  tracer.run({ file, fn, statements, self, flags: new Map(), caller: null, depth: 0 }, null);
+  return { steps: tracer.steps, cost: tracer.cost };
+}
+
+/** No rule may judge a trace that was cut short, so this ends the plan. */
+export function refuseAsTooLarge(place: Located): never {
+  refuse(
+    'span-too-large',
+    `Too much code runs below ${describe(place)} to check all of it. Move what is not part of the write out of the way.`,
+  );
+}
+
+/** An action as one frame runs it. Its guard and its loop may be a caller's. */
+interface Site extends Omit<Action, 'node' | 'effects'> {
+  readonly level: Level;
+}
+
+/** What the rules can tell apart about a call. Listeners that fire each other are reached in too many ways to follow each. */
+interface Situation {
+  readonly self: string | null;
+  readonly flags: string;
+  readonly hasWritten: boolean;
+  readonly isInLoop: boolean;
+  readonly guard: PhpNode | undefined;
+  readonly transaction: PhpNode | undefined;
+  readonly message: string | null;
+}
+
+/** How often a function has been traced in a situation, and what it left behind the last time. */
+interface Runs {
+  readonly situation: Situation;
+  count: number;
+  left: readonly StepKind[];
+}
+
+function isSame(a: Situation, b: Situation): boolean {
+  return (
+    a.message === b.message &&
+    a.guard === b.guard &&
+    a.isInLoop === b.isInLoop &&
+    a.hasWritten === b.hasWritten &&
+    a.transaction === b.transaction &&
+    a.self === b.self &&
+    a.flags === b.flags
+  );
+}
+
+class Tracer {
+  readonly steps: TraceStep[] = [];
+  cost = 0;
+  private transactions: readonly Level[] = [];
+  private frames = 0;
+  /** By function: its runs below the current action of the region. */
+  private readonly traced = new Map<PhpNode, Runs[]>();
+  private readonly stack: PhpNode[] = [];
+  private writes = 0;
+  /** The last change to an entity, unless a flush has followed it. */
+  private unflushed: TraceStep | undefined;
+
+  constructor(private readonly code: PhpCode) {}
+
+  run(frame: TraceFrame, outer: Site | null): void {
+    this.stack.push(frame.fn);
+    for (const { node, effects, runners, guard, isInLoop } of actionsIn(this.code, frame)) {
+      if (isSwitchedOff(frame, node)) continue;
+      if (outer === null) this.traced.clear();
+      const level = { frame, file: frame.file, node };
+      if ((this.cost += 1) > MAXIMUM_COST || this.steps.length > MAXIMUM_STEPS) refuseAsTooLarge(rootOf(level));
+      const site = { level, runners, guard: guard ?? outer?.guard, isInLoop: isInLoop || outer?.isInLoop === true };
+      for (const effect of effects) this.apply(effect, site);
+    }
+    this.stack.pop();
+  }
+
+  private apply(effect: Effect, site: Site): void {
+    const { level } = site;
+    if (effect === 'call') return this.enterAll(calleesOf(this.code, level), site, []);
+    if (effect === 'dispatch') return this.dispatch(site);
+    if (effect === 'flush-and-listeners') return this.flush(site);
+    if (effect === 'assign' || effect === 'assign-or-unlock') return this.assign(site, effect !== 'assign');
+    this.add(effect, site);
+    if (effect === 'begin') this.transactions = [...this.transactions, level];
+    const ends = effect === 'commit' || (effect === 'rollback' && this.isBesideBegin(level));
+    if (ends) this.transactions = this.transactions.slice(0, -1);
+  }
+
+  /** A rollback in another block is a way out, and the transaction goes on after that block. */
+  private isBesideBegin({ frame, node }: Level): boolean {
+    const begin = this.transactions.at(-1);
+    return begin?.frame === frame && begin.node.parent?.parent === node.parent?.parent;
+  }
+
+  private add(kind: StepKind, site: Site): void {
+    const { frame, file, node } = site.level;
+    const transactions = site.runners.length === 0 ? this.transactions : [...this.transactions, ...runnersOf(site)];
+    this.steps.push({ frame, file, node, kind, index: this.steps.length, transactions });
+    if (kind === 'flush' || kind === 'statement') this.writes += 1;
+    if (kind === 'flush' || kind === 'change') this.unflushed = kind === 'change' ? this.steps.at(-1) : undefined;
+  }
+
+  private assign(site: Site, dropsLock: boolean): void {
+    const { frame, file, node } = site.level;
+    const property = assignedProperty(node);
+    if (property !== undefined && this.isOnEntity({ frame, file, node: property })) this.add('change', site);
+    else if (dropsLock) this.add('unlock', site);
+  }
+
+  /** What a constructor sets, also through other methods, belongs to a new object. */
+  private isOnEntity(level: Level): boolean {
+    const object = fieldOf(level.node, 'object');
+    if (object === undefined || !mayBeManaged(this.code, { file: level.file, node: object })) return false;
+    const { caller, file, fn } = level.frame;
+    if (!isOnThis(level) || caller === null) return true;
+    return (
+      nameOf(file, fn) !== '__construct' && (fieldOf(caller.node, 'object') === undefined || this.isOnEntity(caller))
+    );
+  }
+
+  /** `postFlush` listeners run after a plain flush has committed, and before a scope does. */
+  private flush(site: Site): void {
+    this.add('flush', site);
+    const listeners = flushListeners(this.code, 'postFlush');
+    const isListener = ({ frame }: Level): boolean => nameOf(frame.file, frame.fn) === 'postFlush';
+    if (listeners.length > 0 && !levelsOf(site.level).some(isListener)) this.enterAll(listeners, site, []);
+  }
+
+  private dispatch(site: Site): void {
+    const { level } = site;
+    const resolved = this.code.resolved(level);
+    const listeners = listenersOf(this.code, level, resolved);
+    const isMessenger = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
+    const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
+    const { writes, unflushed } = this;
+    this.enterAll(locateAll(this.code, level, listeners), site, opens ? [level] : []);
+    if (opens && (resolved.effects.write || this.writes > writes || this.unflushed !== unflushed)) this.flush(site);
+    if (!this.code.isPublish(level)) return;
+    // A bus of the project also carries messages that are handled at once.
+    const type = isMessenger ? messageClass(this.code, level, 0) : null;
+    if (type === null || mayLeave(this.code, type)) this.add('publish', site);
+  }
+
+  private enterAll(callees: readonly Located[], site: Site, opened: readonly Level[]): void {
+    for (const callee of callees)
+      if (!this.stack.includes(callee.node) && !isHandedDown(callee, site.level)) this.enter(callee, site, opened);
+  }
+
+  private enter(callee: Located, site: Site, opened: readonly Level[]): void {
+    const { file, node: fn } = callee;
+    const { level: caller } = site;
+    const statements = bodyOf(fn);
+    if (actionsIn(this.code, { file, fn, statements }).length === 0) return;
+    const around = site.runners.length === 0 ? opened : [...runnersOf(site), ...opened];
+    const self = isOnThis(caller) ? caller.frame.self : (classAround(callee)?.name ?? null);
+    const flags = flagsOf(callee, caller, caller.frame.flags);
+    const runs = this.runsOf(fn, {
+      self,
+      flags: flags.size === 0 ? '' : [...flags].join(),
+      hasWritten: this.writes > 0,
+      isInLoop: site.isInLoop,
+      guard: site.guard,
+      transaction: (this.transactions[0] ?? around[0])?.node,
+      message: messageClass(this.code, caller, 0),
+    });
+    // A second run shows what it does to another row. A third shows nothing new, but later steps still follow a write.
+    if (runs.count === 2) return runs.left.forEach((kind) => this.add(kind, site));
+    if (runs.count === 0 && (this.frames += 1) > MAXIMUM_FRAMES) refuseAsTooLarge(rootOf(caller));
+    const { writes, unflushed } = this;
+    if (around.length > 0) this.transactions = [...this.transactions, ...around];
+    this.run({ file, fn, statements, self, flags, caller, depth: this.stack.length }, site);
+    if (around.length > 0) this.transactions = this.transactions.filter((each) => !around.includes(each));
+    const left: StepKind[] = this.writes > writes ? ['flush'] : [];
+    if (this.unflushed !== undefined && this.unflushed !== unflushed) left.push('change');
+    runs.left = left;
+    runs.count += 1;
+  }
+
+  private runsOf(fn: PhpNode, situation: Situation): Runs {
+    const all = getOrMake(this.traced, fn, (): Runs[] => []);
+    let runs = all.find((each) => isSame(each.situation, situation));
+    if (runs === undefined) all.push((runs = { situation, count: 0, left: [] }));
+    return runs;
+  }
+}
+
+function runnersOf({ level: { frame, file }, runners }: Site): readonly Level[] {
+  return runners.map((node) => ({ frame, file, node }));
+}

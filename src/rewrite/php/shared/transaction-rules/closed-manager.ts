@@ -1,0 +1,148 @@
+import { oncePerObject } from '../../../../core/memo.js';
+import { classNameOf } from '../../../../frontends/php/names.js';
+import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { PHP_KEEP, PHP_CLOSE, closedText } from '../../../engine/questions/errors.js';
+import type { Decision } from '../../../engine/verdict.js';
+import { callsOf, methodAround } from '../rules/callers.js';
+import { flushesAfterRequest } from '../rules/late-flushes.js';
+import { isCommittedBetween } from '../rules/partial-commits.js';
+import { answerTo, idOf, type ScopePlan } from '../rules/plan-state.js';
+import { leavesFunction } from '../source/flow.js';
+import {
+  ancestorsOf,
+  contains,
+  describe,
+  enclosingFunction,
+  isCall,
+  nameOf,
+  oncePerNode,
+  unwrap,
+  type Located,
+} from '../source/nodes.js';
+import { classAround, createdClass } from '../source/project.js';
+import type { PhpCode } from '../trace/code.js';
+import { hasOwnMiddleware } from '../trace/routing.js';
+import { catchAround, isWrite, mayPrecede, picking, rethrows, swallowersOf, type TraceStep } from '../trace/steps.js';
+import { surveyOf } from '../trace/traces.js';
+import { assumeKeep } from './throws.js';
+
+/**
+ * A scope that fails after a flush closes the entity manager, which still takes the rolled-back changes for saved.
+ * Asks if code goes on after such a failure.
+ */
+export function checkClosedManager(plan: ScopePlan): void {
+  const { code, region, steps, partial } = plan;
+  const [first] = region.statements;
+  const mayFail = oncePerObject(
+    (step: TraceStep) => mayFailAfterFlush(plan, step) && (partial?.keeps !== true || abortsTransaction(plan, step)),
+  );
+  if (first === undefined || !steps.some(mayFail)) return;
+  const findCause = (clause: Located): TraceStep | undefined =>
+    steps.find((step) => mayReach(code, step, clause) && mayFail(step));
+  const clause = findSurvivor({ code, findCause, seen: new Set() }, { file: region.file, node: first });
+  const cause = clause && findCause(clause);
+  if (clause === undefined || cause === undefined) return;
+  const canKeep =
+    partial !== undefined &&
+    !partial.keeps &&
+    answerTo(plan, 'throw') === undefined &&
+    !steps.some((step) => abortsTransaction(plan, step) && mayFail(step));
+  const question: Decision = {
+    id: idOf(plan, 'closed'),
+    text: closedText(describe(clause), describe(cause)),
+    choices: canKeep ? [PHP_CLOSE, PHP_KEEP] : [PHP_CLOSE],
+  };
+  const keeps =
+    canKeep && !plan.isJoined ? assumeKeep(plan, question, cause) : plan.verdict.decide(question) === PHP_KEEP.value;
+  if (canKeep) partial.keeps = keeps;
+}
+
+function abortsTransaction({ code }: ScopePlan, { kind, transactions }: TraceStep): boolean {
+  return kind === 'statement' && transactions.length === 0 && !code.isOnMysql;
+}
+
+const flushesAndPublishes = picking('flush', 'publish');
+
+/** A flush that fails closes the entity manager today, too. */
+function mayFailAfterFlush({ code, steps, partial }: ScopePlan, step: TraceStep): boolean {
+  const isChecked =
+    step.kind === 'publish' && [...code.settings.messenger.buses.keys()].some((bus) => hasOwnMiddleware(code, bus));
+  return (
+    (isChecked || ['throw', 'external', 'statement', 'library'].includes(step.kind)) &&
+    swallowersOf(step, /^(?:Throwable|Exception)$/).length === 0 &&
+    !step.transactions.some(closesManager) &&
+    flushesAndPublishes(steps).some(
+      (each) => mayPrecede(each, step) && !isCommittedBetween(partial?.points ?? [], each, step),
+    )
+  );
+}
+
+function closesManager({ file, node }: Located): boolean {
+  return isCall(node) && nameOf(file, node) === 'wrapInTransaction';
+}
+
+const caughtClasses = oncePerNode(({ file, node }) =>
+  (fieldOf(node, 'type')?.children ?? []).map((type) => classNameOf(file, type.children[0] ?? type)),
+);
+
+/** A `catch` of the project's own exceptions takes only what a `throw` of the project makes. */
+function mayReach({ project }: PhpCode, step: TraceStep, clause: Located): boolean {
+  const caught = caughtClasses(clause);
+  if (caught.length === 0 || caught.some((name) => project.findClass(name) === null)) return true;
+  const [thrown] = step.kind === 'throw' ? step.node.children : [];
+  if (thrown === undefined) return false;
+  const type = createdClass({ file: step.file, node: unwrap(thrown) });
+  // What a `catch` throws again is a step of its own.
+  return type === null ? catchAround(step) === undefined : project.lineage(type).some((name) => caught.includes(name));
+}
+
+/** Whether a `catch` returns from a controller's action or a command, after which nothing of the project writes. */
+function endsEntry(code: PhpCode, method: Located, clause: PhpNode): boolean {
+  const owner = classAround(method)?.name ?? '';
+  return (
+    code.project.lineage(owner).some((name) => /Controller$|\\Console\\Command\\Command$/.test(name)) &&
+    callsOf(code, method).length === 0 &&
+    enclosingFunction(clause) === method.node &&
+    leavesFunction(fieldOf(clause, 'body') ?? clause) &&
+    !flushesAfterRequest(code)
+  );
+}
+
+interface Search {
+  readonly code: PhpCode;
+  /** Returns the first step whose failure a clause may see. */
+  readonly findCause: (clause: Located) => TraceStep | undefined;
+  /** The methods whose callers have been searched. */
+  readonly seen: Set<PhpNode>;
+}
+
+/** Returns a `catch` or `finally` around a place, or around a call that leads there, after which the entity manager may be used. */
+function findSurvivor(search: Search, place: Located): Located | undefined {
+  const { code, findCause, seen } = search;
+  const { file } = place;
+  const method = methodAround(place);
+  if (method === undefined) return undefined;
+  const writesIn = (clause: PhpNode): boolean => surveyOf(code, { file, node: clause }).some(isWrite);
+  for (const node of ancestorsOf(place.node, method.node)) {
+    if (closesManager({ file, node })) return undefined;
+    const body = node.type === 'try_statement' ? fieldOf(node, 'body') : undefined;
+    if (body === undefined) continue;
+    const catches = contains(body, place.node) ? childrenOfType(node, 'catch_clause') : [];
+    const last = childOfType(node, 'finally_clause');
+    const clause =
+      catches.find(
+        (each) =>
+          findCause({ file, node: each }) !== undefined &&
+          (!(rethrows(each) || endsEntry(code, method, each)) || writesIn(each)),
+      ) ?? (last !== undefined && !contains(last, place.node) && writesIn(last) ? last : undefined);
+    if (clause !== undefined) return { file, node: clause };
+  }
+  if (seen.has(method.node)) return undefined;
+  seen.add(method.node);
+  for (const call of callsOf(code, method)) {
+    const site = code.project.locate(call.span);
+    const found = site === null || code.isGenerated(site.file.path) ? undefined : findSurvivor(search, site);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}

@@ -1,0 +1,66 @@
+/** Finds the reads outside the database that get the same answer inside the transaction. */
+import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import type { ScopePlan } from '../rules/plan-state.js';
+import { useOf } from '../rules/sends.js';
+import { bodyOf, findAll } from '../source/nodes.js';
+import { outsideEffectOf } from '../trace/outside-effects.js';
+import { levelsOf, loopsAround, mayPrecede, rootOf, writesAmong, type TraceStep } from '../trace/steps.js';
+import { assignedValues, parameterOf } from '../trace/types.js';
+
+export function isHarmlessRead(plan: ScopePlan, step: TraceStep): boolean {
+  // Such a loop may be waiting for what another process does with the write.
+  if (step.kind === 'lock' || loopsAround(step).some(({ node }) => node.type !== 'foreach_statement')) return false;
+  const effect = outsideEffectOf(plan.code, step);
+  if (effect === 'http-get') return usesBody(step) && !mayAskForWrite(plan, step);
+  if (effect !== 'http-response') return effect === 'cache-read' || effect === 'search' || effect === 'none';
+  const response = fieldOf(step.node, 'object') ?? step.node;
+  const requests = response.type === 'variable_name' ? assignedValues({ ...step, node: response }) : [response];
+  return (
+    requests.length > 0 &&
+    requests.every((request) =>
+      plan.steps.some((each) => each !== step && each.node === request && isHarmlessRead(plan, each)),
+    )
+  );
+}
+
+/** A GET of which at most the status is used is made for an effect. */
+function usesBody(request: TraceStep): boolean {
+  const text = sourceOf(request.file, request.frame.fn);
+  const readsOnlyStatus = text.includes('getStatusCode') && !/->(?:toArray|getContent|getBody)\(/.test(text);
+  return (
+    !readsOnlyStatus &&
+    levelsOf(request)
+      .map(useOf)
+      .findLast((use) => use !== 'returned') !== 'discarded'
+  );
+}
+
+/** Whether a request is given anything that may name the written row, which another service cannot see yet. */
+function mayAskForWrite({ steps, region: { file, fn } }: ScopePlan, request: TraceStep): boolean {
+  const writes = writesAmong(steps).filter((write) => mayPrecede(write, request));
+  const written = writes.reduce((end, write) => Math.max(end, rootOf(write).node.end), 0);
+  const { node: call } = rootOf(request);
+  if (call.start < written || steps.some((step) => step.kind === 'read' && mayPrecede(step, request))) return true;
+  const isValue = (node: PhpNode): boolean =>
+    (node.type === 'variable_name' && sourceOf(file, node) !== '$this') || node.type === 'member_access_expression';
+  const earlier = new Set(
+    findAll(bodyOf(fn), (node) => node.end <= written && isValue(node)).map((node) => sourceOf(file, node)),
+  );
+  const sources = new Set([call]);
+  for (const source of sources)
+    for (const node of findAll([source], isValue)) {
+      if (earlier.has(sourceOf(file, node))) return true;
+      if (node.type !== 'variable_name') continue;
+      const parameter = parameterOf({ file, node });
+      const values = assignedValues({ file, node });
+      // A caller may have changed an entity that it passes.
+      if (
+        parameter === undefined
+          ? values.length === 0
+          : !/^\??(?:string|int|float|bool)$/.test(sourceOf(file, fieldOf(parameter, 'type')))
+      )
+        return true;
+      for (const value of values) sources.add(value);
+    }
+  return false;
+}

@@ -1,0 +1,79 @@
+/** Applies the rules of one transaction to a scope, and renders its call. */
+import type { Edit } from '../../../../core/edit.js';
+import type { Finding } from '../../../../core/finding.js';
+import { findStoredCalls, rewritePortCall } from '../capture/ports.js';
+import { type Scope, withoutPortSteps, checkMessages } from '../capture/scope.js';
+import type { Injector } from '../edits/injection.js';
+import { checkConnection } from '../rules/connection.js';
+import { checkDeferredHandlers } from '../rules/deferred-handlers.js';
+import type { Plan, ScopePlan } from '../rules/plan-state.js';
+import { checkMovable, type Wrapper } from '../source/closure.js';
+import type { Imports } from '../source/imports.js';
+import { contains, type Located } from '../source/nodes.js';
+import type { Region } from '../source/region.js';
+import { anchorOf, isInInbox, hasOuterTransaction } from '../trace/regions.js';
+import { surveyOf, traceRegion } from '../trace/traces.js';
+import { checkSends } from './send-rules.js';
+import { checkSharedTransaction } from './shared-transaction.js';
+import { checkTransaction } from './transaction.js';
+
+export const ALL_OR_NOTHING =
+  'The writes and their messages now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
+
+export function toScopePlan(plan: Plan, handler: Located, region: Region, all: readonly Finding[]): ScopePlan {
+  const steps = traceRegion(plan.code, region);
+  const isReached = ({ publish }: Finding): boolean => {
+    const anchor = anchorOf(plan.code, handler, publish);
+    return anchor !== undefined && contains(region, anchor);
+  };
+  // A region around a second call of a helper has the findings that show the first.
+  const isRepeated = ({ publish: { span } }: Finding): boolean =>
+    steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
+  const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
+  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
+  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
+}
+
+export const READ_COMMITTED_ARGUMENT = ', readCommitted: true';
+
+/** Applies every rule to a region that gets a transaction, and returns what its scope stores. */
+export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = []): Scope {
+  const { portCalls, clientCalls } = findStoredCalls(plan);
+  const outer = { ...plan, steps: withoutPortSteps(plan.steps, { portCalls, clientCalls }) };
+  const messages = checkMessages(plan, { portCalls, clientCalls }, otherMessages);
+  checkDeferredHandlers(plan);
+  checkMovable(plan.region, plan.verdict);
+  checkTransaction(outer);
+  const isReadCommitted = checkSharedTransaction(outer);
+  checkConnection(outer);
+  return {
+    method: 'dualPublish',
+    messages,
+    portCalls,
+    clientCalls,
+    logsSendErrors: checkSends(outer),
+    isReadCommitted,
+    keeps: plan.partial?.keeps === true,
+  };
+}
+
+/** Returns the call of `dualPublish`, and the edits that it needs inside its region. */
+export function renderScope(
+  { method, messages, portCalls, logsSendErrors, isReadCommitted, keeps }: Scope,
+  injector: Injector,
+  imports: Imports,
+): { readonly wrapper: Wrapper; readonly edits: readonly Edit[] } {
+  const outbox = injector.use('Outbox');
+  const classes = messages.map((name) => `${imports.nameFor(name)}::class`).join(', ');
+  const options =
+    (logsSendErrors ? ', logSendErrors: true' : '') +
+    (isReadCommitted ? READ_COMMITTED_ARGUMENT : '') +
+    (keeps ? ', keep: true' : '');
+  return {
+    wrapper: {
+      open: messages.length === 0 ? `${outbox}->transactional(` : `${outbox}->${method}([${classes}], `,
+      close: `${options})`,
+    },
+    edits: portCalls.flatMap((call) => rewritePortCall(call, outbox, imports)),
+  };
+}

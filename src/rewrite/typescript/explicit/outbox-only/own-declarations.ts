@@ -1,0 +1,148 @@
+import { ts } from '../../../../core/typescript.js';
+import { decoratorNames, enclosingClass, findIn, isFunctionNode, walk } from '../../../../editing/ast.js';
+import { projectOf, type Project } from '../../../../editing/project.js';
+import { findVariable } from '../../../../editing/scope.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+
+/** Code that goes, and what the edits write anew. */
+export interface Going {
+  readonly file: string;
+  readonly source: ts.SourceFile;
+  readonly gone: readonly ts.Node[];
+  /** Names in code that the edits write. */
+  readonly kept: ReadonlySet<string>;
+}
+
+type Declaration = ts.ClassElement | ts.Statement;
+
+/** Declarations that nobody can see but this file, and that nothing in it needs without the code that goes: private members, and what the module does not export. */
+export function declarationsOnlyFor(
+  { file, source, gone, kept }: Going,
+  { workspace }: CodemodContext,
+): readonly Declaration[] {
+  const owners = new Set(gone.flatMap((node) => enclosingClass(node) ?? []));
+  const own = [...source.statements, ...[...owners].flatMap(({ members }) => [...members])].flatMap(
+    (node): readonly { readonly node: Declaration; readonly name: string }[] => {
+      const name = ownName(node);
+      return name === null || kept.has(name) ? [] : [{ node, name }];
+    },
+  );
+  const found = new Set<Declaration>();
+  // What one of them used may have been for it alone, too.
+  for (let before = -1; before !== found.size;) {
+    before = found.size;
+    for (const { node, name } of own) {
+      const without = [...gone, ...found];
+      if (
+        found.has(node) ||
+        !without.some((other) => names(other, name, [])) ||
+        names(source, name, [...without, node])
+      )
+        continue;
+      if (
+        !ts.isClassElement(node) ||
+        !isNamedElsewhere(projectOf(workspace), file, { owner: enclosingClass(node)?.name?.text ?? '', name })
+      )
+        found.add(node);
+    }
+  }
+  return [...found];
+}
+
+/** The name of a declaration that can go without an effect; null: others may see it, or making its value does something. */
+function ownName(node: ts.Node): string | null {
+  const modifiers = ts.canHaveModifiers(node) ? (ts.getModifiers(node) ?? []) : [];
+  const has = (kind: ts.SyntaxKind): boolean => modifiers.some((modifier) => modifier.kind === kind);
+  if (ts.isMethodDeclaration(node) || ts.isPropertyDeclaration(node)) {
+    const isPrivate =
+      ts.isPrivateIdentifier(node.name) || (ts.isIdentifier(node.name) && has(ts.SyntaxKind.PrivateKeyword));
+    const isInert = ts.isMethodDeclaration(node)
+      ? decoratorNames(node).length === 0
+      : decoratorNames(node).every((name) => name === 'Inject') && isHarmless(node.initializer);
+    return isPrivate && isInert ? node.name.getText() : null;
+  }
+  if (has(ts.SyntaxKind.ExportKeyword) || has(ts.SyntaxKind.DeclareKeyword)) return null;
+  if (ts.isFunctionDeclaration(node) || ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node))
+    return node.name?.text ?? null;
+  const [declaration, second] = ts.isVariableStatement(node) ? node.declarationList.declarations : [];
+  return declaration !== undefined &&
+    second === undefined &&
+    ts.isIdentifier(declaration.name) &&
+    isHarmless(declaration.initializer)
+    ? declaration.name.text
+    : null;
+}
+
+/** Whether making a value does nothing else. */
+function isHarmless(value: ts.Expression | undefined): boolean {
+  let isHarmless = true;
+  const visit = (node: ts.Node): boolean => {
+    if (isFunctionNode(node)) return false;
+    const isLogger = ts.isNewExpression(node) && node.expression.getText() === 'Logger';
+    const isUpdate =
+      (ts.isPrefixUnaryExpression(node) &&
+        node.operator >= ts.SyntaxKind.PlusPlusToken &&
+        node.operator <= ts.SyntaxKind.MinusMinusToken) ||
+      ts.isPostfixUnaryExpression(node);
+    const isAssignment =
+      ts.isBinaryExpression(node) &&
+      node.operatorToken.kind >= ts.SyntaxKind.FirstAssignment &&
+      node.operatorToken.kind <= ts.SyntaxKind.LastAssignment;
+    if (
+      ts.isCallExpression(node) ||
+      (ts.isNewExpression(node) && !isLogger) ||
+      ts.isTaggedTemplateExpression(node) ||
+      ts.isAwaitExpression(node) ||
+      ts.isDeleteExpression(node) ||
+      ts.isClassExpression(node) ||
+      isUpdate ||
+      isAssignment
+    )
+      isHarmless = false;
+    return true;
+  };
+  if (value !== undefined && visit(value)) walk(value, visit);
+  return isHarmless;
+}
+
+/** Whether a name stands anywhere below a node, as whatever; members can also be asked for by a text. */
+function names(root: ts.Node, name: string, without: readonly ts.Node[]): boolean {
+  let isNamed = false;
+  walk(root, (node) => {
+    if (without.includes(node)) return false;
+    if ((ts.isIdentifier(node) || ts.isPrivateIdentifier(node)) && node.text === name) isNamed = true;
+    if (ts.isStringLiteralLike(node) && node.text === name && ts.isElementAccessExpression(node.parent)) isNamed = true;
+    return !isNamed;
+  });
+  return isNamed;
+}
+
+/** Tests get at private members: `service['announce']`, `jest.spyOn(service as any, 'announce')`. */
+function isNamedElsewhere(
+  project: Project,
+  file: string,
+  { owner, name }: { readonly owner: string; readonly name: string },
+): boolean {
+  if (name.startsWith('#')) return false;
+  const isAccess = (node: ts.Node): boolean => {
+    const { parent } = node;
+    if (ts.isStringLiteralLike(node) && node.text === name)
+      return ts.isElementAccessExpression(parent) || (ts.isCallExpression(parent) && parent.arguments[1] === node);
+    return ts.isPropertyAccessExpression(node) && node.name.text === name && mayBeInstance(node.expression, owner);
+  };
+  return project.filesMentioning(name).some((other) => {
+    const source = other === file ? null : project.source(other);
+    return source !== null && source.text.includes(owner) && findIn(source, isAccess) !== undefined;
+  });
+}
+
+/** In TypeScript, only a cast or a value without a precise type gives access to a private member. */
+function mayBeInstance(value: ts.Expression, owner: string): boolean {
+  if (ts.isParenthesizedExpression(value)) return true;
+  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  if (variable === null || ts.isBindingElement(variable)) return false;
+  const type = variable.type?.getText();
+  if (type !== undefined) return type === 'any' || type === owner;
+  const initializer = variable.initializer?.getText();
+  return initializer === undefined || initializer.includes(owner) || /\bany\b/.test(initializer);
+}

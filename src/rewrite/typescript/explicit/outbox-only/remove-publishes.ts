@@ -1,0 +1,96 @@
+/** Removes the legacy publishes of a handler in the explicit form, with what only they used. */
+import type { Finding } from '../../../../core/finding.js';
+import type { CodemodResult } from '../../../../core/outcome.js';
+import { ts } from '../../../../core/typescript.js';
+import { findFunction, findCall, findNode, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { mergeDeletions } from '../../../../editing/deletions.js';
+import { EditSet, linesAround } from '../../../../editing/edits.js';
+import { finishEdits } from '../../../../editing/imports.js';
+import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { rangeOf } from '../../shared/trace/trace.js';
+import { callSite } from '../handler/handler.js';
+import { removeSendNotes } from '../message/note-send.js';
+import { guardNoOtherWork } from '../message/other-work.js';
+import { iteratedVariables, withEmptiedStatements, statementOfPublish } from './emptied.js';
+import { removeHandedOut } from './handed-out.js';
+import { removeUnused } from './unused.js';
+
+export function removePublishes(findings: HandlerFindings, context: CodemodContext): CodemodResult {
+  const [{ handler }] = findings;
+  const edits = new EditSet(context.workspace);
+  const { source, text } = edits.open(handler.file);
+  const fn = findFunction(source, handler.span);
+  if (fn === null)
+    refuse(
+      'publish-not-found',
+      `The function '${handler.name}' (${handler.file}:${handler.line}) could not be found again.`,
+    );
+  const publishes = findings
+    .filter((finding, index) => findings.map(callSite).indexOf(callSite(finding)) === index)
+    .map((finding) => readLegacyPublish(source, finding, context));
+  const gone = withEmptiedStatements(
+    handler.file,
+    fn,
+    publishes.map(({ statement }) => statement),
+  );
+  for (const statement of gone) edits.replace(handler.file, linesAround(text, rangeOf(statement)), '');
+  for (const { statement, event } of publishes)
+    if (event !== null) keepType(edits, handler.file, fn, statement, event.text);
+  removeSendNotes(edits, handler.file, fn);
+  removeHandedOut(edits, {
+    file: handler.file,
+    fn,
+    gone,
+    events: [...publishes.flatMap(({ event }) => event ?? []), ...gone.flatMap(iteratedVariables)],
+  });
+  const followUps = removeUnused(edits, { file: handler.file, fn, statements: gone }, context);
+  return { kind: 'edits', edits: mergeDeletions(finishEdits(edits)), followUps };
+}
+
+/** The publish statement, and the variable of the event that it sends. */
+function readLegacyPublish(
+  source: ts.SourceFile,
+  finding: Finding,
+  context: CodemodContext,
+): { readonly statement: ts.Statement; readonly event: ts.Identifier | null } {
+  const span = finding.publish.path[0]?.span ?? finding.publish.span;
+  const call = span.file === finding.handler.file ? findCall(source, span) : null;
+  if (call === null)
+    refuse(
+      'publish-not-found',
+      `The publish of '${finding.handler.name}' (${finding.publish.file}:${finding.publish.line}) could not be found again.`,
+    );
+  const statement = statementOfPublish(call);
+  guardNoOtherWork(finding, call, context);
+  const message = finding.publish.message === null ? null : findNode(source, finding.publish.message.span);
+  return {
+    statement,
+    event: message !== null && ts.isIdentifier(message) ? message : null,
+  };
+}
+
+/** `emit<void, OrderPlaced>(…)` checked the message; `integrationEvent<OrderPlaced>(…)` goes on doing so. */
+function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.Statement, name: string): void {
+  let type: string | null = null;
+  walk(publish, (node) => {
+    if (
+      ts.isCallExpression(node) &&
+      node.typeArguments !== undefined &&
+      node.arguments.some((argument) => argument.getText() === name)
+    )
+      type = node.typeArguments[node.typeArguments.length - 1]?.getText() ?? null;
+  });
+  if (type === null || /^(?:any|unknown|void|object)$/.test(type)) return;
+  walk(fn, (node) => {
+    const isBuild =
+      ts.isCallExpression(node) && node.expression.getText() === 'integrationEvent' && node.typeArguments === undefined;
+    if (
+      isBuild &&
+      (ts.isVariableDeclaration(node.parent) || ts.isBinaryExpression(node.parent)) &&
+      (ts.isVariableDeclaration(node.parent) ? node.parent.name : node.parent.left).getText() === name
+    ) {
+      edits.insert(file, node.expression.getEnd(), `<${type ?? ''}>`);
+    }
+  });
+}

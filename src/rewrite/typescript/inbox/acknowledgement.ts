@@ -1,0 +1,67 @@
+import type { Subscriber } from '../../../core/finding.js';
+import { note } from '../../../core/note.js';
+import { ts } from '../../../core/typescript.js';
+import { findIn, isInside } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { isInFinally } from '../shared/rules/lock-shapes.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { noAckNote } from '../shared/subscriber-rules/automatic-ack.js';
+import { methodOf } from '../shared/trace/external-calls.js';
+import { describe, isBeforeThrow, isPublish, type TraceStep } from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
+
+const POSITIVE = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
+
+export function isAnswer(step: TraceStep): boolean {
+  return step.kind === 'external' && step.role === 'answer';
+}
+
+/**
+ * A duplicate skips the span, and with it an acknowledgement inside. Returns the call that has to run in its place, or
+ * null. Anything else that the span tells the broker is refused: the inbox would drop the redelivery that it asks for.
+ */
+export function checkAcknowledgements(state: PlanState, subscriber: Subscriber): string | null {
+  const { steps, span, verdict, code } = state;
+  const answers = steps.filter(isAnswer);
+  const [first] = answers;
+  const isRepeatable = (step: TraceStep): boolean =>
+    step.frame.parent === null &&
+    !isBeforeThrow(step) &&
+    // It also runs after a failure today, and a rollback would drop it.
+    !isInFinally(step.node) &&
+    ts.isCallExpression(step.node) &&
+    (POSITIVE.test(methodOf(step.node)) || step.node.arguments.length === 0) &&
+    !/^(?:nack|nak|reject|term)/.test(methodOf(step.node)) &&
+    step.node.getText() === first?.node.getText() &&
+    identifiersIn(step.node).every(
+      (name) => !span.statements.some((each) => isInside(findVariable(name, name.text) ?? span.fn, each)),
+    );
+  const odd =
+    answers.find((step) => !isRepeatable(step))?.node ??
+    span.statements.flatMap(
+      (each) => findIn(each, (node) => ts.isNewExpression(node) && node.expression.getText() === 'Nack') ?? [],
+    )[0];
+  if (odd !== undefined)
+    verdict.refuse(
+      'acknowledge-in-span',
+      `${describe(odd)} answers the broker from inside the work, which a duplicate skips. Acknowledge once, after the work, and reject in a 'catch' around it.`,
+    );
+  const reply = steps.filter(isPublish).find(({ call }) => /\breplyTo\b/.test(call.getText()));
+  if (reply !== undefined)
+    verdict.refuse(
+      'subscriber-result-used',
+      `${describe(reply.call)} answers a request, and a duplicate would get no answer. Give events a subscriber of their own.`,
+    );
+  const via = subscriber.via === undefined ? null : code.callAt(subscriber.via);
+  const use = via === null ? null : useOf(via);
+  if (via !== null && use?.kind === 'discarded')
+    verdict.notes.add(
+      note(
+        'task',
+        `${describe(via)} does not await the subscriber, so it cannot acknowledge after the commit, and a crash still loses the message. Await it.`,
+      ),
+    );
+  if (subscriber.bus === 'nest-clientproxy')
+    for (const note of noAckNote(state.host, code.context)) verdict.notes.add(note);
+  return first === undefined ? null : first.node.getText();
+}

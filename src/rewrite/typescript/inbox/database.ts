@@ -1,0 +1,259 @@
+import { ts } from '../../../core/typescript.js';
+import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
+import { isCommonJs } from '../../../editing/requires.js';
+import { findVariable, freeName, identifiersIn, moduleNames } from '../../../editing/scope.js';
+import { indentAt, quoted } from '../../../editing/style.js';
+import { forService } from '../../../scaffold/node/old-typeorm.js';
+import type { ClientSource, RouteImport } from '../../../scaffold/node/route-file.js';
+import { isInFolder } from '../../../workspace/paths.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { ormRewriters } from '../shared/stacks/orms.js';
+import type { OrmRewriter } from '../shared/stacks/seams.js';
+import { findClientSource, importOf, NEST_CLASSES } from '../shared/trace/client-source.js';
+import type { Code } from '../shared/trace/code.js';
+import { follow, injectionsOf } from '../shared/trace/constants.js';
+import { isDefaultConnection } from '../shared/trace/pool-makers.js';
+import { isLoadedAtRunTime, sourcesOf } from '../shared/trace/sources.js';
+import { fileOf, isQuery, isWrite, type QueryStep } from '../shared/trace/trace.js';
+import { fieldsOf, findInjected } from './injected.js';
+import { toPoolSteps } from './pool-roots.js';
+
+export interface DatabaseSource extends ClientSource {
+  /** A constant that its file has to export first. */
+  readonly unexported?: ts.VariableStatement;
+}
+
+/**
+ * Returns an expression by which a subscriber reaches its database before its first query, or null if there is none: the
+ * inbox has to be asked before any of the work runs.
+ */
+export function findDatabase(state: ScopeState): DatabaseSource | null {
+  const queries = state.steps.filter(isQuery);
+  const direct = queries.filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
+  return (
+    findBehind(state, direct) ??
+    (state.code.isJoined
+      ? findBehind(
+          state,
+          queries.flatMap((step) => toPoolSteps(state.code, step)),
+        )
+      : null)
+  );
+}
+
+function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseSource | null {
+  const { code } = state;
+  const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
+  const roots = [...queries.filter(isWrite), ...queries].map((step) => rootOf(state, step));
+  const inPlace = roots.find((root) => isVisible(state, root));
+  if (inPlace !== undefined) return { text: inPlace.getText(), imports: [] };
+  const isNamed = roots.some((root) =>
+    injectionsOf(root).some(
+      ({ expression, arguments: given }) =>
+        !isDefaultConnection(code, given[orm?.injectors?.[expression.getText()] ?? -1]),
+    ),
+  );
+  const candidates = [
+    ...roots
+      .map((root) => findClientSource(code, root, ''))
+      .filter((source) => source === null || !createsObject(source)),
+    ...(orm === undefined || isNamed ? [] : ofService(state, orm)),
+  ];
+  const [found = null] = [
+    ...candidates.filter((source) => source !== null && fits(state, source)),
+    ...queries.flatMap((step) => throughFields(state, step) ?? []),
+    ...roots.flatMap((root) => ofPrivateConstant(state, root) ?? []),
+  ];
+  return found === null ? null : (findInjected(state.host, found, orm) ?? found);
+}
+
+/** Adds what the expression needs to the subscriber's file, and returns its text there. */
+export function writeDatabase(
+  { edits, host, code }: ScopeState,
+  { text, imports, unexported }: DatabaseSource,
+): string {
+  if (unexported !== undefined) {
+    const { file, source, text: written, style } = edits.set.open(fileOf(unexported));
+    const line = `${/\n$/.test(written) ? '' : style.eol}module.exports.${text} = ${text}${style.semicolon}${style.eol}`;
+    if (isCommonJs(source)) edits.set.insert(file, written.length, line);
+    else edits.set.insert(file, unexported.getStart(), 'export ');
+  }
+  const source = host.getSourceFile();
+  for (const each of imports) if (!moduleNames(source).has(each.name)) edits.import(host, each);
+  const owner = ts.findAncestor(host, ts.isClassDeclaration);
+  if (!FIND.test(text) || owner === undefined) return text;
+  const present = fieldsOf(owner)
+    .find(({ type }) => type?.getText() === 'ModuleRef')
+    ?.name.getText();
+  const name = present ?? freeName(['moduleRef', 'inboxModuleRef'], new Set(owner.getText().match(/\w+/g)));
+  if (present === undefined) {
+    const file = fileOf(owner);
+    const { text: written, style } = edits.set.open(file);
+    const indent = indentAt(written, owner.members[0]?.getStart() ?? 0);
+    const field = `@Inject(ModuleRef) private readonly ${name}!: ModuleRef${style.semicolon}`;
+    edits.set.insert(file, owner.members.pos, `${style.eol}${indent}${field}${style.eol}`);
+    edits.set.need(file, 'Inject', '@nestjs/common');
+    edits.set.need(file, 'ModuleRef', '@nestjs/core');
+  }
+  const isUnknown = /^find\([^]*\)$/.test(text) && !/\)\./.test(text) && code.context.service.orm !== null;
+  return text.replace(
+    /(?<![.\w])find\(((?:[^()]|\(\))*)\)/g,
+    `this.${name}.get${isUnknown ? '<unknown>' : ''}($1, { strict: false })`,
+  );
+}
+
+const FIND = /(?<![.\w])find\(/;
+
+function rootOf({ code }: ScopeState, { root }: QueryStep): ts.Expression {
+  const given = unwrap(root);
+  const node =
+    (ts.isCallExpression(given) && code.generatedName(given) === 'enlist' ? given.arguments[0] : null) ?? given;
+  const isLocal =
+    ts.isIdentifier(node) && ts.findAncestor(findVariable(node, node.text) ?? undefined, isFunctionNode) !== undefined;
+  const value = isLocal ? follow(code, { node, frame: null }).node : node;
+  return createsObject({ text: value.getText(), imports: [] }) ? node : value;
+}
+
+/** Whether an expression means the same at the start of the span, and does not depend on the message. */
+function isVisible({ host, span }: ScopeState, root: ts.Expression): boolean {
+  if (fileOf(root) !== fileOf(host) || createsObject({ text: root.getText(), imports: [] })) return false;
+  const selfOf = (node: ts.Node): ts.Node | undefined => {
+    const fn = ts.findAncestor(node, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
+    return fn === undefined || ts.isClassLike(fn.parent) ? ts.findAncestor(node, ts.isClassLike) : fn;
+  };
+  const hasThis = findIn(root, ({ kind }) => kind === ts.SyntaxKind.ThisKeyword) !== undefined;
+  const [start = host] = span.statements;
+  return (
+    (!hasThis || selfOf(root) === selfOf(start)) &&
+    identifiersIn(root).every((name) => {
+      const declaration = findVariable(name, name.text);
+      return declaration === findVariable(start, name.text) && (declaration === null || !isInside(declaration, host));
+    })
+  );
+}
+
+/** Follows the fields by which the subscriber calls its way down to a query: `this.orders`, `.repository`, `.db`. */
+function throughFields(state: ScopeState, step: QueryStep): ClientSource | null {
+  const fields: string[] = [];
+  let object = rootOf(state, step);
+  for (let { frame } = step; !isVisible(state, object); frame = frame.parent) {
+    const path = /^this((?:\.[\w$]+)*)$/.exec(object.getText())?.[1];
+    const callee = frame.site !== null && ts.isCallExpression(frame.site) ? unwrap(frame.site.expression) : null;
+    const isMethodCall =
+      callee !== null && ts.isPropertyAccessExpression(callee) && callee.name.text === frame.fn.name?.getText();
+    // A command bus has a method of the handler's name, too.
+    if (
+      path === undefined ||
+      frame.parent === null ||
+      !isMethodCall ||
+      state.code.resolved(frame.site ?? callee)?.callee.kind !== 'project'
+    )
+      return null;
+    fields.unshift(...path.split('.').slice(1));
+    object = callee.expression;
+  }
+  const { style } = state.edits.set.open(fileOf(state.host));
+  const isTyped = /\.[cm]?tsx?$/.test(fileOf(state.host));
+  const read = (text: string, name: string, at: number): string =>
+    isTyped ? `Reflect.get(${text}${at === 0 ? '' : ' as object'}, ${quoted(style, name)})` : `${text}.${name}`;
+  return { text: fields.reduce(read, object.getText()) + (isTyped ? ' as unknown' : ''), imports: [] };
+}
+
+function ofPrivateConstant(state: ScopeState, root: ts.Expression): DatabaseSource | null {
+  const declaration = ts.isIdentifier(root) ? findVariable(root, root.text) : null;
+  const statement = declaration?.parent.parent;
+  if (statement === undefined || !ts.isVariableStatement(statement) || !ts.isSourceFile(statement.parent)) return null;
+  const { declarations, flags } = statement.declarationList;
+  const file = fileOf(statement);
+  const isObject = !/^module\.exports\s*=\s*[^\s{]/m.test(statement.parent.text);
+  const source = { text: root.getText(), imports: [{ name: root.getText(), file }], unexported: statement };
+  const isPlain = declarations.length === 1 && (flags & ts.NodeFlags.Const) !== 0 && statement.modifiers === undefined;
+  return isPlain && isObject && isInFolder(file, state.code.context.service.root) && fits(state, source)
+    ? source
+    : null;
+}
+
+/** A second pool would not be the one that the queries use. */
+function createsObject({ text }: ClientSource): boolean {
+  return /\b(?:new|await)\b|\(|\[/.test(
+    text.replace(/(?:\.(?:get\w*Repository|collection|db|model)|^find)(?:<[^()]*>)?\([^()]*\)/g, ''),
+  );
+}
+
+/** The service's own connection: Nest's, or the only one that a file exports. */
+function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly ClientSource[] {
+  const { provider, connection } = orm;
+  const sources = sourcesOf(code);
+  const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));
+  // Beside Nest's module, or in a file that nothing imports, an exported connection is the migration tool's.
+  const isUsed = (file: string): boolean => !isProvided && (file === fileOf(host) || isLoadedAtRunTime(code, file));
+  const exported = sources.flatMap(({ file, text }): readonly ClientSource[] => {
+    const source = connection?.test(text) === true && isUsed(file) ? code.project.source(file) : null;
+    return (source?.statements ?? ([] as readonly ts.Statement[])).flatMap((statement): readonly ClientSource[] => {
+      if (
+        ts.isClassDeclaration(statement) &&
+        connection?.test(statement.heritageClauses?.[0]?.getText() ?? '') === true
+      )
+        return statement.name === undefined
+          ? []
+          : [{ text: `find(${statement.name.text})`, imports: [{ name: statement.name.text, file }] }];
+      const whole = wholeExportOf(statement);
+      if (whole !== null && connection?.test(whole.value.getText()) === true)
+        return [importedWhole(code, host.getSourceFile(), file, whole.exported)];
+      const [only] = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
+      if (source === null || only === undefined || connection?.test(only.initializer?.getText() ?? '') !== true)
+        return [];
+      const name = only.name.getText();
+      const isAtHand = file === fileOf(host) && ts.isIdentifier(only.name) && findVariable(host, name) === only;
+      const found = isAtHand ? { name, file } : importOf(code, source, name);
+      return found === null ? [] : [{ text: found.name, imports: [found] }];
+    });
+  });
+  const global =
+    orm.global !== undefined && sources.some(({ text }) => orm.global?.connects.test(text)) ? [orm.global.source] : [];
+  return [
+    ...(isProvided ? [forService(code.context, provider.source)] : []),
+    ...(exported.length === 1 ? exported : []),
+    ...global,
+  ];
+}
+
+/** Returns the value of `export default …` or `module.exports = …`, or of the constant that it names. */
+function wholeExportOf(statement: ts.Statement): { readonly value: ts.Node; readonly exported: string } | null {
+  const assignment = ts.isExpressionStatement(statement) ? statement.expression : statement;
+  const isCommon = ts.isBinaryExpression(assignment) && assignment.left.getText() === 'module.exports';
+  const given = isCommon ? assignment.right : ts.isExportAssignment(statement) ? statement.expression : null;
+  const value = given !== null && ts.isIdentifier(given) ? findVariable(given, given.text)?.initializer : given;
+  if (value == null || !(ts.isCallExpression(value) || ts.isNewExpression(value))) return null;
+  return { value, exported: isCommon ? '*' : 'default' };
+}
+
+function importedWhole(code: Code, source: ts.SourceFile, file: string, exported: string): ClientSource {
+  const names = moduleNames(source);
+  const present = [...names].find((name) => {
+    const found = importOf(code, source, name);
+    return found !== null && 'file' in found && found.file === file && found.exported === exported;
+  });
+  const name = present ?? freeName(['database', 'inboxDatabase'], names);
+  return { text: name, imports: [{ name, exported, file }] };
+}
+
+function fits({ code, host }: ScopeState, { text, imports }: ClientSource): boolean {
+  const source = host.getSourceFile();
+  const owner = ts.findAncestor(host, ts.isClassDeclaration);
+  const fn = ts.findAncestor(host, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
+  // A method that never uses `this` may be handed to a bus unbound.
+  const isInNest =
+    (decoratorNames(host).length > 0 || /\bthis\b/.test(host.getText())) &&
+    owner !== undefined &&
+    (fn === undefined || fn.parent === owner) &&
+    decoratorNames(owner).some((name) => NEST_CLASSES.test(name));
+  const isSame = (one: RouteImport, other: RouteImport | null): boolean =>
+    'file' in one
+      ? one.file === source.fileName || (other !== null && 'file' in other)
+      : other !== null && 'package' in other && other.package === one.package;
+  const isFree = (each: RouteImport): boolean =>
+    ts.findAncestor(findVariable(host, each.name) ?? undefined, isFunctionNode) === undefined &&
+    (!moduleNames(source).has(each.name) || isSame(each, importOf(code, source, each.name)));
+  return (isInNest || !FIND.test(text)) && imports.every(isFree);
+}

@@ -1,0 +1,73 @@
+/** How an inbox stands to the code with which a subscriber responds to a failure. */
+import type { Subscriber } from '../../../core/finding.js';
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { isInside } from '../../../editing/ast.js';
+import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
+import { canCommitSoFar, type PlanState } from '../shared/rules/plan-state.js';
+import { checkSwallowedWork, isWork } from '../shared/subscriber-rules/swallowed-work.js';
+import type { Code } from '../shared/trace/code.js';
+import {
+  describe,
+  isInFailurePath,
+  isPublish,
+  isWrite,
+  levelsOf,
+  rangeOf,
+  type TraceStep,
+} from '../shared/trace/trace.js';
+import { checkCommitError } from '../shared/transaction-rules/commit-errors.js';
+import { keepChoice } from '../shared/transaction-rules/failure-rules.js';
+import { isAnswer } from './acknowledgement.js';
+
+/** These clients handle an error of a subscriber. */
+const CATCHING_BUSES = /^(?:bullmq|kafkajs|nest-clientproxy|golevelup-rabbitmq|aws-sqs)$/;
+
+export function standsIn(step: TraceStep, node: ts.Node | undefined): boolean {
+  return isInside((levelsOf(step).at(-1) ?? step).node, node);
+}
+
+/**
+ * Returns a `catch` around all of the work that writes, if it or its `finally` answers the broker. It stays outside the inbox:
+ * it has to see a failed commit, too.
+ */
+export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.CatchClause | undefined {
+  const clauses = steps
+    .filter(isWrite)
+    .flatMap((step) => ts.findAncestor(levelsOf(step).at(-1)?.node, ts.isCatchClause) ?? []);
+  const found = clauses.find((clause) => {
+    const { tryBlock, finallyBlock } = clause.parent;
+    const work = steps.filter((step) => isWork(step) && !standsIn(step, clause));
+    return (
+      steps.some((step) => isAnswer(step) && (standsIn(step, clause) || standsIn(step, finallyBlock))) &&
+      work.some(isWrite) &&
+      work.every((step) => standsIn(step, tryBlock))
+    );
+  });
+  return canCommitSoFar({ code, kind: 'subscriber' }) ? found : undefined;
+}
+
+/** Returns whether the scope has to keep its work for a `catch` around it. */
+export function checkFailures(state: PlanState, { bus, via }: Subscriber, around: ts.CatchClause | undefined): boolean {
+  const { steps, verdict, code } = state;
+  const responds = steps.some((step) => isWrite(step) && isInFailurePath(step));
+  if (responds && code.isJoined && !canCommitSoFar(state))
+    verdict.refuse(
+      'no-inbox',
+      `The code in '${code.context.service.outbox}' is too old to keep a subscriber's work after an error. ${code.context.advise('update')}`,
+    );
+  for (const step of steps.filter(isPublish)) askAboutCompensation(state, step);
+  const isHandled = via === undefined && CATCHING_BUSES.test(bus);
+  if (!isHandled && responds) checkCommitError(state);
+  if (around === undefined) return checkSwallowedWork(state);
+  const sites = state.findings.flatMap(({ writes }) => writes.flatMap((write) => [write, ...write.path]));
+  if (sites.some(({ span }) => isWithin(span, rangeOf(around))))
+    verdict.refuse(
+      'catch-in-span',
+      `${describe(around)} both writes after a publish and answers the broker. Write in an inner 'catch' that throws the error on.`,
+    );
+  verdict.notes.add(
+    `${describe(around)} runs after the transaction, and no longer for a failed send. It may build on the writes before the error, so the scope has 'keep: true'. ${keepChoice(state).text} A copy can run before that 'catch' has written.`,
+  );
+  return true;
+}

@@ -1,0 +1,52 @@
+import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
+import type { FunctionNode } from '../../../editing/ast.js';
+import { EditSet } from '../../../editing/edits.js';
+import { indentAt } from '../../../editing/style.js';
+import { IDEMPOTENT, RECORD_AFTER, RECORD_BEFORE, effectText } from '../../engine/questions/subscribers.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { handlerQuestionId } from '../shared/rules/plan-state.js';
+import type { Code } from '../shared/trace/code.js';
+import { fileOf } from '../shared/trace/trace.js';
+
+/**
+ * Asks what to do about a subscriber whose effect is not in the database, so that no record can commit with it.
+ * `obstacle` says why it cannot have a record at all.
+ */
+export function askAboutEffect(state: ScopeState, obstacle: string | null): string {
+  const { subject, verdict } = state;
+  return verdict.ask(
+    handlerQuestionId(state, 'effect'),
+    effectText(
+      subject.name,
+      obstacle === null ? '' : ` A record before or after the effect is not possible: ${obstacle}`,
+    ),
+    obstacle === null ? [RECORD_AFTER, RECORD_BEFORE, IDEMPOTENT] : [IDEMPOTENT],
+  );
+}
+
+/** Adds the comment by which the gates accept a subscriber without an inbox. */
+export function markIdempotent(
+  { context }: Code,
+  fn: FunctionNode,
+  reason: string | null,
+  answers: Readonly<Record<string, string>>,
+): CodemodResult {
+  const edits = new EditSet(context.workspace);
+  const file = fileOf(fn);
+  const { text, style } = edits.open(file);
+  const why = (reason ?? 'a second delivery does no harm').replace(/\s+/g, ' ').replaceAll('*/', '* /').trim();
+  const comment = `outboxify-idempotent: ${why}`;
+  const body = fn.body ?? fn;
+  const first = ts.isBlock(body) ? body.statements[0] : undefined;
+  const isOnOwnLine = first !== undefined && text.slice(first.pos, first.getStart()).includes('\n');
+  if (isOnOwnLine) edits.insert(file, first.getStart(), `// ${comment}${style.eol}${indentAt(text, first.getStart())}`);
+  else if (ts.isBlock(body)) edits.insert(file, body.getStart() + 1, ` /* ${comment} */`);
+  else edits.insert(file, body.getStart(), `/* ${comment} */ `);
+  return {
+    kind: 'edits',
+    edits: edits.all(),
+    followUps: ['The subscriber still gets every copy of a message.'],
+    answers,
+  };
+}

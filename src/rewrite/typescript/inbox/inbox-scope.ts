@@ -1,0 +1,256 @@
+import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
+import { note } from '../../../core/note.js';
+import type { CodemodResult } from '../../../core/outcome.js';
+import { isWithin } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { decoratorsOf, enclosingFunction, type FunctionNode } from '../../../editing/ast.js';
+import { quoted } from '../../../editing/style.js';
+import { supports } from '../../../scaffold/api-level.js';
+import { hasTableCode } from '../../../scaffold/node/table-code.js';
+import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js';
+import { consumerOf } from '../../engine/consumer.js';
+import { subscriptionsQuestion } from '../../engine/questions/subscribers.js';
+import { guarded, refuse } from '../../engine/refusal.js';
+import { Verdict } from '../../engine/verdict.js';
+import { planEvents } from '../shared/capture/routes.js';
+import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
+import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapSpan } from '../shared/edits/wrap.js';
+import { payloadNotes } from '../shared/rules/payload.js';
+import { handlerQuestionId } from '../shared/rules/plan-state.js';
+import { checkOutbox } from '../shared/rules/service-rules.js';
+import { lacksAttributes } from '../shared/subscriber-rules/inbox-headers.js';
+import { checkRetries } from '../shared/subscriber-rules/retries.js';
+import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
+import { findVaryingPart } from '../shared/subscriber-rules/varying-names.js';
+import { Code } from '../shared/trace/code.js';
+import { findMessageType } from '../shared/trace/message-type.js';
+import type { Region } from '../shared/trace/span.js';
+import { describe, fileOf, isWrite, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
+import { capturePublishes } from '../shared/transaction-rules/deferred-publishes.js';
+import { placeExternalCalls } from '../shared/transaction-rules/external-places.js';
+import {
+  followsCommit,
+  renderOptions,
+  planTransaction,
+  renderNeeds,
+} from '../shared/transaction-rules/scope-options.js';
+import { checkService } from '../shared/transaction-rules/service-checks.js';
+import { checkAcknowledgements } from './acknowledgement.js';
+import { findDatabase, writeDatabase } from './database.js';
+import { checkFailures, findAnsweringCatch, standsIn } from './failures.js';
+import { findForwardedTo } from './forwarding.js';
+import { askAboutEffect, markIdempotent } from './idempotent.js';
+import { findDelivery, forwardDelivery } from './message.js';
+import { markOtherWrites } from './other-database.js';
+import { askAboutProgress } from './progress.js';
+import { checkResult } from './result.js';
+import { askAboutSharedIds } from './shared-ids.js';
+import { findUnreadUse, subscriptionLabel } from './subscriptions.js';
+import { findWork } from './work.js';
+
+/** Puts a `withInbox` scope around the work of a subscriber, and enlists its queries. */
+export const inboxScope = {
+  id: 'inbox-scope',
+  title: 'Record the delivery in one transaction with the work, and skip a duplicate',
+  plan(subscriber, context) {
+    const target =
+      context.idempotent === null && subscriber.writes ? findForwardedTo(new Code(context, true), subscriber) : null;
+    const forwarded = target === null ? null : guarded(() => plan(subscriber, context, target));
+    return forwarded?.kind === 'edits' ? forwarded : guarded(() => plan(subscriber, context, null));
+  },
+} as const satisfies SubscriberCodemod;
+
+const ONCE = 'The work and its inbox record now commit together, and a duplicate skips the work.';
+const ALL_OR_NOTHING = `${ONCE} An error in the work rolls all of its writes back.`;
+const LAST_PART =
+  "What follows the last 'commitSoFar' now commits together with the inbox record, and a later duplicate skips the work.";
+
+const ASK_FOR_ATTRIBUTES = note(
+  'task',
+  'A rewritten publisher sends the id as an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
+);
+
+const NO_DATABASE = 'It cannot get at the database. Export the connection from a module of its own.';
+const NO_WORK = 'No effect was found in it.';
+
+const SNIPPET = `await withInbox({ consumer: 'service.name', message, database: () => db }, async () => {
+  await db… // the work; unless the pool is joined, each query starts from enlist(db)
+});
+// Acknowledge here.`;
+
+/** `target` is the function that gets the inbox, if that is not the subscribed one. */
+function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionNode | null): CodemodResult {
+  const { name, file, line } = subscriber;
+  const verdict = new Verdict(context.answers);
+  const code = new Code(context, true);
+  const edits = new ScopeEdits(code, verdict);
+  const subscribed = code.functionAt(subscriber.span);
+  const host = target ?? subscribed;
+  if (subscribed === null || host?.body === undefined)
+    refuse('subscriber-shape', `The function '${name}' (${file}:${line}) could not be found again.`);
+  const blocked = (): CodemodResult => {
+    const { reasons, questions } = verdict;
+    return { kind: 'blocked', reasons, questions, snippet: reasons.length > 0 ? SNIPPET : null };
+  };
+  if (context.idempotent !== null) return markIdempotent(code, host, context.idempotent, {});
+
+  const scratch = new Verdict(context.answers);
+  const tools = { code, edits, verdict: subscriber.writes ? verdict : scratch };
+  const received = findDelivery(tools, subscriber, subscribed as FunctionNode & { body: ts.Node });
+  const delivery =
+    received === null || target === null ? received : forwardDelivery(tools, received, subscribed, target);
+  const body = delivery?.body ?? host.body;
+  const fn = body === host.body ? host : (enclosingFunction(body) ?? host);
+  const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
+  const { steps: all, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
+  const around = findAnsweringCatch(code, all);
+  const survey = all.filter((step) => !standsIn(step, around));
+  const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
+  const span = work ?? whole;
+  const findings = findingsIn(code, survey, subscriber).filter(
+    ({ publish }) =>
+      around === undefined || ![publish, ...publish.path].some((each) => isWithin(each.span, rangeOf(around))),
+  );
+  const { steps } = trace(code, span, findings, subscriber.writes ? verdict : scratch);
+  const state: ScopeState = {
+    code,
+    subject: subscriber,
+    findings,
+    host,
+    kind: 'subscriber',
+    span,
+    steps,
+    verdict,
+    edits,
+  };
+  const database = findDatabase(state);
+
+  const canRecord = delivery !== null && database !== null && steps.some(isWork) && scratch.reasons.length === 0;
+  const writesOwn = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
+  const obstacle = scratch.reasons[0]?.message ?? (database === null ? NO_DATABASE : NO_WORK);
+  const effect = writesOwn ? null : askAboutEffect(state, canRecord ? null : obstacle);
+  if (verdict.questions.length > 0 && !canRecord && effect !== null) return blocked();
+  if (effect === 'idempotent') return markIdempotent(code, subscribed, null, verdict.answered);
+  if (work === null && ts.isBlock(body))
+    verdict.refuse(
+      'subscriber-shape',
+      `The work of '${name}' (${file}:${line}) cannot be followed. Await it in the subscriber's own body.`,
+    );
+  if (work !== null) {
+    noteLateError(work, verdict, true);
+    checkMovable(work, verdict, true);
+  }
+  askAboutSharedIds(state, subscriber);
+  if (lacksAttributes(code.project, context.service, subscriber)) verdict.notes.add(ASK_FOR_ATTRIBUTES);
+  const unread = findUnreadUse(code, subscribed);
+  if (unread !== undefined)
+    verdict.refuse(
+      'subscriber-shape',
+      `${describe(unread)} gives '${name}' work that cannot be followed, and the inbox would run it, too. Make that call in a function, or at the top of its module.`,
+    );
+  const varying = findVaryingPart(code, subscribed);
+  if (varying !== null)
+    verdict.decide({
+      id: handlerQuestionId(state, 'subscriptions'),
+      ...subscriptionsQuestion(name, describe(varying)),
+    });
+  const ambient = code.isJoined ? decoratorsOf(host).find((each) => /Transaction/.test(each.getText())) : undefined;
+  if (ambient !== undefined)
+    verdict.refuse(
+      'transaction-handed-in',
+      `${describe(ambient)} opens a transaction around the inbox, whose record could not be part of it. Move it to a function that the subscriber calls.`,
+    );
+  checkRetries(state);
+  const isKept = checkFailures(state, subscriber, around);
+  const resultType = checkResult(state, subscriber);
+  markOtherWrites(state, otherWrites, effect !== null);
+  const onDuplicate = checkAcknowledgements(state, subscriber);
+  const { modes, deferred } = capturePublishes(state);
+  placeExternalCalls(state, deferred);
+  const needs = planTransaction(state, isKept);
+  askAboutProgress(state);
+  checkService(state);
+  const events = planEvents(state, modes);
+  const named = target === null ? subscriber : { ...subscriber, name: subscriber.forwardsTo?.name ?? name };
+  const consumer = consumerOf(named, context, (each) => subscriptionLabel(code.functionAt(each.span)));
+  if (consumer === null)
+    verdict.refuse(
+      'subscriber-shape',
+      `Nothing tells '${name}' (${file}:${line}) from another subscriber, so their inbox records would be mixed up. Give it a function with a name of its own.`,
+    );
+  if (database === null)
+    verdict.refuse(
+      'no-data-source',
+      `'${name}' (${file}:${line}) has to ask the inbox before its work, and cannot get at the database there. Export the connection from a module of its own.`,
+    );
+  if (!hasTableCode(context.workspace, context.service, 'inbox'))
+    verdict.refuse('no-inbox', `'${context.service.outbox}' has no inbox code yet. ${context.advise('inbox')}`);
+  if (events.length > 0 && verdict.reasons.length === 0) checkOutbox(context, verdict);
+  edits.need(span.fn, 'withInbox', 'with-inbox');
+  if (events.length > 0) edits.needFunction(span.fn, 'withOutbox');
+  for (const event of events) edits.needRoute(span.fn, event);
+  edits.loadForLibraries(span.fn, steps);
+  if (verdict.reasons.length > 0 || verdict.questions.length > 0 || delivery === null || database === null)
+    return blocked();
+
+  const { style } = edits.set.open(fileOf(span.fn));
+  const type = findMessageType(subscriber, host, context);
+  const hasParts = steps.some((step) => followsCommit(state, step));
+  const options = [
+    `consumer: ${quoted(style, consumer ?? '')}`,
+    delivery.message === 'message' ? 'message' : `message: ${delivery.message}`,
+    `database: () => ${writeDatabase(state, database)}`,
+    ...(type === null ? [] : [`type: ${quoted(style, type)}`]),
+    ...renderNeeds(needs, style),
+    ...(effect === 'record-before' ? [`record: ${quoted(style, 'before')}`] : []),
+    ...(hasParts ? [`record: ${quoted(style, 'last')}`] : []),
+    ...(onDuplicate === null ? [] : [`onDuplicate: () => ${onDuplicate}`]),
+  ];
+  // Inside an inbox, `quiet` only keeps the id out of the body. It would also turn `commitSoFar` off.
+  const isQuiet = !hasParts && supports(context.workspace, context.service, 'quietScope');
+  const eventOptions = renderOptions(events, null, style).replace(/ }$/, isQuiet ? ', quiet: true }' : ' }');
+  const withEvents = (inner: string): string => `() => withOutbox(${eventOptions}, ${inner})`;
+  const toCall = (inner: string): string => {
+    const list = `{ ${options.join(', ')} }, ${events.length > 0 ? withEvents(inner) : inner}`;
+    return resultType === null ? `withInbox(${list})` : `(withInbox<${resultType}>(${list}) as Promise<${resultType}>)`;
+  };
+  if (work === null) wrapExpression(edits.set, body, toCall);
+  else wrapSpan(edits.set, work, toCall);
+  if (work !== null) makeAsync(edits.set, work.fn);
+  if (events.length > 0)
+    verdict.notes.add('What the subscriber publishes is stored in the same transaction, and sent after the commit.');
+  return {
+    kind: 'edits',
+    edits: edits.finish(),
+    newFiles: [...events.flatMap((each) => each.file ?? []), ...edits.supportFiles()],
+    followUps: [
+      hasParts ? LAST_PART : needs.keeps ? ONCE : ALL_OR_NOTHING,
+      ...verdict.notes,
+      ...payloadNotes(code, events.length > 0 ? findings : []),
+    ],
+    answers: verdict.answered,
+  };
+}
+
+function trace(
+  code: Code,
+  { fn, statements }: Region,
+  findings: readonly Finding[],
+  verdict: Verdict,
+): { readonly steps: readonly TraceStep[]; readonly otherWrites: readonly ts.Node[] } {
+  const tracer = new Tracer(code, findings, verdict, true);
+  const steps = tracer.trace({ parent: null, site: null, kind: 'root', fn, statements });
+  return { steps, otherWrites: tracer.otherWrites };
+}
+
+/** Returns the dual writes of the subscriber itself, and of the functions that it runs. */
+function findingsIn({ context }: Code, steps: readonly TraceStep[], { span }: Subscriber): readonly Finding[] {
+  const functions = [...new Set(steps.flatMap(levelsOf).map(({ frame }) => frame.fn))].map(rangeOf);
+  return context.analysis.result.findings.filter(
+    (finding) =>
+      (isForOutbox(finding) || finding.publish.transport === 'unknown') &&
+      (isWithin(finding.handler.span, span) ||
+        functions.some(({ file, end }) => file === finding.handler.file && end === finding.handler.span.end)),
+  );
+}

@@ -1,0 +1,43 @@
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, unwrap } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import type { Code } from '../shared/trace/code.js';
+import { levelsOf, type QueryStep } from '../shared/trace/trace.js';
+
+const MAX_DEPTH = 4;
+const POOL_NAME = /(?:^|\.)_?(?:db|database|knex|kysely|drizzle|prisma(?:Service|Client)?|pool|sequelize|dataSource)$/i;
+
+/** Returns a query as if it started from the pool behind its root: an argument, `trx ?? this.db`, or `dbOrTx(this.db, trx)`. */
+export function toPoolSteps(code: Code, step: QueryStep, depth = 0): readonly QueryStep[] {
+  if (depth > MAX_DEPTH) return [];
+  const root = unwrap(step.root);
+  const own = depth > 0 && POOL_NAME.test(root.getText()) ? [step] : [];
+  const next = ts.isIdentifier(root)
+    ? followName(root, step)
+    : alternativesOf(code, root).map((each) => ({ ...step, root: each }));
+  return [...own, ...next.flatMap((each) => toPoolSteps(code, each, depth + 1))];
+}
+
+/** Follows a local variable to its value, or a parameter to its argument. */
+function followName(name: ts.Identifier, step: QueryStep): readonly QueryStep[] {
+  const declaration = findVariable(name, name.text);
+  if (declaration === null || ts.isBindingElement(declaration) || enclosingFunction(declaration) === null) return [];
+  const frame = levelsOf(step).find((level) => level.frame.fn === declaration.parent)?.frame;
+  if (
+    ts.isParameter(declaration) &&
+    frame?.kind === 'call' &&
+    frame.parent !== null &&
+    frame.site !== null &&
+    ts.isCallExpression(frame.site)
+  ) {
+    const argument = frame.site.arguments[frame.fn.parameters.indexOf(declaration)];
+    if (argument !== undefined) return [{ ...step, root: argument, frame: frame.parent }];
+  }
+  return declaration.initializer === undefined ? [] : [{ ...step, root: declaration.initializer }];
+}
+
+function alternativesOf(code: Code, node: ts.Expression): readonly ts.Expression[] {
+  if (ts.isConditionalExpression(node)) return [node.whenFalse, node.whenTrue];
+  if (ts.isBinaryExpression(node)) return /^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? [node.right] : [];
+  return ts.isCallExpression(node) && code.resolved(node)?.callee.kind === 'project' ? node.arguments : [];
+}

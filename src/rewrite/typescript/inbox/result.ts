@@ -1,0 +1,60 @@
+import type { Subscriber } from '../../../core/finding.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn } from '../../../editing/ast.js';
+import { resultQuestion } from '../../engine/questions/subscribers.js';
+import { handlerQuestionId, type PlanState } from '../shared/rules/plan-state.js';
+import { sourcesWith } from '../shared/trace/sources.js';
+import { describe } from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
+
+/** How code gets at the result of a job of Bull or BullMQ. */
+const JOB_RESULT =
+  /\.(?:waitUntilFinished|getChildrenValues)\(|\.finished\(\)|\breturnvalue\b|['"](?:global:)?completed['"],\s*(?:async\s*)?(?:function\s*)?\([^(),]+,\s*[a-z]|(?:Event\(['"]completed['"]\)|Completed\(\))\s*(?:\w+\s+)*\w+\([^(),]+,\s*[a-z]/;
+
+/** A duplicate has no result. Returns the declared type of the result if the inbox's has to be asserted to be that, or null. */
+export function checkResult(state: PlanState, { via, bus, name }: Subscriber): string | null {
+  const { code, span, verdict } = state;
+  const returnsValue = (node: ts.Node): boolean =>
+    ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === span.fn;
+  if (!span.isReturned || !span.statements.some((each) => !ts.isStatement(each) || findIn(each, returnsValue)))
+    return null;
+  const call = via === undefined ? null : code.callAt(via);
+  const wrapper = call !== null && isRead(call) ? call : null;
+  const declared = span.fn.type?.getText() ?? 'Promise<unknown>';
+  const promised = /^Promise<([^]*)>$/.exec(declared)?.[1] ?? declared;
+  const allowsNone = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
+  // The result tells the client whether to delete the message, is an observable, or is the reply to a request.
+  if (
+    (bus === 'aws-sqs' && (/return message/.test(span.fn.getText()) || /^Message\b/.test(promised))) ||
+    (!allowsNone && promised === declared) ||
+    (wrapper !== null && /\b(?:reply\w*|respond)\b/i.test(enclosingFunction(wrapper)?.getText() ?? ''))
+  ) {
+    verdict.refuse(
+      'subscriber-result-used',
+      `The result of '${name}' comes from its work, and a duplicate has none. Return it after the work, or declare the result as 'Promise<void>'.`,
+    );
+    return null;
+  }
+  const file = bus === 'bullmq' && promised !== 'void' ? sourcesWith(code, JOB_RESULT)[0]?.file : undefined;
+  const reader =
+    wrapper !== null
+      ? `The result of ${describe(wrapper)} is used`
+      : file !== undefined
+        ? `'${file}' reads the results of jobs`
+        : allowsNone
+          ? null
+          : `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
+  if (reader !== null) verdict.decide({ id: handlerQuestionId(state, 'result'), ...resultQuestion(reader, name) });
+  return allowsNone ? null : promised;
+}
+
+function isRead(call: ts.CallExpression): boolean {
+  const use = useOf(call);
+  return use.isRead || (use.kind === 'awaited' ? useOf(use.node).kind : use.kind) === 'value';
+}
+
+/** Returns a type without what its brackets hold. */
+function outerText(type: string): string {
+  const shorter = type.replace(/<[^<>]*>|\{[^{}]*\}|\([^()]*\)/g, '_');
+  return shorter === type ? type : outerText(shorter);
+}

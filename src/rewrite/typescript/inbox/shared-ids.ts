@@ -1,0 +1,105 @@
+/** Where two different messages of a subscriber may have one id, so that its inbox would drop the second. */
+import { isForOutbox, otherPublishes, type Subscriber } from '../../../core/finding.js';
+import { isWithin, type Span } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { findIn, unwrap } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { copiedIdQuestion, eventIdQuestion } from '../../engine/questions/subscribers.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { hasIdInBody, mayHaveIdOnlyInHeader } from '../shared/rules/id-place.js';
+import { handlerQuestionId } from '../shared/rules/plan-state.js';
+import type { Code } from '../shared/trace/code.js';
+import { describe } from '../shared/trace/trace.js';
+
+export function askAboutSharedIds(state: ScopeState, subscriber: Subscriber): void {
+  const { code, host, verdict } = state;
+  const id = handlerQuestionId(state, 'event-id');
+  const fanOut = findFanOut(code, subscriber);
+  const readsField = findIn(host, (node) => ts.isIdentifier(node) && node.text === 'eventId') !== undefined;
+  if (fanOut !== null) verdict.decide({ id, ...copiedIdQuestion(describe(fanOut.call), fanOut.worker.name) });
+  else if (readsField && !getsOnlyHeaderIds(code, subscriber))
+    verdict.decide({ id, ...eventIdQuestion(describe(host)) });
+}
+
+interface Publisher {
+  readonly bus: string;
+  readonly span: Span;
+  /** Whether it leaves the body alone, or will do so once it is rewritten. */
+  readonly keepsBody: boolean;
+  readonly isRewritten: boolean;
+}
+
+function publishersOf({ context, project }: Code, { destination, bus }: Subscriber): readonly Publisher[] {
+  const { findings } = context.analysis.result;
+  // The bindings of a queue of RabbitMQ are not known.
+  const reaches = (publish: { readonly destination: string | null; readonly bus: string }): boolean =>
+    (destination === null ? publish.bus === bus : publish.destination === destination) ||
+    (/^amqp/.test(bus) && /^amqp/.test(publish.bus));
+  return [
+    ...findings
+      .filter((finding) => isForOutbox(finding) && reaches(finding.publish))
+      .map((finding) => ({
+        ...finding.publish,
+        isRewritten: finding.stage !== 'legacy',
+        keepsBody:
+          !hasIdInBody(project, finding.publish) &&
+          (finding.stage === 'legacy' || mayHaveIdOnlyInHeader(project, finding)),
+      })),
+    ...otherPublishes(context.analysis.result)
+      .filter((publish) => publish.reason === 'no-write' && reaches(publish))
+      .map((publish) => ({ ...publish, isRewritten: false, keepsBody: !hasIdInBody(project, publish) })),
+  ];
+}
+
+/** An id in a header comes before a field of the body. */
+function getsOnlyHeaderIds(code: Code, subscriber: Subscriber): boolean {
+  const publishers = publishersOf(code, subscriber);
+  return publishers.length > 0 && publishers.every(({ isRewritten, keepsBody }) => isRewritten && keepsBody);
+}
+
+/**
+ * Returns a subscriber without a scope that spreads a message with an id in its body into several for this one. A scope would
+ * replace the id, and the run time tells such jobs apart by itself.
+ */
+function findFanOut(
+  code: Code,
+  subscriber: Subscriber,
+): { readonly call: ts.Node; readonly worker: Subscriber } | null {
+  if (subscriber.bus === 'bullmq') return null;
+  const workers = code.context.analysis.result.subscribers.filter((each) => !each.inbox && each !== subscriber);
+  const unscoped = publishersOf(code, subscriber).filter(({ isRewritten }) => !isRewritten);
+  for (const worker of workers) {
+    const upstream = publishersOf(code, worker);
+    if (upstream.length > 0 && upstream.every(({ keepsBody }) => keepsBody)) continue;
+    const calls = unscoped
+      .flatMap(({ span }) => (isWithin(span, worker.span) ? (code.callAt(span) ?? []) : []))
+      .filter((call) => call.arguments.some((each) => spreadsObject(each, 0)));
+    const call = calls.length > 1 ? calls[0] : calls.find((each) => isRepeated(each, worker));
+    if (call !== undefined) return { call, worker };
+  }
+  return null;
+}
+
+function spreadsObject(node: ts.Node, depth: number): boolean {
+  const copies = (each: ts.Node): boolean =>
+    (ts.isSpreadAssignment(each) && !ts.isConditionalExpression(unwrap(each.expression))) ||
+    (ts.isCallExpression(each) && each.expression.getText() === 'Object.assign');
+  if (copies(node) || findIn(node, copies) !== undefined) return true;
+  return (
+    depth < 2 &&
+    identifiersIn(node).some((name) => {
+      const variable = findVariable(name, name.text);
+      return variable?.initializer !== undefined && spreadsObject(variable.initializer, depth + 1);
+    })
+  );
+}
+
+function isRepeated(call: ts.Node, { span }: Subscriber): boolean {
+  const loop = ts.findAncestor(
+    call.parent,
+    (node) =>
+      ts.isIterationStatement(node, false) ||
+      (ts.isCallExpression(node) && /\.(?:map|flatMap|forEach)$/.test(node.expression.getText())),
+  );
+  return (loop !== undefined && loop.getStart() >= span.start) || /\.map\(/.test(call.getText());
+}

@@ -1,0 +1,71 @@
+import { isWithin, type Span } from '../../../core/place.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, isInside, type FunctionNode } from '../../../editing/ast.js';
+import { assignedNames, declaredNames, identifiersIn } from '../../../editing/scope.js';
+import { canCommitSoFar } from '../shared/rules/plan-state.js';
+import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
+import type { Code } from '../shared/trace/code.js';
+import { findClosedSpan, type StatementSpan } from '../shared/trace/span.js';
+import { isInFailurePath, isPublish, isWrite, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
+
+/** Whether a step publishes in a `catch` about a write of the work, and the scope could keep the two together. */
+function announcesKeptWrite(code: Code, steps: readonly TraceStep[], step: TraceStep): boolean {
+  if (!isPublish(step) || !isInFailurePath(step) || !steps.slice(0, steps.indexOf(step)).some(isWrite)) return false;
+  const ranges = levelsOf(step).map(({ node }) => rangeOf(node));
+  const isOnPath = ({ span }: { readonly span: Span }): boolean => ranges.some((range) => isWithin(span, range));
+  return (
+    canCommitSoFar({ code, kind: 'subscriber' }) &&
+    code.context.analysis.result.findings.some(({ publish }) => [publish, ...publish.path].every(isOnPath))
+  );
+}
+
+/** Returns the statements that a duplicate skips: the work, and all that uses what the work has computed. */
+export function findWork(
+  code: Code,
+  fn: FunctionNode,
+  body: ts.Block,
+  steps: readonly TraceStep[],
+): StatementSpan | null {
+  const anchors = new Set(
+    steps
+      .filter((step) => isWork(step) || announcesKeptWrite(code, steps, step))
+      .flatMap((step) => outermostNode(step, fn)),
+  );
+  for (;;) {
+    const span = findClosedSpan(code, fn, [...anchors]);
+    if (span === null) return null;
+    // In a loop, every round but the first would pass for a duplicate.
+    const loop = ts.findAncestor(span.list, (node) => (node === body ? 'quit' : ts.isIterationStatement(node, false)));
+    if (loop !== undefined) {
+      anchors.add(loop);
+      continue;
+    }
+    if (!isInside(span.list, body)) return null;
+    const { end } = span.statements.at(-1) ?? span.statements[0];
+    const declared = new Set(span.statements.flatMap(declaredNames));
+    const assigned = new Set(span.statements.flatMap((each) => [...assignedNames(each)]));
+    const users = identifiersIn(span.fn).filter(
+      (name) =>
+        name.pos >= end &&
+        !anchors.has(name) &&
+        (assigned.has(name.text) ||
+          ((declared.has(name.text) || returnsFilled(name, span)) && isInside(name, span.list))),
+    );
+    if (users.length === 0) return span;
+    for (const name of users) anchors.add(name);
+  }
+}
+
+/** Whether a name is returned after the work has filled its object. A duplicate would pass an empty one off as the result. */
+function returnsFilled(name: ts.Identifier, { statements }: StatementSpan): boolean {
+  const fills = ({ text, parent }: ts.Identifier): boolean =>
+    text === name.text &&
+    /^[\w$]+(?:\.(?:push|add|set)\(|(?:\.\w+|\[.*?\]) ?(?:\+\+|\+?=[^=]))/.test(parent.parent.getText());
+  return ts.findAncestor(name, ts.isReturnStatement) !== undefined && statements.flatMap(identifiersIn).some(fills);
+}
+
+/** Returns the node of the subscriber's own code that leads to a step, not looking into its callbacks. */
+function outermostNode(step: TraceStep, fn: FunctionNode): readonly ts.Node[] {
+  const node = levelsOf(step).at(-1)?.node;
+  return node !== undefined && enclosingFunction(node) === fn ? [node] : [];
+}

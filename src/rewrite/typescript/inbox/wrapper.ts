@@ -1,0 +1,69 @@
+/** What a wrapper of the project, such as `subscribe(queue, handle)`, passes to its subscribers. */
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn, isInside, unwrap } from '../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
+import { isFromMessage } from '../shared/subscriber-rules/inbox-headers.js';
+import { methodOf } from '../shared/trace/external-calls.js';
+
+/** The fields in which clients keep a message, or its body. */
+const CARRIER = /^(?:message|data|content|value|body|Body)$/;
+export const NOT_MESSAGE = /^_?(?:e|err|error|channel|pattern|topic|subject|queue\w*|)$/i;
+
+/** A retry ends with its first success, but a loop over a list does not. */
+export function isRepeatedFor(call: ts.CallExpression, message: ts.Expression): boolean {
+  const fn = enclosingFunction(call);
+  const loop = ts.findAncestor(call, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
+  if (loop === undefined) return false;
+  const canEndEarly = findIn(loop, (each) => ts.isReturnStatement(each) || ts.isBreakStatement(each)) !== undefined;
+  if (canEndEarly && !ts.isForOfStatement(loop) && !ts.isForInStatement(loop)) return false;
+  return !identifiersIn(message).some((name) => isInside(findVariable(name, name.text) ?? call.getSourceFile(), loop));
+}
+
+/** If an argument is the whole message, parsed or not, returns the parameter of the wrapper that it comes from. */
+export function findSource(given: ts.Expression, call: ts.CallExpression, depth = 0): ts.Node | null {
+  const node = unwrap(ts.isAwaitExpression(given) ? given.expression : given);
+  const sourceOf = (each?: ts.Expression): ts.Node | null =>
+    each === undefined || depth >= 8 ? null : findSource(each, call, depth + 1);
+  const rawSourceOf = (each?: ts.Expression): ts.Node | null =>
+    each === undefined || isParsed(each) ? null : sourceOf(each);
+  if (ts.isConditionalExpression(node)) return sourceOf(node.whenTrue) ?? sourceOf(node.whenFalse);
+  if (ts.isBinaryExpression(node)) return sourceOf(node.left);
+  if (ts.isPropertyAccessExpression(node)) return CARRIER.test(node.name.text) ? rawSourceOf(node.expression) : null;
+  if (ts.isCallExpression(node)) return sourceOf(decodedBy(node));
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (declaration === null || enclosingFunction(declaration) !== enclosingFunction(call)) return null;
+  if (ts.isParameter(declaration)) return NOT_MESSAGE.test(declaration.name.getText()) ? null : declaration;
+  if (!ts.isBindingElement(declaration))
+    return valuesOf(declaration).reduce<ts.Node | null>((found, each) => found ?? sourceOf(each), null);
+  if (!CARRIER.test((declaration.propertyName ?? declaration.name).getText())) return null;
+  const owner = declaration.parent.parent;
+  return ts.isParameter(owner) ? declaration : rawSourceOf(owner.initializer);
+}
+
+/** Returns the name of the client's message, with its headers, or null if the wrapper has taken it apart. */
+export function nameOfSource(source: ts.Node): string | null {
+  if (!ts.isParameter(source) && !ts.isBindingElement(source)) return null;
+  const isWhole = ts.isParameter(source) || (source.propertyName ?? source.name).getText() === 'message';
+  return isWhole && ts.isIdentifier(source.name) ? source.name.text : null;
+}
+
+function decodedBy(call: ts.CallExpression): ts.Expression | undefined {
+  const callee = unwrap(call.expression);
+  if (/^(?:toString|string|json)$/.test(methodOf(call)) && ts.isPropertyAccessExpression(callee))
+    return callee.expression;
+  if (/parse|decode|deserialize|^String$/i.test(methodOf(call))) return call.arguments[0];
+  return isFromMessage(call) ? call.arguments[1] : undefined;
+}
+
+function valuesOf({ initializer, name, parent }: ts.VariableDeclaration): readonly ts.Expression[] {
+  const isAssigned = (node: ts.Node): boolean =>
+    ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && node.left.getText() === name.getText();
+  const assignment = findIn(parent.parent.parent, isAssigned) as ts.BinaryExpression | undefined;
+  return [initializer, assignment?.right].flatMap((each) => each ?? []);
+}
+
+function isParsed(node: ts.Expression): boolean {
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  const values = declaration !== null && ts.isVariableDeclaration(declaration) ? valuesOf(declaration) : [node];
+  return values.some((each) => findIn(each, ts.isCallExpression) !== undefined);
+}

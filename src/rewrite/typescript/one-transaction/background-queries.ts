@@ -1,0 +1,80 @@
+/** Finds the unawaited work of a handler that has to become part of its transaction. */
+import { findEventName } from '../../../core/finding.js';
+import { ts } from '../../../core/typescript.js';
+import { seesOtherValues } from '../shared/rules/changed-values.js';
+import { readsChangingVariable, isDeferrable } from '../shared/rules/deferral.js';
+import { type PlanState, callQuestionId } from '../shared/rules/plan-state.js';
+import { isIndependentOfEvents, isReliedOn } from '../shared/trace/background.js';
+import { flowOf } from '../shared/trace/flow.js';
+import {
+  type ExternalStep,
+  describe,
+  isQuery,
+  isUnder,
+  type TraceStep,
+  isInFailurePath,
+  isPublish,
+  isWrite,
+  levelsOf,
+  type QueryStep,
+} from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
+import { findGuards } from '../shared/transaction-rules/guarded-calls.js';
+import { WAIT, sharesNoTable, tablesOf } from '../shared/transaction-rules/unawaited-work.js';
+
+/** Returns the background calls that must be awaited, not deferred past the commit: they depend on a changing variable or on a cache read. */
+export function findUndeferrable(state: PlanState): readonly ts.Node[] {
+  const works = state.steps.filter((step) => step.kind === 'external').filter(({ role }) => role === 'background');
+  if (works.length === 0) return [];
+  const { blocks, lookups } = findGuards(state, new Set());
+  const isGuarded = (work: ExternalStep): boolean => !blocks.has(work) && (lookups.get(work) ?? []).length > 0;
+  return works.filter((work) => isGuarded(work) || readsChangingVariable(work)).map(({ node }) => node);
+}
+
+/** Returns the steps with each unawaited query unrelated to the event as a `background` step, run after the commit, unless the user chose to wait. */
+export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
+  const { code, verdict } = state;
+  let { steps } = state;
+  if (!code.isJoined || state.kind !== 'handler') return steps;
+  for (const query of steps.filter(isQuery)) {
+    const start = flowOf(query, true).detached.at(-1);
+    if (start === undefined || start.callback !== undefined || !steps.includes(query)) continue;
+    const { node } = useOf(start.node);
+    const id = callQuestionId(state, 'unawaited', start.node, [WAIT]);
+    if (verdict.answerTo(id) !== undefined || !ts.isCallExpression(node)) continue;
+    const work = { kind: 'external', role: 'background', frame: start.frame, node } as const;
+    if (!canFollowCommit({ ...state, steps }, work)) continue;
+    const moved = steps.flatMap((step): TraceStep[] => (step === query ? [work] : isUnder(step, work) ? [] : [step]));
+    if (findUndeferrable({ ...state, steps: moved }).includes(node)) continue;
+    verdict.notes.add(`To commit ${describe(node)} with the event instead: --answer ${id}=wait`);
+    steps = moved;
+  }
+  return steps;
+}
+
+/** True if `work`, such as an unawaited `audit.insert(…)`, can move after the commit: it shares no table with other queries or event names. */
+function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
+  const { steps, findings } = state;
+  const inner = steps.filter((step) => isUnder(step, work));
+  const others = steps.filter(isQuery).filter((step) => !inner.includes(step));
+  const events = findings.map(({ publish }) => findEventName(publish)?.toLowerCase().replace(/[\W_]/g, '') ?? '');
+  const isIndependent = (query: QueryStep): boolean =>
+    query.enlistment === 'needed' &&
+    (!query.isLazy || useOf(query.node).isStarted || useOf(query.node).kind === 'awaited') &&
+    flowOf(query, true).isUnawaited &&
+    sharesNoTable(state, query, others) &&
+    !tablesOf(state, query).some((table) => events.some((name) => name.includes(table)));
+  return (
+    isIndependentOfEvents(work.node, findings) &&
+    others.some((step) => isWrite(step) && !flowOf(step, true).isUnawaited) &&
+    // The call may be passed a transaction, which has ended after the commit.
+    !/\b(?:transact\w+|session|trx|txn?|manager)\b/.test(work.node.getText()) &&
+    !levelsOf(work).some(({ frame }) => frame.kind === 'transaction') &&
+    !inner.some(isPublish) &&
+    inner.filter(isQuery).every(isIndependent) &&
+    isDeferrable(work) &&
+    !isReliedOn(work) &&
+    !isInFailurePath(work) &&
+    !seesOtherValues(state, work)
+  );
+}

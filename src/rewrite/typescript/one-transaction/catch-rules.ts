@@ -1,0 +1,93 @@
+/** Rules for `catch` blocks in the span, the statements that the rewrite wraps in a scope (a transaction followed by the sends). */
+import { oncePerObject } from '../../../core/memo.js';
+import { note } from '../../../core/note.js';
+import { ts } from '../../../core/typescript.js';
+import { findIn, isInside, isInTry } from '../../../editing/ast.js';
+import { findVariable } from '../../../editing/scope.js';
+import { outcomeQuestion, skippedCatchQuestion } from '../../engine/questions/errors.js';
+import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
+import { handlerQuestionId, type PlanState } from '../shared/rules/plan-state.js';
+import { isLogging, methodOf } from '../shared/trace/external-calls.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { ancestorsOf, describe, isPublish, levelsOf, type Level, type PublishStep } from '../shared/trace/trace.js';
+import { useOf } from '../shared/trace/uses.js';
+import { catchesOf, checkCommitError } from '../shared/transaction-rules/commit-errors.js';
+
+/**
+ * The commit and the sends happen after the span, so a `catch` inside it no longer sees them fail. Returns the name of
+ * the callback that must receive the scope's error (Express's `next`), or null. A frame without a parent is the handler's own.
+ */
+export function checkCatches(state: PlanState): string | null {
+  const { steps, verdict } = state;
+  for (const step of steps.filter(isPublish))
+    for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
+      const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
+      if (frame.parent !== null) verdict.notes.add(`${text}. The message waits in the outbox for the relay.`);
+      else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
+    }
+  for (const step of steps.filter(isPublish)) {
+    askAboutCompensation(state, step);
+    askAboutOutcome(state, step);
+    noteReplacedError(state, step);
+  }
+  noteStaleCounters(state);
+  return checkCommitError(state);
+}
+
+/** Asks about code that reads a send's outcome, as in `const isSent = await publish().then(() => true, () => false)`. */
+function askAboutOutcome(state: PlanState, step: PublishStep): void {
+  const readsOutcome = ({ node }: Level): boolean => {
+    if (!ts.isCallExpression(node) || /retry|emitAsync/i.test(node.expression.getText())) return false;
+    const use = useOf(node);
+    const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+    return use.isRead || end === 'value' || (end === 'returned' && methodOf(node) !== 'catch');
+  };
+  const reader = flowOf(step, step.bus.isAsync).swallowers.slice(0, 1).find(readsOutcome);
+  if (reader === undefined) return;
+  state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...outcomeQuestion(describe(reader.node)) });
+}
+
+/** Warns if a `catch` replaces a send's error with its own. The error's type can decide a status code or a job's retry. */
+function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
+  const throwsAnother = (node: ts.Node): boolean =>
+    ts.isThrowStatement(node) && ts.isCallOrNewExpression(node.expression);
+  const [thrown] = levelsOf(step).flatMap((level) =>
+    ancestorsOf(level)
+      .filter(ts.isTryStatement)
+      .flatMap(({ tryBlock, catchClause }) =>
+        isInside(level.node, tryBlock) && catchClause ? (findIn(catchClause, throwsAnother) ?? []) : [],
+      ),
+  );
+  if (thrown !== undefined)
+    verdict.notes.add(
+      `A failed send may no longer reach ${describe(thrown)}. The caller then gets the client's own error after the commit, and a retry repeats the writes.`,
+    );
+}
+
+/** Warns about `count++` or `list.push(…)` on an outer variable: after a caught error, it still counts rolled-back writes. */
+function noteStaleCounters({ span: { statements }, verdict }: PlanState): void {
+  const [first] = statements;
+  if (first === undefined || !isInTry(first)) return;
+  const isAccumulation = (node: ts.Node): boolean => {
+    const name = ts.isExpressionStatement(node)
+      ? /^([\w$]+)[\w$.]*?(?:\.push\(|\+\+| \+= )/.exec(node.getText())?.[1]
+      : undefined;
+    const declaration = name === undefined ? null : findVariable(node, name);
+    return declaration !== null && declaration.end <= first.pos;
+  };
+  const [count] = statements.flatMap((each) => findIn(each, isAccumulation) ?? []);
+  if (count !== undefined)
+    verdict.notes.add(
+      note(
+        'task',
+        `A rollback does not undo ${describe(count)}, so after a caught error it can count a write that is gone. Move it after the scope.`,
+      ),
+    );
+}
+
+const doesMoreThanLog = oncePerObject(({ catchClause }: ts.TryStatement): boolean => {
+  const isLog = (statement: ts.Statement): boolean =>
+    ts.isExpressionStatement(statement) &&
+    findIn(statement, (node) => ts.isCallExpression(node) && isLogging(node)) !== undefined;
+  return catchClause?.block.statements.every(isLog) === false;
+});

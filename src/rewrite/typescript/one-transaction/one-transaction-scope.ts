@@ -1,0 +1,163 @@
+import type { CodemodResult } from '../../../core/outcome.js';
+import { ts } from '../../../core/typescript.js';
+import { enclosingFunction, findIn } from '../../../editing/ast.js';
+import { readRecovery } from '../../../scaffold/node/recovery.js';
+import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
+import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
+import { Verdict } from '../../engine/verdict.js';
+import { checkCallers } from '../shared/capture/enclosed-handlers.js';
+import { planEvents } from '../shared/capture/routes.js';
+import { bodyIdNotes, finishScopes, refuseSpan, type FinishedScope } from '../shared/edits/finish.js';
+import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
+import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
+import { canCommitSoFar } from '../shared/rules/plan-state.js';
+import { findTransactionCallers } from '../shared/trace/callers.js';
+import { Code } from '../shared/trace/code.js';
+import {
+  anchorsOf,
+  covers,
+  findSpan,
+  findSpanInTransaction,
+  openersOf,
+  type StatementSpan,
+} from '../shared/trace/span.js';
+import { findExpressionSpan, toSyncSpan, traceSpan } from '../shared/trace/sync-span.js';
+import { fileOf, isPublish } from '../shared/trace/trace.js';
+import { Tracer } from '../shared/trace/tracer.js';
+import { capturePublishes } from '../shared/transaction-rules/deferred-publishes.js';
+import { placeExternalCalls } from '../shared/transaction-rules/external-places.js';
+import {
+  followsCommit,
+  renderOptions,
+  planTransaction,
+  type TransactionNeeds,
+} from '../shared/transaction-rules/scope-options.js';
+import { checkService } from '../shared/transaction-rules/service-checks.js';
+import { findUndeferrable, withBackgroundQueries } from './background-queries.js';
+import { checkCatches } from './catch-rules.js';
+import { commitEachRound, divideAtLoops } from './round-scopes.js';
+
+const ALL_OR_NOTHING =
+  'The writes and their events now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
+
+const TOGETHER = 'The writes and their events now commit together, and messages are sent only after the commit.';
+
+/**
+ * Plans a scope that is one transaction from the first write to the last publish. It goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
+ * MongoDB, and inside one whose 'catch' has to go on getting the error of the real commit. With `isKept`, an error commits the work too.
+ */
+export function planOneTransaction(findings: HandlerFindings, context: CodemodContext, isKept = false): CodemodResult {
+  const code = new Code(context, true);
+  const fn = code.functionAt(findings[0].handler.span);
+  const inner = fn === null ? null : findSpanInTransaction(code, fn, findings);
+  const around = planSpans(code, findings, null, isKept);
+  if (inner === null || !(isRefused(around) || catchesOwnCommit(inner))) return around;
+  const inside = planSpans(code, findings, inner, isKept);
+  return isRefused(inside) && (!isRefused(around) || context.service.database !== 'mongodb') ? around : inside;
+}
+
+function isRefused(result: CodemodResult): boolean {
+  return result.kind === 'blocked' && result.reasons.length > 0;
+}
+
+function catchesOwnCommit({ fn, statements: [node] }: StatementSpan): boolean {
+  const { tryBlock, catchClause } = ts.findAncestor(node.parent, ts.isTryStatement) ?? {};
+  if (catchClause === undefined || enclosingFunction(catchClause) !== fn) return false;
+  return /\bcommit/i.test(tryBlock?.getText() ?? '') && findIn(catchClause, ts.isThrowStatement) === undefined;
+}
+
+/** `inner` is the span to take in place of those around the writes' transactions. */
+function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan | null, isKept: boolean): CodemodResult {
+  const { context } = code;
+  const verdict = new Verdict(context.answers);
+  const edits = new ScopeEdits(code, verdict);
+  const [{ handler }] = findings;
+  const fn = code.functionAt(handler.span);
+  const callers = code.isJoined ? [] : findTransactionCallers(code, findings);
+  const hosts =
+    callers.length > 0 || fn === null
+      ? callers.map((caller) => ({ ...caller, own: findings }))
+      : (inner === null ? divideAtLoops(code, fn, findings, verdict) : [findings]).map((own) => ({
+          fn,
+          anchors: [...anchorsOf(fn, own), ...openersOf(code, fn, own)],
+          own,
+        }));
+  const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
+    const found = inner ?? findSpan(code, host, anchors);
+    const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
+    if (span === null) return [];
+    if ('list' in span) {
+      noteLateError(span, verdict);
+      checkMovable(span, verdict);
+    }
+    const kind = callers.length > 0 ? 'caller' : 'handler';
+    const trace = (awaited: readonly ts.Node[]): ScopeState => {
+      const steps = traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);
+      return { code, subject: handler, findings: own, host, kind, span, steps, verdict, edits };
+    };
+    const first = trace([]);
+    const awaited = findUndeferrable(first);
+    const state = awaited.length === 0 ? first : trace(awaited);
+    const steps = withBackgroundQueries(state);
+    return { state: { ...state, steps }, span, ...planScope({ ...state, steps }, isKept) };
+  });
+  if (scopes.length === 0 || scopes.length < hosts.length) refuseSpan(findings, verdict);
+  if (
+    scopes.some(({ span }, at) =>
+      scopes
+        .slice(0, at)
+        .some(
+          (other) =>
+            other.span.statements.some((each) => covers(span, each)) ||
+            span.statements.some((each) => covers(other.span, each)),
+        ),
+    )
+  )
+    verdict.refuse(
+      'mixed-transactions',
+      `The transactions in which '${handler.name}' is called overlap. Give each a function of its own.`,
+    );
+  const isTogether = inner !== null || scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds);
+  const isSplit = scopes.some(({ state }) =>
+    state.steps.some((step) => step.kind === 'external' && followsCommit(state, step)),
+  );
+  const result = finishScopes(
+    { code, findings, verdict, edits },
+    scopes,
+    isTogether ? TOGETHER : ALL_OR_NOTHING,
+    isSplit ? 'last-write' : 'all-writes',
+  );
+  return result.kind === 'edits'
+    ? { ...result, followUps: [...result.followUps, ...bodyIdNotes(code, findings)] }
+    : result;
+}
+
+interface PlannedScope extends Omit<FinishedScope, 'state' | 'span'> {
+  readonly needs: TransactionNeeds;
+  readonly commitsRounds: boolean;
+}
+
+function planScope(state: ScopeState, isKept: boolean): PlannedScope {
+  const { modes, deferred } = capturePublishes(state);
+  placeExternalCalls(state, deferred);
+  const needs = planTransaction(state, isKept && canCommitSoFar(state));
+  checkService(state);
+  checkCallers(state);
+  const events = planEvents(state, modes);
+  const { style } = state.edits.set.open(fileOf(state.span.fn));
+  const recovers = canRecover(state);
+  if (recovers) state.verdict.notes.add(OUTAGE_FAILS_NO_REQUEST);
+  return {
+    events,
+    needs,
+    onError: checkCatches(state),
+    commitsRounds: commitEachRound(state),
+    renderOptions: (isDecorator) => renderOptions(events, needs, style, isDecorator, recovers),
+  };
+}
+
+function canRecover({ code, edits, steps }: ScopeState): boolean {
+  const hasRecovery = readRecovery(code.context.workspace, code.context.service) !== null;
+  const calls = steps.filter(isPublish).map(({ call }) => call);
+  return hasRecovery && code.isJoined && edits.hasFeature('oneOutcome', calls);
+}

@@ -1,0 +1,49 @@
+/** Gives each round of a loop a transaction: by a scope of its own, or else by a commit in the scope around the loop. */
+import type { Finding } from '../../../core/finding.js';
+import { isInside, lineOf, type FunctionNode } from '../../../editing/ast.js';
+import type { Verdict } from '../../engine/verdict.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { canCommitSoFar } from '../shared/rules/plan-state.js';
+import type { Code } from '../shared/trace/code.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { findRounds, type Rounds } from '../shared/trace/rounds.js';
+import { anchorsOf, covers, findSpan } from '../shared/trace/span.js';
+import { fileOf, isQuery } from '../shared/trace/trace.js';
+
+/** Returns the findings of each scope that a handler gets. */
+export function divideAtLoops(
+  code: Code,
+  fn: FunctionNode,
+  findings: readonly Finding[],
+  verdict: Verdict,
+): Rounds['parts'] {
+  const rounds = findRounds(fn, findings);
+  if (rounds === null) return [findings];
+  const { bodies, parts } = rounds;
+  const fits = (part: readonly Finding[]): boolean => {
+    const span = findSpan(code, fn, anchorsOf(fn, part));
+    const others = anchorsOf(fn, parts.filter((each) => each !== part).flat());
+    return span !== null && ![...bodies, ...others].some((node) => covers(span, node));
+  };
+  if (!parts.every(fits)) return [findings];
+  const anchors = anchorsOf(fn, findings);
+  for (const body of bodies) if (!anchors.every((each) => isInside(each, body))) verdict.notes.add(roundNote(body));
+  return parts;
+}
+
+/** A scope takes in a whole loop if a type is narrowed before it. Makes such a scope commit before each round, and returns whether it does. */
+export function commitEachRound(state: ScopeState): boolean {
+  const { host, findings, span, steps, edits, verdict } = state;
+  const bodies = findRounds(host, findings)?.bodies.filter((body) => covers(span, body)) ?? [];
+  if (bodies.length === 0 || !canCommitSoFar(state)) return false;
+  if (steps.filter(isQuery).some((step) => step.action === 'session' || flowOf(step, true).isUnawaited)) return false;
+  for (const body of bodies) {
+    for (const first of body.statements.slice(0, 1)) edits.commitBefore(first);
+    verdict.notes.add(roundNote(body));
+  }
+  return true;
+}
+
+function roundNote({ parent: loop }: Rounds['bodies'][number]): string {
+  return `Each round of the loop at ${fileOf(loop)}:${lineOf(loop)} commits its own writes with its events. As today, a crash or an error leaves what was written before the loop and in earlier rounds, and later rounds neither write nor publish.`;
+}

@@ -1,0 +1,39 @@
+import type { CodemodResult } from '../../core/outcome.js';
+import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../engine/codemod.js';
+import { guarded, refuse } from '../engine/refusal.js';
+import { removePublishes } from './explicit/outbox-only/remove-publishes.js';
+import { checkStandIns } from './quiet/stand-ins.js';
+import { findStages, toOutboxOnly } from './shared/edits/stages.js';
+import { helpWithTests } from './shared/project-tests/publish-tests.js';
+import { findExpectation } from './shared/rules/expected-messages.js';
+import { Code } from './shared/trace/code.js';
+
+/** Removes the legacy publish of a handler that stores its event: from now on the relay delivers it. */
+export const outboxOnly = {
+  id: 'outbox-only',
+  title: 'Remove the legacy publish',
+  plan: (findings, context) => guarded(() => plan(findings, context)),
+} as const satisfies HandlerCodemod;
+
+function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
+  const [unmet] = context.gate;
+  if (unmet !== undefined && context.force === null)
+    refuse('gate-not-met', `${unmet.message} ${"Pass it with '--force <why>'; the commit will say why."}`);
+  checkExpectations(findings, new Code(context));
+  const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
+  if (reasons.length > 0 || questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null };
+  const stages = findStages(findings, context);
+  const result = stages.length > 0 ? toOutboxOnly(stages) : removePublishes(findings, context);
+  if (result.kind !== 'edits') return result;
+  const { followUps, newFiles } = helpWithTests(findings, context);
+  return { ...result, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };
+}
+
+/** From now on a message reaches the broker only after the handler and its callers have gone on. */
+function checkExpectations(findings: HandlerFindings, code: Code): void {
+  for (const { publish } of findings) {
+    const sites = [...publish.path, publish].flatMap(({ span }) => code.callAt(span) ?? []).reverse();
+    const reason = findExpectation(code, sites, () => true);
+    if (reason !== null) refuse('publish-result-used', reason);
+  }
+}

@@ -1,0 +1,84 @@
+/** Splits a scope that has a gap, so that no scope holds a write to no purpose. */
+import { groupBy } from '../../../core/group.js';
+import type { FunctionNode } from '../../../editing/ast.js';
+import type { HandlerFindings } from '../../engine/codemod.js';
+import { Verdict } from '../../engine/verdict.js';
+import { checkMovable } from '../shared/edits/wrap.js';
+import type { Code } from '../shared/trace/code.js';
+import { type TraceStep, levelsOf, isPublish } from '../shared/trace/trace.js';
+import { createDrafter, type Draft } from './draft.js';
+import { precedes, runsWith } from './order.js';
+import type { MessageCoverage } from './protection.js';
+import {
+  type Part,
+  isOnOneDatabase,
+  endOf,
+  toList,
+  withWrites,
+  toPart,
+  overlap,
+  MAX_STARTS,
+  choosePart,
+} from './spans.js';
+
+/**
+ * Behind a gap, a message gains nothing from a scope around the write. Returns a scope for the write with the publishes before
+ * the gap, and one around each later publish alone. Null if the part is better left whole.
+ */
+export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] | null {
+  if (part.protection !== 'gap' || isAboutTransaction(part) || !isOnOneDatabase(part.draft)) return null;
+  const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
+  const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
+  const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));
+  const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
+  const protectedCount = part.protections.size - withGap.length;
+  const gained = (head?.protections.size ?? 0) - protectedCount;
+  // Where a run can skip the call in the way, the whole scope protects that run.
+  const protectsSomeRuns =
+    part.draft.commits.writes.length > 0 && !withGap.every((each) => hasGapInEveryRun(part.draft, each));
+  if (gained < 0 || (gained === 0 && protectsSomeRuns)) return null;
+  const parts = head === null ? [] : [head];
+  for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
+    const draft = createDrafter(code, fn)(withWrites(findings, () => false));
+    if (draft === null || !canStandAlone(draft)) return null;
+    const alone = { ...toPart(findings, draft, 'none', part.obstacle), gaps: part.gaps };
+    if (parts.some((each) => overlap(each, alone))) return null;
+    parts.push(alone);
+  }
+  return parts;
+}
+
+function hasGapInEveryRun({ state: { steps }, commits }: Draft, { send, gaps }: MessageCoverage): boolean {
+  const mayBeMended = (gap: TraceStep): boolean =>
+    commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
+  return gaps.some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && mayBeMended(step)));
+}
+
+function isAboutTransaction({ findings, draft }: Part): boolean {
+  const isPending = findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
+  return isPending || draft.sends.some(({ isInTransaction, isPhantom }) => isInTransaction || isPhantom);
+}
+
+/** Returns how many of the first publishes may be free of a gap. An obstacle can lie behind any of them. */
+function countCandidates(fn: FunctionNode, part: Part, publishes: readonly HandlerFindings[]): number {
+  if (part.obstacle !== null) return Math.min(publishes.length - 1, MAX_STARTS);
+  const withGap = [...part.protections].filter(([, protection]) => protection === 'gap');
+  const firstGap = Math.min(...withGap.map(([step]) => levelsOf(step).at(-1)?.node.end ?? 0));
+  return publishes.filter(([first]) => endOf(fn, first) < firstGap).length;
+}
+
+/** Returns the scope of as many of these publishes as have no gap. */
+function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly HandlerFindings[]): Part | null {
+  for (let count = publishes.length; count > 0; count -= 1) {
+    const [findings] = toList(publishes.slice(0, count).flat());
+    const head = findings === undefined ? null : choosePart(code, fn, findings);
+    if (head !== null && head.protection !== 'gap') return head;
+  }
+  return null;
+}
+
+function canStandAlone({ span, state, commits }: Draft): boolean {
+  const verdict = new Verdict({});
+  if ('list' in span) checkMovable(span, verdict);
+  return verdict.reasons.length === 0 && commits.stuck.length === 0 && state.steps.some(isPublish);
+}

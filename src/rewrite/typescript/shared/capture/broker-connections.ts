@@ -1,0 +1,245 @@
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { findCodeFile } from '../../../../scaffold/common/language.js';
+import { connectionVariable } from '../../../../scaffold/node/connections.js';
+import { connectionQuestion } from '../../../engine/questions/messages.js';
+import { questionId } from '../../../engine/verdict.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';
+import type { Code } from '../trace/code.js';
+import { injectionsOf, toPattern } from '../trace/constants.js';
+import { methodOf } from '../trace/external-calls.js';
+import { bare, calleeFunctions, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
+import { constructionsOf, runsPerElement } from '../trace/pools.js';
+import { findInSources, oncePerService } from '../trace/sources.js';
+import { describe, fileOf, type PublishStep } from '../trace/trace.js';
+
+/** Returns the connection that the route of a publish has to name, or undefined for the relay's usual one. */
+export function askForConnection(
+  { code, verdict }: PlanState,
+  { bus, call }: PublishStep,
+  client: ts.Expression,
+): string | undefined {
+  const [one, other] = findConnections(code, bus.transport);
+  if (one === undefined || other === undefined) return undefined;
+  const name = nameOf(code, client);
+  const wrong = /^(?:bull|redis)/.test(bus.transport)
+    ? "the relay's copies fail, or, with Cluster or Sentinel, are lost on the wrong server"
+    : "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
+  const { workspace, service } = code.context;
+  // Without a relay the answer changes nothing yet, and 'outboxify relay' names the variable.
+  const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
+  const answer = verdict.assume(
+    {
+      id: questionId('connection', code.context.service.name, bus.transport, name),
+      ...connectionQuestion({
+        transport: bus.transport,
+        one: describe(one),
+        other: describe(other),
+        call: describe(call),
+        name,
+        variable: connectionVariable(name, bus.transport),
+        consequence: wrong,
+      }),
+    },
+    'own',
+    !hasRelay
+      ? null
+      : `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
+  );
+  return answer === 'own' ? name : undefined;
+}
+
+/** Names a client after the place where it is kept, so that all of its publishes share one answer. */
+function nameOf(code: Code, client: ts.Expression): string {
+  const queue = injectionsOf(client).find(({ expression }) => expression.getText() === 'InjectQueue')?.arguments[0];
+  const [value = client] = valuesOf(code, client);
+  const holder = ts.isBinaryExpression(value.parent)
+    ? value.parent.left
+    : ts.getNameOfDeclaration(value.parent as ts.Declaration);
+  const isKept =
+    ts.isVariableDeclaration(value.parent) ||
+    ts.isPropertyDeclaration(value.parent) ||
+    ts.isPropertyAssignment(value.parent) ||
+    ts.isBinaryExpression(value.parent);
+  const own = (isKept ? holder : undefined) ?? client;
+  const owner =
+    ts.findAncestor(own, ts.isClassLike)?.name?.text ??
+    fileOf(own)
+      .replace(/(?:\/index)?\.\w+$/, '')
+      .split('/')
+      .at(-1);
+  const injected = queue === undefined ? '*' : toPattern(code, { node: queue, frame: null });
+  const text = injected.includes('*')
+    ? `${owner ?? ''} ${own.getText().replace(/^(?:this|module|exports|\.)+\./, '')}`
+    : injected;
+  const words = text
+    .replace(/([a-z\d])([A-Z])/g, '$1 $2')
+    .toLowerCase()
+    .match(/[a-z\d]+/g);
+  return (words ?? ['client']).slice(0, 8).join('-');
+}
+
+/** Returns one place for each different address to which the service connects a transport's clients. */
+export const findConnections = oncePerService((code, transport: string): readonly ts.Node[] => {
+  const found = connectionMakers
+    .filter(({ transports }) => transports.includes(transport))
+    .flatMap((maker) =>
+      findInSources(code, maker.module, ts.isCallOrNewExpression).flatMap((call) =>
+        connectedBy(code, maker, call).map((address) => [address, call] as const),
+      ),
+    );
+  const calls = found.map(([, call]) => call);
+  return [...new Map(found.filter(([, call]) => !calls.some((other) => isClusterFor(code, call, other)))).values()];
+});
+
+/** Whether code that runs once, at start-up, makes a Redis cluster in place of another client. */
+function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression, other: ts.Node): boolean {
+  const fn = enclosingFunction(cluster);
+  const isCluster = (node: ts.Node): boolean =>
+    ts.isCallOrNewExpression(node) && node.expression.getText().endsWith('Cluster');
+  if (!isCluster(cluster) || isCluster(other) || enclosingFunction(other) !== fn || runsPerElement(cluster))
+    return false;
+  const targetOf = ({ parent }: ts.Node): unknown => {
+    if (ts.isReturnStatement(parent)) return fn;
+    if (ts.isConditionalExpression(parent)) return parent;
+    const name = ts.isBinaryExpression(parent) && isAssignment(parent) ? parent.left : null;
+    return name !== null && ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  };
+  if (targetOf(cluster) === null || targetOf(cluster) !== targetOf(other)) return false;
+  const [caller, second] = fn === null ? [cluster] : code.callersOf(fn);
+  return caller !== undefined && second === undefined && enclosingFunction(caller) === null && !runsPerElement(caller);
+}
+
+/** Returns the addresses to which a call connects, or nothing if it is no call of this maker. */
+function connectedBy(
+  code: Code,
+  maker: ConnectionMaker,
+  call: ts.CallExpression | ts.NewExpression,
+): readonly string[] {
+  const made = packageExportOf(code, call.expression);
+  if (made === null || !maker.module.test(`'${made.module}'`) || !maker.name.test(made.name)) return [];
+  const given = (call.arguments ?? [])
+    .slice(maker.from ?? 0)
+    .filter((each) => maker.isModule !== true || !ts.isStringLiteralLike(each));
+  const addresses = combine(given.map((each) => addressesOf(code, each, 0))).map((parts) =>
+    [...new Set(parts)].sort().join(' '),
+  );
+  // Without an address, a queue of a Nest module takes that of the root module.
+  return addresses.filter((address) => address !== '' || maker.isModule !== true);
+}
+
+/** The parts of an address, as source text. */
+type Address = readonly string[];
+
+const MAX_DEPTH = 10;
+const MAX_ADDRESSES = 4;
+const CONTAINERS =
+  /^(?:connection|redis|socket|kafkaJS|url|uri|useFactory|createClient|brokers|servers|bootstrap\.servers|metadata\.broker\.list)$/;
+const PARTS = /^(?:host|hostname|port|db|database|path|vhost|sentinels|rootNodes|region|endpoint|projectId)$/;
+
+/** Returns the addresses that an argument can stand for: several if it is a parameter. Options that change no address are left out. */
+function addressesOf(code: Code, given: ts.Node, depth: number): readonly Address[] {
+  const node = bare(given);
+  const ofAll = (nodes: readonly ts.Node[]): readonly Address[] =>
+    combine(nodes.map((each) => addressesOf(code, each, depth + 1)));
+  const text = (ts.isStringLiteralLike(node) ? node.text : node.getText()).replace(/\s|\bthis\.|!|<\w+>/g, '');
+  if (depth > MAX_DEPTH) return [[text]];
+  if (ts.isObjectLiteralExpression(node))
+    return combine(node.properties.map((each) => addressesOfOption(code, each, depth + 1)));
+  if (ts.isArrayLiteralExpression(node)) return ofAll(node.elements);
+  if (ts.isTemplateExpression(node)) {
+    const fixed = [node.head, ...node.templateSpans.map(({ literal }) => literal)].map((each) => each.text).join('*');
+    return ofAll(node.templateSpans.map(({ expression }) => expression)).map((parts) => [fixed, ...parts]);
+  }
+  // The right side of `??` and `||` is a fallback for development.
+  if (ts.isBinaryExpression(node))
+    return ofAll(/^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? [node.left] : [node.left, node.right]);
+  if (isFunctionNode(node)) return ofAll(resultsOf(node));
+  if (ts.isCallOrNewExpression(node)) {
+    const { expression: callee, arguments: all = [] } = node;
+    const isMethod = ts.isCallExpression(node) && ts.isPropertyAccessExpression(callee);
+    if (isMethod && /^(?:duplicate|split)$/.test(methodOf(node)))
+      return ofAll([callee.expression, ...all.filter(ts.isObjectLiteralExpression)]);
+    if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
+    if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
+    // A function without arguments that only returns options stands for those. The analysis resolves no call in a decorator.
+    const results =
+      ts.isCallExpression(node) && all.length === 0
+        ? [...new Set([...calleeFunctions(code, node), ...endsOf(code, callee)])]
+            .filter(isFunctionNode)
+            .flatMap(resultsOf)
+        : [];
+    if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression))
+      return ofAll(results);
+    return ofAll(all).map((parts) => [callee.getText().replace(/^.*\./s, ''), ...parts]);
+  }
+  const values = valuesOf(code, node);
+  if (values.length > 0) return ofAll(values);
+  const passed = passedAs(code, node);
+  if (passed.length > 0) return passed.flatMap((each) => addressesOf(code, each, depth + 1)).slice(0, MAX_ADDRESSES);
+  return isElement(node) ? [[text], [text, 'next']] : [[text]];
+}
+
+function addressesOfOption(code: Code, option: ts.ObjectLiteralElementLike, depth: number): readonly Address[] {
+  if (ts.isSpreadAssignment(option)) return addressesOf(code, option.expression, depth);
+  const key = keyOf(option);
+  const value = ts.isPropertyAssignment(option)
+    ? option.initializer
+    : ts.isShorthandPropertyAssignment(option)
+      ? option.name
+      : option;
+  if (CONTAINERS.test(key)) return addressesOf(code, value, depth);
+  if (!PARTS.test(key)) return [[]];
+  return addressesOf(code, value, depth).map((parts) =>
+    parts.map((part) => `${key}=${part}`).filter((part) => !/^(?:db=0|database=0|port=6379)$/.test(part)),
+  );
+}
+
+function combine(choices: readonly (readonly Address[])[]): readonly Address[] {
+  return choices.reduce<readonly Address[]>(
+    (all, next) => all.flatMap((parts) => next.map((more) => [...parts, ...more])).slice(0, MAX_ADDRESSES),
+    [[]],
+  );
+}
+
+function resultsOf(fn: ts.FunctionLikeDeclaration): readonly ts.Node[] {
+  if (fn.body === undefined || !ts.isBlock(fn.body)) return fn.body === undefined ? [] : [fn.body];
+  const results: ts.Node[] = [];
+  walk(fn.body, (node) => {
+    if (ts.isReturnStatement(node) && node.expression !== undefined) results.push(node.expression);
+    return !isFunctionNode(node);
+  });
+  return results;
+}
+
+/** Returns what callers pass for a parameter, for a property of one, or for the field that a constructor's parameter declares. */
+function passedAs(code: Code, node: ts.Node): readonly ts.Node[] {
+  const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
+  if (ts.isPropertyAccessExpression(node) && !isField)
+    return passedAs(code, bare(node.expression)).flatMap((each) => propertiesOf(code, each, node.name.text));
+  const members = [...(ts.findAncestor(node, ts.isClassLike)?.members ?? [])];
+  const declaration = isField
+    ? members.find(ts.isConstructorDeclaration)?.parameters.find(({ name }) => name.getText() === node.name.text)
+    : ts.isIdentifier(node)
+      ? findVariable(node, node.text)
+      : null;
+  const parameter = declaration && ts.isBindingElement(declaration) ? declaration.parent.parent : declaration;
+  if (!declaration || !parameter || !ts.isParameter(parameter) || !isFunctionNode(parameter.parent)) return [];
+  const fn = parameter.parent;
+  const calls = ts.isConstructorDeclaration(fn) ? constructionsOf(code, fn.parent) : code.callersOf(fn);
+  const passed = calls.flatMap(
+    (call) => call.arguments?.[fn.parameters.indexOf(parameter)] ?? parameter.initializer ?? [],
+  );
+  return ts.isBindingElement(declaration)
+    ? passed.flatMap((each) => propertiesOf(code, each, (declaration.propertyName ?? declaration.name).getText()))
+    : passed;
+}
+
+/** Whether a name, or the object of a property, is the element of a loop. */
+function isElement(node: ts.Node): boolean {
+  if (ts.isPropertyAccessExpression(node)) return isElement(node.expression);
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  return declaration !== null && runsPerElement(declaration);
+}

@@ -1,0 +1,112 @@
+import { ts } from '../../../../core/typescript.js';
+import { isFunctionNode } from '../../../../editing/ast.js';
+import { quoted, type TextStyle } from '../../../../editing/style.js';
+import { entryQuestion, packageQuestion, repeatQuestion } from '../../../engine/questions/messages.js';
+import { questionId } from '../../../engine/verdict.js';
+import type { ScopeState } from '../edits/scope-edits.js';
+import type { RepeatedClient } from '../stacks/repeated-clients.js';
+import type { Code } from '../trace/code.js';
+import { toPattern } from '../trace/constants.js';
+import { isPlainFunction, callName } from '../trace/package-publish.js';
+import { describe, fileOf, rangeOf, type PublishStep } from '../trace/trace.js';
+
+/** Parameters that say where a message goes. */
+const DESTINATION = /(?:topic|subject|queue|channel|exchange|pattern|type|name|key)\w*$/i;
+
+/** What may follow the message. */
+const OPTIONS = /^[\w.]*(?:options|opts|headers|attributes|delay|priority)$/i;
+
+/** Asks whether the relay may repeat a call, and wraps it. */
+export function capturePackagePublish(state: ScopeState, step: PublishStep): void {
+  const { code, verdict, edits } = state;
+  const { call, client, method, repeated } = step;
+  if (step.isCaptured) return;
+  const bodyAt = repeated?.at === 'client' ? repeated.client.bodyAt : findBody(code, step);
+  const body = call.arguments[bodyAt];
+  if (body === undefined)
+    return verdict.refuse(
+      'by-name',
+      `${describe(call)} ${repeated === undefined ? 'publishes through a package that no adapter knows' : 'can be captured only as a whole'}, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,
+    );
+  const name = callName(code, step);
+  askToRepeat(state, step, bodyAt);
+  if (!edits.isNew(call, 'send')) return;
+  const { style } = edits.set.open(fileOf(call));
+  const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : '';
+  if (shape !== '') edits.needNewer(call, 'callShapes', name);
+  const bus = `callBus(${quoted(style, name)}${bodyAt === 0 && shape === '' ? '' : `, ${bodyAt}`}${shape}), `;
+  if (isPlainFunction(step)) {
+    const { file, start, end } = rangeOf(call);
+    const head = `captureCall(${bus}{ method: ${quoted(style, method)}, args: [`;
+    edits.set.replace(file, { start, end: call.arguments.pos }, head);
+    edits.set.replace(
+      file,
+      { start: end - 1, end },
+      `] }, (...args) => ${call.getText().slice(0, call.arguments.pos - start)}...args))`,
+    );
+    edits.needFunction(call, 'captureCall');
+  } else edits.wrap(client, 'capture', bus);
+  edits.need(call, 'callBus', 'buses/call');
+}
+
+/** Returns the last argument of `callBus` with its comma, if the client needs one. */
+function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: TextStyle): string {
+  const fields = [
+    ...(idIn === undefined ? [] : [`idIn: ${idIn === false ? 'false' : quoted(style, idIn)}`]),
+    ...(hasCallback === true ? ['hasCallback: true'] : []),
+    ...(hasHandle === true ? ['result: {}'] : []),
+  ];
+  return fields.length === 0 ? '' : `, { ${fields.join(', ')} }`;
+}
+
+function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: number): void {
+  const { call, method, repeated } = step;
+  const callee = code.resolved(call)?.callee;
+  const owner = callee?.kind === 'external' ? callee.module : callName(code, step);
+  if (repeated?.at === 'client') {
+    const { idIn, caveat = '' } = repeated.client;
+    return void verdict.decide({
+      id: questionId('repeat', owner, method),
+      ...repeatQuestion({ call: describe(call), lacksId: idIn === false, caveat }),
+    });
+  }
+  if (repeated?.at === 'entry') {
+    const { holdsBack } = repeated;
+    const file = callee?.kind === 'project' ? callee.functions[0]?.file : undefined;
+    const loss =
+      holdsBack === null
+        ? 'If it hides a failure or does not wait for the broker, the event is lost.'
+        : `Here the message may then still wait in ${describe(holdsBack)}: events are lost if that send fails, never runs in the relay, or the process ends first. Make the function wait for the broker before outbox-only.`;
+    return void verdict.decide({
+      id: questionId('entry', file ?? owner, method),
+      ...entryQuestion({ call: describe(call), position: ordinal(bodyAt), isConfirmed: holdsBack === null, loss }),
+    });
+  }
+  verdict.decide({ id: questionId('package', owner, method), ...packageQuestion(describe(call), ordinal(bodyAt)) });
+}
+
+function ordinal(index: number): string {
+  return ['first ', 'second ', 'third '][index] ?? `${index + 1}th `;
+}
+
+/** The message is the one argument that is neither a destination nor a constant. Returns -1 if there is not exactly one. */
+function findBody(code: Code, { call, frame, repeated }: PublishStep): number {
+  if (call.arguments.some((each) => ts.isSpreadElement(each) || isFunctionNode(each))) return -1;
+  const isConstant = (node: ts.Expression): boolean =>
+    ts.isLiteralExpression(node) ||
+    /^(?:true|false|null)$/.test(node.getText()) ||
+    toPattern(code, { node, frame }) !== '*' ||
+    (ts.isObjectLiteralExpression(node) &&
+      node.properties.every((each) => ts.isPropertyAssignment(each) && isConstant(each.initializer)));
+  const isDestination = (node: ts.Expression): boolean =>
+    (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) && DESTINATION.test(node.getText());
+  const [only, ...rest] = call.arguments.filter((each) => !isConstant(each) && !isDestination(each));
+  const other = rest.find((each) => !OPTIONS.test(each.getText()));
+  if (call.arguments.length === 1) return 0;
+  // A job that is always the same, such as `later('Digest', 'send')`.
+  if (repeated?.at === 'entry' && call.arguments.every(isConstant)) {
+    const object = call.arguments.findIndex(ts.isObjectLiteralExpression);
+    return object < 0 ? call.arguments.length - 1 : object;
+  }
+  return only === undefined || other !== undefined ? -1 : call.arguments.indexOf(only);
+}

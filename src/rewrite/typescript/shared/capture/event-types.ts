@@ -1,0 +1,134 @@
+import { findEventName, type Finding } from '../../../../core/finding.js';
+import { isSameSpan } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isAssignment } from '../../../../editing/ast.js';
+import { wordsOf } from '../../../../scaffold/node/route-file.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import type { ArgumentPath } from '../stacks/seams.js';
+import { fieldOf, followFurther, toPatterns } from '../trace/alternatives.js';
+import type { Code } from '../trace/code.js';
+import { follow, injectionsOf, propertyOf, type Bound } from '../trace/constants.js';
+import { baseCallOf, makersOf } from '../trace/makers.js';
+import { callName } from '../trace/package-publish.js';
+import { isPublish, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
+
+/** A message type that a publish can have, and the patterns of its destinations. */
+export interface PublishedEvent {
+  readonly step: PublishStep;
+  readonly type: string;
+  readonly destinations: readonly string[];
+}
+
+/** Returns the events that a publish can have, under the names that the source gives them. */
+export function eventsOf({ code, findings, subject, steps }: PlanState, step: PublishStep): readonly PublishedEvent[] {
+  const destinations = destinationsOf(code, step);
+  const spans = levelsOf(step).map(({ node }) => rangeOf(node));
+  const own = findings.filter(({ publish }) => isSameSpan(publish.span, rangeOf(step.call)));
+  const isOnPath = ({ publish }: Finding): boolean =>
+    publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
+  const finding = own.find(isOnPath) ?? own[0];
+  if (code.context.event !== null && findings.length === 1 && finding !== undefined)
+    return [{ step, type: code.context.event, destinations }];
+  const isFixed = (names: readonly string[]): boolean => names.every((name) => name !== '' && !name.includes('*'));
+  const keys = routingKeysOf(code, step);
+  const found = finding === undefined ? null : findEventName(finding.publish);
+  const isBorrowed = finding !== undefined && !isOnPath(finding);
+  const isOneOf = (names: readonly string[]): boolean =>
+    isFixed(names) && (found === null || isBorrowed || names.includes(found));
+  if (isOneOf(keys) && (keys.length > 1 || isBorrowed)) return keys.map((type) => ({ step, type, destinations }));
+  if (isOneOf(destinations)) return destinations.map((type) => ({ step, type, destinations: [type] }));
+  // The run time could not choose between two routes that allow the same destinations.
+  const hinted = found === null && steps.filter(isPublish).length === 1 ? hintOf(code, step, destinations) : null;
+  return [{ step, type: found ?? hinted ?? subject.name, destinations }];
+}
+
+const GENERIC_WORDS =
+  /^(?:queues?|topics?|exchange|channel|subject|stream|pattern|events?|destination|sender|client|name|key|url|arn|id|type|sqs|sns|kafka|aws|https?)$/;
+
+/** Names a destination that is computed: by its fixed part, or else by the setting that holds it, such as `ORDERS_QUEUE_URL`. */
+function hintOf(code: Code, step: PublishStep, [pattern = '*', other]: readonly string[]): string | null {
+  const path = step.bus.methods[step.method];
+  const given =
+    path === 'client'
+      ? clientArguments(code, { node: step.client, frame: step.frame })[0]
+      : path && argumentAt(code, step, path);
+  const node = given ? followFurther(code, given).node : undefined;
+  const setting =
+    node !== undefined && ts.isPropertyAccessExpression(node) && /env|config|settings/i.test(node.expression.getText())
+      ? node.name.text
+      : '';
+  const words = wordsOf(pattern === '*' ? setting : (pattern.split(/[/:]/).findLast((part) => /\w/.test(part)) ?? ''));
+  return other === undefined ? words.filter((word) => !GENERIC_WORDS.test(word)).join('-') || null : null;
+}
+
+function routingKeysOf(code: Code, step: PublishStep): readonly string[] {
+  return step.bus.transport === 'amqp' && step.method === 'publish' ? valuesAt(code, step, [1]) : ['*'];
+}
+
+export function destinationsOf(code: Code, step: PublishStep): readonly string[] {
+  const { bus, method, client, frame } = step;
+  if (bus === callBusRewriter) return [callName(code, step)];
+  const path = bus.methods[method];
+  if (path === null || path === undefined) return ['*'];
+  if (path === 'client')
+    return [...new Set(clientArguments(code, { node: client, frame }).flatMap((each) => toPatterns(code, each)))];
+  // The default exchange has no name: there the routing key is the queue.
+  return valuesAt(code, step, path).flatMap((name) => (name === '' ? valuesAt(code, step, [path[0] + 1]) : name));
+}
+
+function valuesAt(code: Code, step: PublishStep, path: ArgumentPath): readonly string[] {
+  return toPatterns(code, argumentAt(code, step, path));
+}
+
+function argumentAt(code: Code, { call, frame }: PublishStep, [index, ...properties]: ArgumentPath): Bound | null {
+  const host = ts.findAncestor(call, (node) => ts.isCallExpression(node) && code.generatedName(node) === 'captureCall');
+  const given =
+    host !== undefined && ts.isCallExpression(host) && host.arguments[1]
+      ? propertyOf(code, { node: host.arguments[1], frame }, 'args')?.node
+      : undefined;
+  const args = given !== undefined && ts.isArrayLiteralExpression(given) ? given.elements : call.arguments;
+  const node = args[index];
+  const start = node === undefined || args.slice(0, index + 1).some(ts.isSpreadElement) ? null : { node, frame };
+  return properties.reduce<Bound | null>((value, name) => value && fieldOf(code, value, name), start);
+}
+
+/** Returns each client of a table such as `queues[name]`, if the source fixes its entries. Otherwise returns the client itself. */
+function clientsOf(code: Code, client: Bound): readonly Bound[] {
+  const { node, frame } = followFurther(code, unwrapCapture(code, client));
+  if (!ts.isElementAccessExpression(node) || !ts.isIdentifier(node.expression)) return [client];
+  const table = follow(code, { node: node.expression, frame });
+  if (!ts.isObjectLiteralExpression(table.node) || !ts.isVariableDeclaration(table.node.parent)) return [client];
+  const { name, parent: list } = table.node.parent;
+  const mayChange = (use: ts.Node): boolean =>
+    ts.isIdentifier(use) &&
+    use !== name &&
+    use.text === name.getText() &&
+    (!(ts.isElementAccessExpression(use.parent) || ts.isPropertyAccessExpression(use.parent)) ||
+      (ts.isBinaryExpression(use.parent.parent) && isAssignment(use.parent.parent)));
+  const isExported = ts.isVariableStatement(list.parent) && list.parent.modifiers !== undefined;
+  const entries = table.node.properties.map((each) =>
+    ts.isPropertyAssignment(each) ? each.initializer : ts.isShorthandPropertyAssignment(each) ? each.name : null,
+  );
+  if (isExported || entries.length === 0 || findIn(name.getSourceFile(), mayChange) !== undefined) return [client];
+  return entries.map((entry) => (entry === null ? client : { node: entry, frame: table.frame }));
+}
+
+/** Returns each name that a client can be made or injected with: `new Queue('mail')`, `@InjectQueue('mail')`. */
+function clientArguments(code: Code, client: Bound): readonly (Bound | null)[] {
+  return clientsOf(code, client)
+    .flatMap((each) => makersOf(code, unwrapCapture(code, each)))
+    .map(({ node }) => {
+      const maker = injectionsOf(node).find(({ expression }) => expression.getText() === 'InjectQueue') ?? node;
+      const call = ts.isCallOrNewExpression(maker) ? baseCallOf(code, maker) : null;
+      if (call?.first === undefined) return null;
+      const first = { node: call.first, frame: null };
+      if (/Producer(?:\.create)?$/.test(call.callee.getText())) return fieldOf(code, first, 'queueUrl');
+      return /(?:Queue|Bull|createSender)$/.test(call.callee.getText()) ? first : null;
+    });
+}
+
+export function unwrapCapture(code: Code, { node, frame }: Bound): Bound {
+  const isWrapped = ts.isCallExpression(node) && code.generatedName(node) === 'capture';
+  return { node: (isWrapped ? node.arguments[1] : node) ?? node, frame };
+}

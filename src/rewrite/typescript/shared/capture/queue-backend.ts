@@ -1,0 +1,48 @@
+import { ts } from '../../../../core/typescript.js';
+import type { PlanState } from '../rules/plan-state.js';
+import type { Code } from '../trace/code.js';
+import { bare, packageExportOf, valuesOf } from '../trace/origins.js';
+import { findInSources, oncePerService } from '../trace/sources.js';
+import { describe, type PublishStep } from '../trace/trace.js';
+
+/** Refuses a queue of BullMQ that may not be in Redis, where the relay adds all jobs. */
+export function checkQueueBackend(
+  { code, verdict }: PlanState,
+  { bus, call }: PublishStep,
+  client: ts.Expression,
+): void {
+  const choices = bus.transport === 'bullmq' ? findOtherBackends(code, null) : [];
+  if (choices.length === 0) return;
+  const values = ts.isNewExpression(client) ? [client] : valuesOf(code, client).map(bare);
+  const isFollowed =
+    values.length > 0 &&
+    values.every((each) => ts.isNewExpression(each) && exportOf(code, each.expression) === 'Queue');
+  const choice = choices.find(
+    (each) => !isFollowed || values.includes(each) || exportOf(code, each.expression) === 'setDefaultBackendFactory',
+  );
+  if (choice === undefined) return;
+  verdict.refuse(
+    'no-codemod',
+    `The queue of ${describe(call)} may not be in Redis, because ${describe(choice)} chooses another backend. The relay adds jobs only to Redis. Store the event by hand with 'store', and add a publisher for that backend to 'relay/publishers'.`,
+  );
+}
+
+/** The argument in which each export of BullMQ 6 takes a backend. */
+const backendAt: ReadonlyMap<string | null, number> = new Map([
+  ['Queue', 2],
+  ['withBackend', 0],
+  ['setDefaultBackendFactory', 0],
+]);
+
+const findOtherBackends = oncePerService((code, _: null) =>
+  findInSources(code, /['"]bullmq['"]/, ts.isCallOrNewExpression).filter((call) => {
+    const backend = call.arguments?.[backendAt.get(exportOf(code, call.expression)) ?? -1];
+    // Before version 6, a queue took the class of its Redis connection there.
+    return backend !== undefined && !/^undefined$|createRedisBackend$|Connection$/.test(backend.getText());
+  }),
+);
+
+function exportOf(code: Code, callee: ts.Expression): string | null {
+  const found = packageExportOf(code, callee);
+  return found?.module === 'bullmq' ? found.name : null;
+}

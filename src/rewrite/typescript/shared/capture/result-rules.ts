@@ -1,0 +1,107 @@
+import { ts } from '../../../../core/typescript.js';
+import { statementOf } from '../../../../editing/ast.js';
+import { resultQuestion } from '../../../engine/questions/sends.js';
+import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { NO_STAND_IN, standInOf, type StandIn } from '../stacks/stand-ins.js';
+import { followFurther } from '../trace/alternatives.js';
+import type { Code } from '../trace/code.js';
+import type { Bound } from '../trace/constants.js';
+import type { Flow } from '../trace/flow.js';
+import { ANSWER, ResultWalk, type ResultUses } from '../trace/results.js';
+import { isInSources } from '../trace/sources.js';
+import { describe, type PublishStep } from '../trace/trace.js';
+
+/** With these options the queue chooses the id, or returns that of an earlier job. */
+const CHOOSES_ID = /\b(?:repeat|deduplication|debounce)\b/;
+
+export const JOB_ID_CHANGES =
+  "Unless the call sets 'jobId', the job's id is now a UUID and no longer a number, so a column or client that takes it has to accept text. From outbox-only on, the queue knows that id only once the relay has sent the job.";
+
+const QUEUE_CHOOSES_ID =
+  "With 'deduplication' or 'debounce' the id is that of a new job, even if the queue then keeps an earlier one instead. With 'repeat' it is missing, or the call's own 'jobId'.";
+
+/** Returns the uses of a publish's result. If the publish `isInBlock`, the callers of its function get no result. */
+export function findResultUses(code: Code, step: PublishStep, isInBlock: boolean): ResultUses {
+  const { node, call, frame, bus, method } = step;
+  const walk = new ResultWalk(code, standInFor(step, isInBlock));
+  if (isInBlock) walk.followToCaller(frame, call, ANSWER);
+  else if (node !== call) walk.follow(node, frame, ANSWER);
+  else
+    walk.follow(call, frame, {
+      lists: method === 'addBulk' && bus.answer === 'job' ? 1 : 0,
+      as: bus.transport === 'nest' ? 'observable' : 'answer',
+    });
+  return walk.uses;
+}
+
+function standInFor({ node, call, bus, repeated }: PublishStep, isInBlock: boolean): StandIn {
+  return isInBlock || node !== call ? NO_STAND_IN : standInOf(bus, repeated);
+}
+
+/** Refuses code that needs the broker's answer, asks where that is not clear, and returns what the code does with the result. */
+export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isInBlock: boolean): ResultUses | null {
+  const { code, verdict } = state;
+  // `captureCall` returns a promise, also where its block returns an observable.
+  const mayBeSubscribed = step.node !== step.call && step.bus.transport === 'nest';
+  if (flow.reader === null && !mayBeSubscribed) return null;
+  const uses = findResultUses(code, step, isInBlock);
+  const call = describe(step.call);
+  const { text, kind } = standInFor(step, isInBlock);
+  const repeats = step.call.arguments.slice(1).some((each) => /\brepeat: \{/.test(each.getText()));
+  const need = uses.needs[0] ?? (repeats ? uses.ids[0] : undefined);
+  if (need !== undefined) {
+    refuseResult(state, step, need);
+    return null;
+  }
+  const isIdUnsure = kind === 'job' && uses.ids.length + uses.escapes.length > 0 && mayChooseId(code, step);
+  const lost = flow.lost?.node === flow.reader?.node ? flow.lost?.node : undefined;
+  const doubt = uses.escapes[0] ?? (isIdUnsure ? uses.ids[0] : lost);
+  if (doubt !== undefined) {
+    const changes = [
+      `The call succeeds at once and gives ${text}. Code that needs more of it fails, and code for a failed or slow send no longer runs.`,
+      ...(kind === 'job' ? [JOB_ID_CHANGES] : []),
+      ...(isIdUnsure ? [QUEUE_CHOOSES_ID] : []),
+      ...(flow.isUnawaited
+        ? ['The handler does not wait for the real send, whose failure is logged and left to the relay.']
+        : []),
+    ];
+    verdict.decide({
+      id: `${handlerQuestionId(state, 'result')}:${step.bus.transport}`,
+      ...resultQuestion({ call, reader: describe(statementOf(doubt)?.statement ?? doubt), changes: changes.join(' ') }),
+    });
+  } else if (uses.isReturned)
+    verdict.notes.add(
+      `The handler returns ${text} for ${call}. The callers that were found need no more; tests were not checked.`,
+    );
+  if (uses.isLogged)
+    verdict.notes.add(`The log shows a stand-in for the result of ${call}: the broker answers only after the commit.`);
+  if (uses.observesError)
+    verdict.notes.add(
+      `The 'error' callback of ${call} no longer runs. The scope throws a failed send where it reached the handler's caller, and logs it otherwise.`,
+    );
+  if (uses.ids.length > 0) verdict.notes.add(`The code keeps the id of the job of ${call}. ${JOB_ID_CHANGES}`);
+  return uses;
+}
+
+export function refuseResult({ verdict }: PlanState, { call }: PublishStep, use: ts.Node): void {
+  verdict.refuse(
+    'publish-result-used',
+    `${describe(use)} needs the result of ${describe(call)}, and the broker answers only after the commit. Stop using the result.`,
+  );
+}
+
+/** Options that the source does not spell out count if any file of the service mentions one of them. */
+function mayChooseId(code: Code, { call, frame, bus, method }: PublishStep): boolean {
+  const isNamed = bus.transport === 'bullmq' || call.arguments.length > 2 || isText(code, call.arguments[0], frame);
+  const [options] = call.arguments.slice(method === 'addBulk' ? 0 : isNamed ? 2 : 1);
+  if (options === undefined && !call.arguments.some(ts.isSpreadElement)) return false;
+  const value = options === undefined ? undefined : followFurther(code, { node: options, frame }).node;
+  const isSpelled =
+    value !== undefined && ts.isObjectLiteralExpression(value) && !value.properties.some(ts.isSpreadAssignment);
+  if (isSpelled) return value.properties.some(({ name }) => CHOOSES_ID.test(name?.getText() ?? ''));
+  return isInSources(code, /\b(?:repeat|deduplication|debounce)['"]?\s*[:,}=]/);
+}
+
+function isText(code: Code, node: ts.Expression | undefined, frame: Bound['frame']): boolean {
+  return node !== undefined && ts.isStringLiteralLike(followFurther(code, { node, frame }).node);
+}

@@ -1,0 +1,271 @@
+import { ts } from '../../../../core/typescript.js';
+import {
+  findIn,
+  hasEffect,
+  isAssignment,
+  isAsync,
+  isFunctionNode,
+  isInTry,
+  isInside,
+  statementOf,
+  unwrap,
+  type StatementList,
+} from '../../../../editing/ast.js';
+import { linesAround } from '../../../../editing/edits.js';
+import {
+  assignedNames,
+  declaredNames,
+  findVariable,
+  freeName,
+  identifiersIn,
+  takenNames,
+} from '../../../../editing/scope.js';
+import { indentAt, quoted } from '../../../../editing/style.js';
+import type { ScopeState } from '../edits/scope-edits.js';
+import { isNoteSend } from '../edits/send-notes.js';
+import { toBlock } from '../edits/wrap.js';
+import { testsClientState } from '../trace/client-publish.js';
+import { isLogging, isTelemetry } from '../trace/external-calls.js';
+import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type TraceStep } from '../trace/trace.js';
+import { hasExit, isTail, useOf } from '../trace/uses.js';
+
+/** The statements that talk to the broker for one publish. They move into the callback of `captureCall`. */
+export interface SendBlock {
+  /** Set-up from further up, which moves down past the statements that build the message. */
+  readonly moved: readonly ts.Statement[];
+  /** The statement of the publish, and those after it that belong to it. */
+  readonly statements: readonly [ts.Statement, ...ts.Statement[]];
+  readonly isReturned: boolean;
+  readonly hasClient: boolean;
+  /** Its function is not async, and it throws at once if the client is missing. */
+  readonly isGuarded?: boolean;
+}
+
+/** Returns the block of a publish. Null if the client's call is all there is, or if the block cannot be cut out. */
+export function findSendBlock(state: ScopeState, step: PublishStep): SendBlock | null {
+  let place = statementOf(step.call);
+  let found: SendBlock | null = null;
+  while (place !== null) {
+    found = blockAt(state, step, place) ?? found;
+    const isTop = step.frame.statements?.includes(place.statement) === true;
+    place = !isTop && canLift(state, step, place) ? statementOf(place.list.parent) : null;
+  }
+  return found;
+}
+
+/** Returns a block of nothing but the statement of a publish, or null if that cannot be awaited. */
+export function blockOfCall({ call, frame, client }: PublishStep): SendBlock | null {
+  const statement = statementOf(call)?.statement;
+  if (statement === undefined || !isAsync(frame.fn) || ts.isOptionalChain(call) || ts.isOptionalChain(client))
+    return null;
+  const isAlone =
+    (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement)) &&
+    statement.getText().replace(/^(?:return |await )+|;$/g, '') === call.getText();
+  const canHoist = call.arguments.every((each) => !ts.isSpreadElement(each) && !isFunctionNode(each));
+  const isReturned = ts.isReturnStatement(statement);
+  return isAlone && canHoist && !hasEffect(client) && (!isReturned || frame.parent !== null)
+    ? { moved: [], statements: [statement], isReturned, hasClient: true }
+    : null;
+}
+
+interface Place {
+  readonly statement: ts.Statement;
+  readonly list: StatementList;
+}
+
+/** A block can take in a `try` around the publish, or an `if` that only asks whether the client is there. */
+function canLift(state: ScopeState, step: PublishStep, { statement, list }: Place): boolean {
+  const { parent } = list;
+  const isWrapper = ts.isTryStatement(parent)
+    ? parent.tryBlock === list
+    : ts.isIfStatement(parent) && testsClientState(step, parent.expression);
+  const before = list.statements.slice(0, list.statements.indexOf(statement));
+  return isWrapper && before.every((each) => isUpkeep(state, step, each) || isLog(each));
+}
+
+function isLog(statement: ts.Statement): boolean {
+  return (
+    ts.isExpressionStatement(statement) && ts.isCallExpression(statement.expression) && isLogging(statement.expression)
+  );
+}
+
+function stepsIn({ steps }: ScopeState, { frame }: PublishStep, node: ts.Node): readonly TraceStep[] {
+  return steps.filter((each) => isUnder(each, { frame, node }));
+}
+
+function isUpkeep(state: ScopeState, step: PublishStep, statement: ts.Node): boolean {
+  const inner = stepsIn(state, step, statement);
+  if (inner.some((each) => isQuery(each) || isPublish(each))) return false;
+  const isGuard = ts.isIfStatement(statement) && testsClientState(step, statement.expression);
+  return isGuard || inner.some((each) => each.kind === 'external' && each.role === 'broker');
+}
+
+function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Place): SendBlock | null {
+  const siblings = list.statements.filter((each) => step.frame.statements?.some((top) => isInside(each, top)) ?? true);
+  const index = siblings.indexOf(statement);
+  const names = new Set<string>();
+  const mentions = (node: ts.Node): boolean => identifiersIn(node).some(({ text }) => names.has(text));
+  const add = (each: ts.Statement): void =>
+    [...declaredNames(each), ...assignedNames(each)].forEach((name) => names.add(name));
+  const moved: ts.Statement[] = [];
+  for (const each of siblings.slice(0, index)) {
+    if (!isUpkeep(state, step, each) && !mentions(each)) continue;
+    moved.push(each);
+    add(each);
+  }
+  const isHoistable = (node: ts.Node): boolean =>
+    !mentions(node) &&
+    identifiersIn(node).every(
+      (name) =>
+        !isInside(findVariable(name, name.text) ?? list, statement) ||
+        isInside(findVariable(name, name.text) ?? list, node),
+    );
+  const hasClient = isHoistable(step.client) && moved.every((each) => !mayAssign(each, step));
+  const canHoist = step.call.arguments.every(
+    (each) => isHoistable(each) && !ts.isSpreadElement(each) && !isFunctionNode(each),
+  );
+  add(statement);
+  let last = index;
+  for (const [at, each] of siblings.entries()) {
+    if (at <= index || !(isUpkeep(state, step, each) || mentions(each))) continue;
+    for (const taken of siblings.slice(last + 1, at + 1)) add(taken);
+    last = at;
+  }
+  const isReturned = [...moved, ...siblings.slice(index, last + 1)].some(hasExit);
+  const tail = siblings.slice(index + 1, isReturned ? undefined : last + 1);
+  const all = [...moved, statement, ...tail];
+  const isLifted = statementOf(step.call)?.statement !== statement;
+  const hasOwnUpkeep =
+    isLifted &&
+    (ts.isIfStatement(statement) ||
+      (ts.isTryStatement(statement) &&
+        statement.finallyBlock !== undefined &&
+        isUpkeep(state, step, statement.finallyBlock)));
+  if (moved.length + tail.length === 0 && !hasOwnUpkeep) return null;
+  if (moved.length === 0 && !hasOwnUpkeep && last === index) return null;
+  const stays = siblings
+    .slice(moved[0] === undefined ? index : siblings.indexOf(moved[0]), index)
+    .filter((each) => !moved.includes(each));
+  const isOfSend = (each: ts.Statement): boolean =>
+    isUpkeep(state, step, each) ||
+    isLog(each) ||
+    mentions(each) ||
+    findIn(
+      each,
+      (node) =>
+        isAssignment(node) ||
+        (ts.isCallExpression(node) && !isLogging(node) && !isTelemetry(node)) ||
+        ts.isAwaitExpression(node),
+    ) === undefined;
+  // At outbox-only the block does not run, so it must not hold other work, or the `await` of other work.
+  const holdsOtherWork =
+    useOf(step.call).node.pos >= statement.end || !tail.every((each) => isOfSend(each) || isPause(state, step, each));
+  const isSound =
+    !holdsOtherWork &&
+    canHoist &&
+    ((hasClient && !mayLackClient(step, statement)) || step.bus.needsClient !== true) &&
+    !ts.isOptionalChain(step.client) &&
+    isUnconditional(step, isLifted ? (statementOf(step.call)?.statement ?? statement) : statement) &&
+    (!isReturned || (step.frame.parent !== null && isTail(all.at(-1) ?? statement, step.frame.fn))) &&
+    all.every((each) =>
+      stepsIn(state, step, each).every((inner) => inner === step || !(isQuery(inner) || isPublish(inner))),
+    ) &&
+    stays.every((each) => !each.getText().includes(step.client.getText())) &&
+    !list.statements.some((each) => each.pos >= (all.at(-1) ?? statement).end && mentions(each)) &&
+    !all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)));
+  return isSound ? { moved, statements: [statement, ...tail], isReturned, hasClient } : null;
+}
+
+/** A pause before the connection is closed lets the client flush. */
+function isPause(state: ScopeState, step: PublishStep, statement: ts.Statement): boolean {
+  const calls = stepsIn(state, step, statement).filter((each) => each.kind === 'external');
+  return (
+    calls.length > 0 &&
+    calls.every(({ role, node }) => role === 'timer' || /^(?:sleep|delay|wait)\(/.test(node.getText()))
+  );
+}
+
+/** A check that calls a method, as `link.isConnected()` does, shows that the objects are there. */
+function mayLackClient(step: PublishStep, statement: ts.Statement): boolean {
+  const isCheck = (node: ts.Node): boolean =>
+    ts.isIfStatement(node) &&
+    isInside(step.call, node) &&
+    !/^(?:this\.)?(?!this\.)\w+\.\w+\(\)$/.test(node.expression.getText()) &&
+    testsClientState(step, node.expression);
+  return ts.isOptionalChain(step.call) || findIn(statement, isCheck) !== undefined;
+}
+
+/** Set-up that is not a call on the client itself may be what creates it. */
+function mayAssign(statement: ts.Statement, { client }: PublishStep): boolean {
+  return !statement
+    .getText()
+    .replace(/^await /, '')
+    .startsWith(`${client.getText()}.`);
+}
+
+function isUnconditional({ call }: PublishStep, statement: ts.Statement): boolean {
+  const isSimple =
+    ts.isExpressionStatement(statement) || ts.isVariableStatement(statement) || ts.isReturnStatement(statement);
+  const branch = ts.findAncestor(call, (node) =>
+    node === statement ? 'quit' : ts.isConditionalExpression(node) || ts.isBinaryExpression(node),
+  );
+  return isSimple && branch === undefined;
+}
+
+function isUsedLater({ frame }: PublishStep, name: string, block: readonly ts.Statement[]): boolean {
+  const end = block.at(-1)?.end ?? 0;
+  return identifiersIn(frame.fn).some((node) => node.text === name && node.pos >= end);
+}
+
+/** Replaces a block by its `captureCall`. */
+export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: SendBlock): void {
+  const { call, client, method, bus, frame } = step;
+  const { moved, statements, isReturned, hasClient, isGuarded = false } = block;
+  const file = fileOf(call);
+  const { text, style } = edits.set.open(file);
+  const withComments = (node: ts.Node): { start: number; end: number } => ({
+    start: ts.getLeadingCommentRanges(text, node.pos)?.[0]?.pos ?? node.getStart(),
+    end: ts.getTrailingCommentRanges(text, node.end)?.at(-1)?.end ?? node.end,
+  });
+  const range = { start: statements[0].getStart(), end: withComments(statements.at(-1) ?? statements[0]).end };
+  const indent = indentAt(text, range.start);
+  const args = freeName(['args', 'message'], takenNames(frame.fn));
+  const notesSend = edits.canNoteSend(call);
+  const receiver = receiverOf(step);
+  const noted = notesSend && !isNoteSend(unwrap(receiver)) ? `noteSend(${receiver.getText()})` : receiver.getText();
+  const send = `${text.slice(range.start, receiver.getStart())}${noted}${text.slice(receiver.end, call.arguments.pos)}...${args}${text.slice(call.end - 1, range.end)}`;
+  const body = [...moved.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(
+    `${style.eol}${indent}`,
+  );
+  const given = text.slice(call.arguments.pos, call.end - 1);
+  const readsClient = bus.needsClient === true || !/^(?:kafkajs|amqplib)$/.test(bus.file);
+  const fields = [
+    ...(isGuarded || (hasClient && readsClient) ? [`client: ${client.getText()}`] : []),
+    `method: ${quoted(style, method)}`,
+    `args: [${given}]`,
+    ...(notesSend ? ['notesSend: true'] : []),
+    ...(isGuarded ? ['isGuarded: true'] : []),
+  ];
+  // Arguments of several lines move one level in, together with their option.
+  const options = given.includes('\n')
+    ? toBlock(`${fields.join(`,${style.eol}${indent}`)}${style.trailingComma}`, indent, style)
+    : `{ ${fields.join(', ')} }`;
+  const isAwaited = isAsync(frame.fn) && (!isReturned || isInTry(statements[0]));
+  const head = `${isReturned ? 'return ' : ''}${isAwaited ? 'await ' : ''}`;
+  const callback = `${isAsync(frame.fn) ? 'async ' : ''}(...${args}) => ${toBlock(body, indent, style)}`;
+  for (const each of moved) edits.set.replace(file, linesOf(text, withComments(each)), '');
+  edits.set.replace(file, range, `${head}captureCall(${bus.name}, ${options}, ${callback})${style.semicolon}`);
+  edits.needFunction(call, 'captureCall');
+  if (notesSend) edits.needFunction(call, 'noteSend');
+}
+
+/** A statement's lines and the blank lines after them. */
+function linesOf(
+  text: string,
+  range: { readonly start: number; readonly end: number },
+): { start: number; end: number } {
+  const { start } = linesAround(text, range);
+  if (start === range.start && !/(?:^|\n)$/.test(text.slice(start - 1, start))) return range;
+  const rest = /^(?:[ \t]*\r?\n)+/.exec(text.slice(range.end))?.[0] ?? '';
+  return { start: text.lastIndexOf('\n', range.start - 1) + 1, end: range.end + rest.length };
+}

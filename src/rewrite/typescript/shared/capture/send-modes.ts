@@ -1,0 +1,113 @@
+import { oncePerObject } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn } from '../../../../editing/ast.js';
+import { assignedNames } from '../../../../editing/scope.js';
+import { quoted } from '../../../../editing/style.js';
+import { isJavaScript } from '../../../engine/languages.js';
+import { sendModeQuestion } from '../../../engine/questions/sends.js';
+import type { ScopeState } from '../edits/scope-edits.js';
+import { handlerQuestionId, type SendMode } from '../rules/plan-state.js';
+import { describe, fileOf, isUnder, levelsOf, type Level, type PublishStep } from '../trace/trace.js';
+import { areRivals, planRoutes, type RoutedPublishes } from './routes.js';
+
+/**
+ * The scope tells messages apart by their destination. Where two publishes to one destination differ in their mode or their client,
+ * the handler's calls go into `sendAs`. Returns the modes that are left for the scope. A publish that `isMoved` has no call of its
+ * own to wrap.
+ */
+export function separateModes(
+  state: ScopeState,
+  given: ReadonlyMap<PublishStep, SendMode>,
+  isMoved: (step: PublishStep) => boolean,
+): ReadonlyMap<PublishStep, SendMode> {
+  const routes = planRoutes(state, [...given.keys()]);
+  const canWrap = (step: PublishStep): boolean => {
+    const top = topOf(step);
+    const isUniform = [...given].every(([other, mode]) => mode === given.get(step) || !isUnder(other, top));
+    return isUniform && !(top === step && isMoved(step)) && fitsInCallback(top);
+  };
+  const rivalsOf = oncePerObject(({ route }: RoutedPublishes) =>
+    routes.filter((other) => areRivals(route, other.route)),
+  );
+  for (const step of given.keys()) {
+    const rivals = routes.filter(({ steps }) => steps.includes(step)).flatMap(rivalsOf);
+    const rival = routes.find((each) => rivals.includes(each))?.steps[0];
+    if (rival === undefined) continue;
+    const top = topOf(step);
+    const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, top)));
+    if (canWrap(step) && !rivals.some((each) => own.includes(each))) wrap(state, step, given.get(step), own);
+    else {
+      state.verdict.refuse(
+        'route-conflict',
+        `${describe(step.call)} and ${describe(rival.call)} cannot be told apart at run time, yet differ in their client. Give each a plain call of its own in the handler.`,
+      );
+      break;
+    }
+  }
+  const modes = new Map(given);
+  for (const steps of joinOverlapping(routes.map((route) => route.steps))) {
+    const fixed = steps.filter((step) => !canWrap(step));
+    const all = (fixed.length > 0 ? fixed : steps).flatMap((step) => given.get(step) ?? []);
+    const [first] = fixed;
+    const other = fixed.find((step) => given.get(step) !== all[0]);
+    const usual =
+      first && other ? askForMode(state, first) : all.includes('awaited') ? 'awaited' : (all[0] ?? 'awaited');
+    for (const step of steps) {
+      if (given.get(step) !== usual && canWrap(step)) wrap(state, step, given.get(step), []);
+      modes.set(step, usual);
+    }
+  }
+  return modes;
+}
+
+/** A publish with several routes has one mode for all of them. */
+function joinOverlapping<T>(lists: readonly (readonly T[])[]): readonly (readonly T[])[] {
+  return lists.reduce<readonly (readonly T[])[]>((joined, list) => {
+    const touched = joined.filter((other) => other.some((each) => list.includes(each)));
+    return [...joined.filter((other) => !touched.includes(other)), [...new Set([...touched.flat(), ...list])]];
+  }, []);
+}
+
+function topOf(step: PublishStep): Level {
+  return levelsOf(step).at(-1) ?? step;
+}
+
+function wrap(
+  { edits }: ScopeState,
+  step: PublishStep,
+  mode: SendMode | undefined,
+  routes: readonly RoutedPublishes[],
+): void {
+  const { node } = topOf(step);
+  const names = routes.map(({ route }) => route.name).join(', ');
+  edits.needNewer(node, 'sendModes', 'sendAs');
+  edits.wrap(
+    node,
+    'sendAs',
+    `${quoted(edits.set.open(fileOf(node)).style, mode ?? 'awaited')}, () => `,
+    names === '' ? '' : `, [${names}]`,
+  );
+}
+
+function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
+  const answer = state.verdict.decide({
+    id: handlerQuestionId(state, 'send-mode'),
+    ...sendModeQuestion(describe(call)),
+  });
+  return answer === 'log' ? 'caught' : answer === 'throw' ? 'awaited' : 'unawaited';
+}
+
+/** In a callback, TypeScript forgets what a condition has shown about a property or a variable that can change. */
+export function fitsInCallback({ node, frame }: Level): boolean {
+  if (!ts.isCallExpression(node) || findIn(node, ts.isAwaitExpression) !== undefined) return false;
+  if (isJavaScript(fileOf(node))) return true;
+  const assigned = assignedNames(frame.fn);
+  const isForgotten = (each: ts.Node): boolean =>
+    (ts.isPropertyAccessExpression(each) || (ts.isIdentifier(each) && assigned.has(each.text))) &&
+    node.getText().includes(each.getText().replaceAll('?.', '.'));
+  const narrows = (each: ts.Node): boolean =>
+    ts.isIfStatement(each) &&
+    each.pos < node.pos &&
+    (isForgotten(each.expression) || findIn(each.expression, isForgotten) !== undefined);
+  return findIn(frame.fn, narrows) === undefined;
+}

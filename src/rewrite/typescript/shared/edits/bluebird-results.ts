@@ -1,0 +1,102 @@
+/** A scope and a captured send return native promises. Code that goes on with one of Bluebird's methods must still find it. */
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, isAsync, isFunctionNode } from '../../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import { isIterationName, readMethodCall } from '../trace/bluebird.js';
+import { importOf } from '../trace/client-source.js';
+import type { Code } from '../trace/code.js';
+import { isInSources } from '../trace/sources.js';
+import type { StatementSpan } from '../trace/span.js';
+import type { ExpressionSpan } from '../trace/sync-span.js';
+import { describe, isPublish, levelsOf, type PublishStep } from '../trace/trace.js';
+import type { ScopeState } from './scope-edits.js';
+
+const OWN_METHODS =
+  /^(?:tap|tapCatch|spread|return|thenReturn|throw|thenThrow|catchReturn|catchThrow|caught|error|lastly|asCallback|nodeify|done|delay|timeout|reflect|bind|call|get|all|props|any|some|cancel)$/;
+const GLOBAL_BLUEBIRD = /\bglobal(?:This)?\.Promise\s*=\s*(?:require\(['"]bluebird|[bB]luebird\b|Promise\b)/;
+/** How many functions a promise is followed through. */
+const MAX_DEPTH = 6;
+
+/** Returns the class whose `resolve` has to wrap the scope's promise, or null. Refuses if one is needed and none is in reach. */
+export function keepBluebird(
+  { code, verdict, steps }: ScopeState,
+  span: StatementSpan | ExpressionSpan,
+): string | null {
+  for (const link of steps.filter(isPublish).flatMap((step) => findLinkAfterSend(step) ?? []))
+    verdict.refuse(
+      'publish-result-used',
+      `${describe(link)} needs a promise of Bluebird, and a captured send returns a native one. Pass the send to Bluebird's 'resolve' first.`,
+    );
+  if (isAsync(span.fn) || !span.isReturned || span.callbacks !== undefined) return null;
+  const name = findBluebirdName(code, span.fn.getSourceFile());
+  const link = name === null ? findLinkOfCallers(code, span.fn, 0) : undefined;
+  if (link !== undefined)
+    verdict.refuse(
+      'not-async',
+      `${describe(link)} needs a promise of Bluebird, and a scope returns a native one. Import Bluebird in the handler's file, and the rewrite keeps the kind of promise.`,
+    );
+  return name;
+}
+
+function findBluebirdName(code: Code, source: ts.SourceFile): string | null {
+  const isBluebird = (name: string): boolean => {
+    const imported = importOf(code, source, name);
+    if (imported === null || !('package' in imported)) return false;
+    return imported.package === 'bluebird' && /^(?:default|\*|Promise)$/.test(imported.exported ?? '');
+  };
+  const imported = source.text.includes('bluebird')
+    ? identifiersIn(source).find(({ text }) => isBluebird(text))
+    : undefined;
+  return imported?.text ?? (isInSources(code, GLOBAL_BLUEBIRD) ? 'Promise' : null);
+}
+
+function findLinkAfterSend(step: PublishStep): ts.Node | undefined {
+  if (!step.bus.isAsync || step.bus.transport === 'nest') return undefined;
+  for (const { node, frame } of levelsOf(step)) {
+    const { link, isReturned } = followPromise(node);
+    if (link !== undefined) return link;
+    if (!isReturned || isAsync(frame.fn) || frame.kind !== 'call') return undefined;
+  }
+  return undefined;
+}
+
+function findLinkOfCallers(code: Code, fn: ts.Node | null, depth: number): ts.Node | undefined {
+  if (fn === null || !isFunctionNode(fn) || isAsync(fn) || depth > MAX_DEPTH) return undefined;
+  // A callback's promise is adopted by the one of `then`.
+  for (const call of code.callersOf(fn).filter((each) => !/^(?:then|catch)$/.test(readMethodCall(each)?.name ?? ''))) {
+    const { link, isReturned } = followPromise(call);
+    const found = link ?? (isReturned ? findLinkOfCallers(code, enclosingFunction(call), depth + 1) : undefined);
+    if (found !== undefined) return found;
+  }
+  return undefined;
+}
+
+interface PromisePath {
+  /** The first call on the promise that a native one cannot take. */
+  readonly link?: ts.Node;
+  readonly isReturned: boolean;
+}
+
+/** Follows a promise through its native links and its variables. */
+function followPromise(node: ts.Node): PromisePath {
+  const { parent } = node;
+  if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) return { isReturned: true };
+  if (ts.isParenthesizedExpression(parent) || ts.isAsExpression(parent) || ts.isConditionalExpression(parent))
+    return followPromise(parent);
+  if (ts.isBinaryExpression(parent) && parent.right === node) return followPromise(parent);
+  if (ts.isVariableDeclaration(parent)) return followVariable(parent);
+  const call = parent.parent;
+  if (!ts.isPropertyAccessExpression(parent) || !ts.isCallExpression(call)) return { isReturned: false };
+  const name = parent.name.text;
+  const isFilteredCatch = name === 'catch' && call.arguments.length > 1;
+  if (OWN_METHODS.test(name) || isIterationName(name) || isFilteredCatch) return { link: call, isReturned: false };
+  return /^(?:then|catch|finally)$/.test(name) ? followPromise(call) : { isReturned: false };
+}
+
+function followVariable(declaration: ts.VariableDeclaration): PromisePath {
+  const paths = identifiersIn(enclosingFunction(declaration) ?? declaration.getSourceFile())
+    .filter((name) => name.pos >= declaration.end && name.text === declaration.name.getText())
+    .filter((name) => findVariable(name, name.text) === declaration)
+    .map(followPromise);
+  return paths.find(({ link }) => link !== undefined) ?? { isReturned: paths.some(({ isReturned }) => isReturned) };
+}

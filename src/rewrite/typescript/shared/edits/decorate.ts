@@ -1,0 +1,96 @@
+import { isWithin } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorNames, decoratorsOf, findIn, hasEffect, isAsync } from '../../../../editing/ast.js';
+import { findDirectives } from '../../../../editing/directives.js';
+import type { EditSet } from '../../../../editing/edits.js';
+import { moduleNames } from '../../../../editing/scope.js';
+import { indentAt } from '../../../../editing/style.js';
+import { outboxLanguage } from '../../../../scaffold/common/language.js';
+import { layoutOf } from '../../../../scaffold/legacy/layouts.js';
+import { importOf, NEST_CLASSES } from '../trace/client-source.js';
+import type { Code } from '../trace/code.js';
+import { covers, type StatementSpan } from '../trace/span.js';
+import { fileOf, rangeOf } from '../trace/trace.js';
+import { findTrailingReturn } from './trailing-return.js';
+import { hasHarmlessMetadata } from './type-metadata.js';
+
+/** Whether `@WithOutbox` on the span's function is certain to do what `withOutbox` around the span does. */
+export function canDecorate(code: Code, span: StatementSpan): boolean {
+  const { workspace, service } = code.context;
+  const { fn } = span;
+  return (
+    layoutOf(service).hasEntry &&
+    ts.isMethodDeclaration(fn) &&
+    isWholeBody(span) &&
+    isNestMethod(code, fn) &&
+    outboxLanguage(workspace, service) === 'ts' &&
+    hasRoomAbove(fn) &&
+    isNameFree(code, fn.getSourceFile()) &&
+    !mayGetInbox(code, fn) &&
+    hasHarmlessMetadata(code.project, fn)
+  );
+}
+
+/** Adds the decorator below all others: it is then applied first, and wraps nothing but the body. */
+export function decorate(edits: EditSet, method: ts.Node, options: string): void {
+  const { file, text, style } = edits.open(fileOf(method));
+  const start = signatureOf(method).getStart();
+  edits.insert(file, start, `@WithOutbox(${options})${style.eol}${indentAt(text, start)}`);
+}
+
+/** Parameters and constants that only name values may be evaluated in the scope, too. */
+function isWholeBody(span: StatementSpan): boolean {
+  const { fn, list, statements, exits } = span;
+  const isInert = (node: ts.Node): boolean =>
+    findIn(node, (each) => ts.isExpression(each) && hasEffect(each)) === undefined;
+  const isLeadingConstant = (each: ts.Statement): boolean =>
+    each.end <= statements[0].pos && each.getText().startsWith('const ') && isInert(each);
+  const last = findTrailingReturn(span);
+  return (
+    list === fn.body &&
+    exits === undefined &&
+    list.statements.every((each) => covers(span, each) || each === last || isLeadingConstant(each)) &&
+    fn.parameters.every(({ name, initializer }) => isInert(name) && isInert(initializer ?? name))
+  );
+}
+
+/** A decorator from elsewhere may read the function's source. A method that is not async may throw at once. */
+function isNestMethod({ project }: Code, method: ts.MethodDeclaration): boolean {
+  const file = fileOf(method);
+  const ofClass = decoratorNames(method.parent);
+  return (
+    /\.[cm]?ts$/.test(file) &&
+    isAsync(method) &&
+    method.asteriskToken === undefined &&
+    ts.isIdentifier(method.name) &&
+    ofClass.some((name) => NEST_CLASSES.test(name)) &&
+    [...ofClass, ...decoratorNames(method)].every((name) => project.moduleOf(file, name)?.startsWith('@nestjs/'))
+  );
+}
+
+/** A comment for a linter or the compiler has to stay next to the signature. */
+function hasRoomAbove(method: ts.MethodDeclaration): boolean {
+  const signature = signatureOf(method);
+  const { text } = method.getSourceFile();
+  return (
+    /\n[ \t]*$/.test(text.slice(signature.pos, signature.getStart())) && findDirectives(text, signature).length === 0
+  );
+}
+
+/** Returns the first token after the decorators. */
+function signatureOf(method: ts.Node): ts.Node {
+  return (ts.isMethodDeclaration(method) ? method.modifiers?.[decoratorsOf(method).length] : undefined) ?? method;
+}
+
+function isNameFree(code: Code, source: ts.SourceFile): boolean {
+  if (!moduleNames(source).has('WithOutbox')) return true;
+  const found = importOf(code, source, 'WithOutbox');
+  return found !== null && 'file' in found && code.isGenerated(found.file);
+}
+
+/** An inbox goes into the body, and has to be around the scope. */
+function mayGetInbox({ context }: Code, method: ts.Node): boolean {
+  return context.analysis.result.subscribers.some(({ span, forwardsTo }) =>
+    [span, forwardsTo?.span ?? span].some((each) => isWithin(each, rangeOf(method))),
+  );
+}

@@ -1,0 +1,110 @@
+import { ts } from '../../../../core/typescript.js';
+import { findIn, hasEffect, isStatementList, unwrap } from '../../../../editing/ast.js';
+import type { EditSet } from '../../../../editing/edits.js';
+import { freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
+import { quoted } from '../../../../editing/style.js';
+import { alwaysExits, targetOf, type Exit } from '../trace/exits.js';
+import type { StatementSpan } from '../trace/span.js';
+import { fileOf } from '../trace/trace.js';
+
+/** How the result of a scope's callback gets to the code after the span. The statements have no semicolons. */
+export interface Handover {
+  /** What stands before the call of the scope. */
+  readonly head: string;
+  /** The last statement of the callback. */
+  readonly last: string | null;
+  /** The statements that follow the scope. */
+  readonly after: readonly string[];
+}
+
+/** The variables of a span that later code uses. */
+export interface Results {
+  readonly names: readonly string[];
+  readonly keyword: 'let' | 'const';
+}
+
+/** Makes each exit of a span return its name from the callback. The exit itself follows the scope. */
+export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyword }: Results): Handover {
+  const { fn, statements, exits = [] } = span;
+  const file = fileOf(fn);
+  const { style } = edits.open(file);
+  const replace = (exit: Exit, text: string): void =>
+    edits.replace(file, { start: exit.getStart(), end: exit.getStart() + textOf(exit).length }, text);
+  if (exits.every((exit) => onlyEndsRound(span, exit))) {
+    for (const exit of exits) replace(exit, 'return');
+    return { head: 'await ', last: null, after: [] };
+  }
+  const isObject = names.length > 0 || exits.some((exit) => valueOf(exit) !== null);
+  const variable = freeName(isObject ? ['outcome', 'scopeOutcome'] : ['exit', 'scopeExit'], takenNames(fn));
+  const tagOf = (name: string): string =>
+    isObject ? `exit: ${quoted(style, name)}${/\.[cm]?tsx?$/.test(file) ? ' as const' : ''}` : quoted(style, name);
+  const toResult = (name: string, fields: readonly string[] = []): string =>
+    `return ${isObject ? `{ ${[tagOf(name), ...fields].join(', ')} }` : tagOf(name)}`;
+  const nameByStatement = new Map<string, string>();
+  for (const exit of exits) {
+    const value = valueOf(exit);
+    const statement = value === null ? textOf(exit) : `return ${variable}.value`;
+    const kind = ts.isReturnStatement(exit) ? 'return' : statement.replace(/\s+/g, ' ');
+    const name = nameByStatement.get(statement) ?? freeName([kind], new Set(nameByStatement.values()));
+    nameByStatement.set(statement, name);
+    if (value === null) replace(exit, toResult(name));
+    else {
+      const [before, after] = aroundValue(span, exit, value);
+      const start = exit.getStart();
+      const end = start + (/^return[ \t]*/.exec(exit.getText())?.[0].length ?? 0);
+      edits.replace(file, { start, end }, `return { ${tagOf(name)}, value: ${before}`);
+      edits.insert(file, value.end, `${after} }`);
+    }
+  }
+  const goesOn = !alwaysExits(statements.at(-1));
+  const jumps = [...nameByStatement].map(([statement, name], index) =>
+    goesOn || index < nameByStatement.size - 1
+      ? `if (${variable}${isObject ? '.exit' : ''} === ${quoted(style, name)}) ${statement}`
+      : statement,
+  );
+  const fields = names.map((name) => (/^(?:exit|value)$/.test(name) ? `${name}Result: ${name}` : name));
+  return {
+    head: `const ${variable} = await `,
+    last: goesOn ? toResult('none', fields) : null,
+    after: [...jumps, ...(goesOn && names.length > 0 ? [`${keyword} { ${fields.join(', ')} } = ${variable}`] : [])],
+  };
+}
+
+function textOf(exit: Exit): string {
+  return exit.getText().replace(/\s*;$/, '');
+}
+
+/** Whether a `continue` skips nothing but the rest of the span. */
+function onlyEndsRound({ list, statements }: StatementSpan, exit: Exit): boolean {
+  if (!ts.isContinueStatement(exit) || exit.label !== undefined) return false;
+  const loop = targetOf(exit);
+  for (let node: ts.Node = statements.at(-1) ?? list; node.parent !== loop; node = node.parent) {
+    const { parent } = node;
+    if (isStatementList(parent) ? parent.statements.at(-1) !== node : ts.isSwitchStatement(parent)) return false;
+  }
+  return true;
+}
+
+/** Returns what a `return` has to compute in the callback. A constant is returned after the scope, and keeps its type. */
+function valueOf(exit: Exit): ts.Expression | null {
+  const value = ts.isReturnStatement(exit) ? exit.expression : undefined;
+  if (value === undefined) return null;
+  const isConstant =
+    !hasEffect(value) &&
+    !value.getText().includes('\n') &&
+    identifiersIn(value).every(({ text }) => text === 'undefined') &&
+    findIn(value, ({ kind }) => kind === ts.SyntaxKind.ThisKeyword) === undefined;
+  return isConstant ? null : value;
+}
+
+/** The scope waits for a returned promise. In a field, a literal would be widened beyond the declared return type. */
+function aroundValue({ fn, promises = [] }: StatementSpan, exit: Exit, value: ts.Expression): readonly string[] {
+  const isOperand = ts.isLeftHandSideExpression(value);
+  if (promises.includes(exit)) return isOperand ? ['await ', ''] : ['await (', ')'];
+  const type = /^Promise<(.+)>$/.exec(fn.type?.getText() ?? '')?.[1];
+  const inner = unwrap(value);
+  const isWidened =
+    ts.isObjectLiteralExpression(inner) || ts.isArrayLiteralExpression(inner) || ts.isConditionalExpression(inner);
+  if (type !== undefined && isWidened) return isOperand ? ['', ` as ${type}`] : ['(', `) as ${type}`];
+  return ts.isBinaryExpression(value) && value.operatorToken.kind === ts.SyntaxKind.CommaToken ? ['(', ')'] : ['', ''];
+}

@@ -1,0 +1,126 @@
+/** Turns the planned scopes of a handler into the result of its rewrite. */
+import type { Finding } from '../../../../core/finding.js';
+import { note, type GivenNote, type Note } from '../../../../core/note.js';
+import type { CodemodResult, NewFile, Protection } from '../../../../core/outcome.js';
+import { codeFile, findCodeFile } from '../../../../scaffold/common/language.js';
+import { readRecovery } from '../../../../scaffold/node/recovery.js';
+import type { HandlerFindings } from '../../../engine/codemod.js';
+import type { Verdict } from '../../../engine/verdict.js';
+import { writeOffers, type Offer } from '../recovery/offer.js';
+import { planRecovery } from '../recovery/plan-recovery.js';
+import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
+import { payloadNotes } from '../rules/payload.js';
+import { checkOutbox } from '../rules/service-rules.js';
+import type { Code } from '../trace/code.js';
+import type { StatementSpan } from '../trace/span.js';
+import type { ExpressionSpan } from '../trace/sync-span.js';
+import { describe } from '../trace/trace.js';
+import { keepBluebird } from './bluebird-results.js';
+import { canDecorate, decorate } from './decorate.js';
+import type { ScopeEvent, ScopeState } from './scope-edits.js';
+import { renderSnippet } from './snippet.js';
+import { withTrailingReturn } from './trailing-return.js';
+import { wrapSpan } from './wrap.js';
+
+export interface FinishedScope {
+  readonly state: ScopeState;
+  readonly span: StatementSpan | ExpressionSpan;
+  readonly events: readonly ScopeEvent[];
+  /** The callback that gets an error of the scope. */
+  readonly onError: string | null;
+  /** Returns the first argument of `withOutbox`, or of its decorator. */
+  readonly renderOptions: (isDecorator: boolean) => string;
+}
+
+type Rewrite = Pick<ScopeState, 'code' | 'verdict' | 'edits'> & { readonly findings: HandlerFindings };
+
+export function refuseSpan([{ handler }]: HandlerFindings, verdict: Verdict): void {
+  verdict.refuse(
+    'publish-not-found',
+    `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`,
+  );
+}
+
+/** `summary` is the first thing that the owner is told. */
+export function finishScopes(
+  { code, findings, verdict, edits }: Rewrite,
+  scopes: readonly FinishedScope[],
+  summary: GivenNote,
+  protection: Protection,
+): CodemodResult {
+  const { context } = code;
+  const placed = scopes.map((scope) => {
+    const { state, span, events, onError } = scope;
+    const isDecorated = state.kind === 'handler' && onError === null && 'list' in span && canDecorate(code, span);
+    edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
+    edits.loadForLibraries(span.fn, state.steps);
+    for (const event of events) edits.needRoute(span.fn, event);
+    return { ...scope, isDecorated, bluebird: keepBluebird(state, span) };
+  });
+  if (verdict.reasons.length === 0) checkOutbox(context, verdict);
+  const { reasons, questions, answered: answers } = verdict;
+  if (reasons.length > 0) return { kind: 'blocked', reasons, questions, snippet: renderSnippet(findings, context) };
+  if (questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null, protection, answers };
+  const routes = new Map(
+    scopes.flatMap(({ events }) => events.flatMap(({ file }) => (file === null ? [] : [[file.file, file] as const]))),
+  );
+  if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
+  if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
+    verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
+  for (const { span, renderOptions, onError, isDecorated, bluebird } of placed) {
+    const options = renderOptions(isDecorated);
+    const toCall = (work: string): string => {
+      const scope = `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`;
+      return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
+    };
+    if (isDecorated) decorate(edits.set, span.fn, options);
+    else
+      wrapSpan(edits.set, 'list' in span && onError === null ? withTrailingReturn(span) : span, toCall, edits.isQuiet);
+  }
+  return {
+    kind: 'edits',
+    edits: edits.finish(),
+    newFiles: [...routes.values(), ...edits.supportFiles()],
+    followUps: [summary, ...verdict.notes, ...payloadNotes(code, findings)],
+    answers,
+    protection,
+  };
+}
+
+/** Changes the new route files, and edits those that an earlier rewrite has left out of recovery. */
+function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): void {
+  const texts = new Map([...routes.values()].map(({ file, content }) => [file, content]));
+  const offers: Offer[] = [];
+  for (const { state, events } of scopes) {
+    const { workspace, service } = state.code.context;
+    for (const { route, steps } of events) {
+      const file = codeFile(workspace, service, `routes/${route.stem}`);
+      const before = texts.get(file) ?? workspace.read(file) ?? '';
+      const content = planRecovery(state, { route, file: { file, content: before }, publishes: steps }, offers);
+      texts.set(file, content);
+      if (routes.has(file)) routes.set(file, { file, content });
+      else if (content !== before) state.edits.set.replace(file, { start: 0, end: before.length }, content);
+    }
+  }
+  writeOffers(offers);
+}
+
+export const GAINS_ID = note(
+  'body-id',
+  "A message that is a JSON object gains the field 'eventId', unless it has one. A subscriber that rejects unknown fields has to allow it.",
+);
+
+/** Returns what the owner has to know about messages whose id goes into their body. */
+export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
+  if (findings.length === 0) return [];
+  const bare = findings.flatMap(({ publish }) => (hasOnlyBody(publish) && findBareBody(code.project, publish)) || []);
+  return [
+    GAINS_ID,
+    ...bare.map((body) =>
+      note(
+        'task',
+        `The message ${describe(body)} is not a JSON object, so it carries no event id, and no inbox can drop the relay's copy. Send an object before the relay runs: until then, its gate stays shut for each subscriber that is not marked as idempotent.`,
+      ),
+    ),
+  ];
+}

@@ -1,0 +1,110 @@
+/** A reviewer reads a patch without the manual, so each option whose name does not explain it gets a comment. */
+import { ts } from '../../../../core/typescript.js';
+import { walk } from '../../../../editing/ast.js';
+import { parse } from '../../../../editing/edits.js';
+import { indentAt, printWidth, styleOf } from '../../../../editing/style.js';
+import type { Change } from '../../../../workspace/sink.js';
+import type { Workspace } from '../../../../workspace/workspace.js';
+
+/** By the option's name, or its name and value. The first argument of `sendAs` counts as an option. */
+const MEANINGS: ReadonlyMap<string, string> = new Map([
+  ['quiet', 'Stores the event, and never rolls a write back.'],
+  ['protection=gap', 'A crash before the event is stored still loses it.'],
+  ['protection=last-write', 'Only the last write commits together with the event.'],
+  ['recover', 'Recovery sends the event if the broker is down.'],
+  ['holds=none', 'No write commits together with the event.'],
+  ['holds=until-send', 'Writes after the first send commit by themselves.'],
+  ['send', 'No caller gets the error of this send, so it is logged.'],
+  ['defer', 'These sends wait, so that all events commit with the write.'],
+  ['sendFirst', 'The event is sent first, and stored afterwards.'],
+  ['withdraw', 'A failed send throws, and its stored event is deleted.'],
+  ['inTransaction=true', 'The sends follow the commit of the open transaction.'],
+  ['inTransaction=false', 'The sends do not wait for the open transaction.'],
+  ['notesSend', 'noteSend records on the stored event that it was sent.'],
+  ['isGuarded', 'The event is stored even while the client is missing.'],
+  ['sendAs=recovered', 'The error of an outage stops here; the event follows.'],
+  ['sendAs=awaited', 'The handler gets the error of this send.'],
+  ['sendAs=caught', 'No caller gets the error of this send, so it is logged.'],
+  ['sendAs=unawaited', 'The handler does not wait for this send.'],
+]);
+
+/** Such a comment applies to the next line. */
+const LINE_DIRECTIVE = /@ts-|disable-next-line|-ignore\b/;
+
+/** Adds a comment above each line with such an option that a change adds. */
+export function explainOptions(workspace: Workspace, change: Change): Change {
+  const { file, before, after } = change;
+  if (before === null || after === null || !/\.[cm]?[jt]sx?$/.test(file)) return change;
+  const { eol, width } = styleOf(before, printWidth(workspace, file));
+  const known = new Set(findOptions(file, before).map(({ call }) => keyOf(call)));
+  let text = after;
+  for (const { option, call, meaning } of findOptions(file, after).toReversed()) {
+    const start = after.lastIndexOf('\n', option.getStart()) + 1;
+    const lineAbove = after.slice(after.lastIndexOf('\n', start - 2) + 1, start);
+    if (known.has(keyOf(call)) || LINE_DIRECTIVE.test(lineAbove) || isInText(option, start)) continue;
+    if (readCommentAbove(after, start).includes(meaning)) continue;
+    const indent = indentAt(after, option.getStart());
+    const lines = wrap(meaning, width - indent.length - 3).map((line) => `${indent}// ${line}${eol}`);
+    text = `${text.slice(0, start)}${lines.join('')}${text.slice(start)}`;
+  }
+  return { ...change, after: text };
+}
+
+/** Returns the text of the line comments directly above a line. */
+function readCommentAbove(text: string, lineStart: number): string {
+  const lines = text.slice(0, lineStart).trimEnd().split('\n');
+  const comments = lines.slice(lines.findLastIndex((line) => !line.trimStart().startsWith('//')) + 1);
+  return comments.map((line) => line.trim().replace(/^\/\/ ?/, '')).join(' ');
+}
+
+interface Option {
+  readonly option: ts.Node;
+  readonly call: ts.CallExpression;
+  readonly meaning: string;
+}
+
+function findOptions(file: string, text: string): readonly Option[] {
+  const found: Option[] = [];
+  if (!/[wW]ithOutbox\(|captureCall\(|sendAs\(/.test(text)) return found;
+  walk(parse(file, text), (node) => {
+    if (ts.isCallExpression(node)) found.push(...listOptions(node));
+  });
+  return found.toSorted((one, other) => one.option.getStart() - other.option.getStart());
+}
+
+function listOptions(call: ts.CallExpression): readonly Option[] {
+  if (!ts.isIdentifier(call.expression)) return [];
+  const explain = (option: ts.Node, name: string, value: ts.Node | undefined): readonly Option[] => {
+    const meaning = MEANINGS.get(name) ?? MEANINGS.get(`${name}=${value?.getText().replace(/['"]/g, '')}`);
+    return meaning === undefined ? [] : [{ option, call, meaning }];
+  };
+  if (call.expression.text === 'sendAs') return explain(call, 'sendAs', call.arguments[0]);
+  if (!/^(?:[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
+  return call.arguments
+    .filter(ts.isObjectLiteralExpression)
+    .flatMap(({ properties }) => properties.filter(ts.isPropertyAssignment))
+    .flatMap((option) => explain(option, option.name.getText(), option.initializer));
+}
+
+/** Tells a call from the others of its file, whatever its layout, its stage and the captures that are added inside it. */
+function keyOf(call: ts.CallExpression): string {
+  const names = ts.findAncestor(call, (node) => ts.isFunctionDeclaration(node) || ts.isClassElement(node))?.getText();
+  const head = /^[^(]*/.exec(names?.replace(/^(?:\s*@[^]*?\)\s*\n)+/, '') ?? '')?.[0] ?? '';
+  const options = (call.arguments.find(ts.isObjectLiteralExpression) ?? call).getText();
+  return `${head} ${options.replace(/\/\/.*|[\s,'"]|dual-publish|outbox-only/g, '')}`;
+}
+
+/** True if a line begins inside a template or JSX, where `//` is no comment. */
+function isInText(node: ts.Node, lineStart: number): boolean {
+  let isInside = false;
+  walk(node.getSourceFile(), (each) => {
+    if (each.getStart() >= lineStart || each.end <= lineStart) return false;
+    isInside ||= ts.isTemplateLiteral(each) || ts.isJsxElement(each) || ts.isJsxFragment(each);
+    return true;
+  });
+  return isInside;
+}
+
+function wrap(sentence: string, width: number): readonly string[] {
+  return sentence.match(new RegExp(String.raw`\S.{0,${Math.max(width, 20) - 1}}(?=\s|$)`, 'g')) ?? [];
+}

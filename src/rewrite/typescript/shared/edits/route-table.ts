@@ -1,0 +1,30 @@
+/** Reads the table of routes in `routes.ts`. */
+import { ts } from '../../../../core/typescript.js';
+import { unwrap } from '../../../../editing/ast.js';
+
+export function routesLiteral(source: ts.SourceFile): ts.ObjectLiteralExpression | null {
+  for (const statement of source.statements) {
+    if (!ts.isVariableStatement(statement)) continue;
+    for (const declaration of statement.declarationList.declarations) {
+      if (declaration.name.getText() !== 'routes' || declaration.initializer === undefined) continue;
+      const value = unwrap(declaration.initializer);
+      return ts.isObjectLiteralExpression(value) ? value : null;
+    }
+  }
+  return null;
+}
+
+export function keyText(name: ts.PropertyName): string {
+  return ts.isIdentifier(name) || ts.isStringLiteral(name) ? name.text : name.getText();
+}
+
+/** Message types that have a route in a file; none where it is no `routes.ts`. */
+export function routeTypes(source: ts.SourceFile): readonly string[] {
+  return routeEntries(source).map(({ type }) => type);
+}
+
+export function routeEntries(source: ts.SourceFile): readonly { readonly type: string; readonly node: ts.Node }[] {
+  return (routesLiteral(source)?.properties ?? []).flatMap((node) =>
+    node.name === undefined ? [] : { type: keyText(node.name), node },
+  );
+}

@@ -1,0 +1,30 @@
+import { findEventName } from '../../../../core/finding.js';
+import { shellWord } from '../../../../core/invocation.js';
+import { layoutOf } from '../../../../scaffold/legacy/layouts.js';
+import { isExported } from '../../../../workspace/entry.js';
+import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
+
+/** Returns the code to write by hand for a handler that cannot be rewritten. */
+export function renderSnippet(
+  [{ handler, publish, writes }]: HandlerFindings,
+  { workspace, service, event }: CodemodContext,
+): string {
+  const type = (event ?? findEventName(publish) ?? 'event-name').replace(/['\\]/g, '\\$&');
+  const places = [...new Set(writes.map(({ file, line }) => `${file}:${line}`))];
+  const aggregate = (writes[0]?.target ?? 'Aggregate').replace(/\W/g, '');
+  return [
+    `// In ${handler.name}. inTransaction, integrationEvent, store and noteSend are in ${service.outbox}/.`,
+    ...(layoutOf(service).hasExplicitCode || isExported(workspace, service, 'inTransaction')
+      ? []
+      : [
+          `// To add them there, run: outboxify migration outbox --service ${shellWord(service.name)} --manual --write`,
+        ]),
+    'const event = await inTransaction(database, async (transaction) => {',
+    `  // Run the writes on 'transaction': ${places.slice(0, 4).join(', ')}${places.length > 4 ? ', …' : ''}`,
+    '  const event = integrationEvent(message);',
+    `  await store(transaction, event, { type: '${type}', aggregateType: '${aggregate}', aggregateId: id, noteSendIn: database });`,
+    '  return event;',
+    '});',
+    `// Then publish 'event' itself through 'noteSend(client)' (${publish.file}:${publish.line}), and add '${type}' to the routes.`,
+  ].join('\n');
+}

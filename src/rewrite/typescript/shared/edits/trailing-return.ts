@@ -1,0 +1,47 @@
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isAsync, unwrap } from '../../../../editing/ast.js';
+import { assignedNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
+import type { StatementSpan } from '../trace/span.js';
+
+/** Returns the `return` right after a span, if its value is the same before the commit as after it, and cannot throw. */
+export function findTrailingReturn(span: StatementSpan): ts.ReturnStatement | null {
+  const { fn, list, statements, isReturned } = span;
+  const last = list.statements.at(-1);
+  if (isReturned || !isAsync(fn) || !ts.isBlock(list) || list.statements.at(-2) !== statements.at(-1)) return null;
+  if (last === undefined || !ts.isReturnStatement(last)) return null;
+  const isFixed = (given: ts.Expression): boolean => {
+    const node = unwrap(given);
+    if (ts.isIdentifier(node)) return isDeclaredIn(span, node) || !assignedNames(fn.getSourceFile()).has(node.text);
+    if (ts.isArrayLiteralExpression(node)) return node.elements.every(isFixed);
+    if (!ts.isObjectLiteralExpression(node))
+      return ts.isLiteralExpression(node) || /^(?:true|false|null)$/.test(node.getText());
+    return node.properties.every((each) =>
+      ts.isShorthandPropertyAssignment(each)
+        ? isFixed(each.name)
+        : ts.isPropertyAssignment(each) && !ts.isComputedPropertyName(each.name) && isFixed(each.initializer),
+    );
+  };
+  if (last.expression === undefined) return last;
+  const value = unwrap(last.expression);
+  // A variable from before the span may hold a promise, for which the transaction would then wait.
+  return isFixed(value) && (!ts.isIdentifier(value) || isDeclaredIn(span, value)) ? last : null;
+}
+
+/** Takes in a `return` of the span's own variables, which would otherwise be declared and returned twice. */
+export function withTrailingReturn(span: StatementSpan): StatementSpan {
+  const last = findTrailingReturn(span);
+  if (last === null || !identifiersIn(last).some((name) => isDeclaredIn(span, name)) || releasesOnReturn(span))
+    return span;
+  return { ...span, statements: [...span.statements, last], isReturned: true };
+}
+
+function isDeclaredIn({ statements }: StatementSpan, { text }: ts.Identifier): boolean {
+  return statements.flatMap(declaredNames).includes(text);
+}
+
+/** A `return` closes an iterator and disposes of a `using` without waiting for the returned promise. */
+function releasesOnReturn({ fn, list }: StatementSpan): boolean {
+  const isUsing = (node: ts.Node): boolean =>
+    ts.isVariableDeclarationList(node) && (node.flags & ts.NodeFlags.Using) !== 0;
+  return ts.findAncestor(list, ts.isForOfStatement) !== undefined || findIn(fn, isUsing) !== undefined;
+}

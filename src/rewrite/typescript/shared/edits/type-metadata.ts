@@ -1,0 +1,74 @@
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
+import type { Project } from '../../../../editing/project.js';
+import { moduleNames } from '../../../../editing/scope.js';
+import { fileOf } from '../trace/trace.js';
+
+const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer)$/;
+const MAX_DEPTH = 3;
+
+/**
+ * With `emitDecoratorMetadata`, a method's first decorator turns the types of its signature into values that are read when the
+ * class is defined. Returns whether that can neither fail to compile, nor read a class too early, nor close an import cycle.
+ */
+export function hasHarmlessMetadata(project: Project, method: ts.MethodDeclaration): boolean {
+  if ([method, ...method.parameters].some((each) => decoratorsOf(each).length > 0)) return true;
+  const isHarmless = (type: ts.TypeNode | undefined): boolean => {
+    if (type === undefined) return true;
+    if (ts.isUnionTypeNode(type) || ts.isIntersectionTypeNode(type)) return type.types.every(isHarmless);
+    if (ts.isParenthesizedTypeNode(type)) return isHarmless(type.type);
+    if (!ts.isTypeReferenceNode(type)) return !ts.isConditionalTypeNode(type);
+    return ts.isIdentifier(type.typeName) && isHarmlessName(project, type.typeName);
+  };
+  return (
+    isHarmless(method.type) &&
+    method.parameters.every(({ type, dotDotDotToken }) => dotDotDotToken === undefined && isHarmless(type))
+  );
+}
+
+function isHarmlessName(project: Project, name: ts.Identifier): boolean {
+  const source = name.getSourceFile();
+  const file = fileOf(name);
+  if (source.statements.some((each) => declaresOnlyType(each, name.text))) return true;
+  // Another global, such as `File`, may be declared and yet be missing at run time.
+  if (!moduleNames(source).has(name.text))
+    return /^(?:Promise|Date|Buffer|Array|Map|Set|Record|Partial|Required|Pick|Omit|Readonly(?:Array)?)$/.test(
+      name.text,
+    );
+  const declared = project.findType(file, name.text);
+  // Under `isolatedModules`, an imported interface would need `import type`.
+  if (declared === null || !ts.isClassDeclaration(declared.node)) return false;
+  if (declared.file === file) return declared.node.end <= name.pos;
+  return onlyDeclares(project, project.moduleOf(file, name.text) ?? '', file, 0);
+}
+
+function declaresOnlyType(statement: ts.Statement, name: string): boolean {
+  if (ts.isInterfaceDeclaration(statement) || ts.isTypeAliasDeclaration(statement)) return statement.name.text === name;
+  const bindings = ts.isImportDeclaration(statement) ? statement.importClause?.namedBindings : undefined;
+  return (
+    bindings !== undefined &&
+    ts.isNamedImports(bindings) &&
+    bindings.elements.some((each) => each.name.text === name && ts.isTypeOnlyImportDeclaration(each))
+  );
+}
+
+/** Whether a module and its imports can be loaded at any time, as those of a DTO can. A cycle exceeds the depth. */
+function onlyDeclares(project: Project, specifier: string, from: string, depth: number): boolean {
+  const file = project.resolve(specifier, from);
+  if (file === null) return DECLARING_PACKAGE.test(specifier);
+  const source = depth < MAX_DEPTH ? project.source(file) : null;
+  if (source === null || source.isDeclarationFile || source.text.includes('process.env')) return false;
+  return source.statements.every((each) => {
+    if (ts.isImportDeclaration(each) || ts.isExportDeclaration(each))
+      return (
+        each.moduleSpecifier === undefined ||
+        onlyDeclares(project, each.moduleSpecifier.getText().slice(1, -1), file, depth + 1)
+      );
+    if (ts.isVariableStatement(each))
+      return each.declarationList.declarations.every(
+        ({ initializer }) => initializer === undefined || !hasEffect(initializer),
+      );
+    if (ts.isClassDeclaration(each)) return !/\bstatic\b/.test(each.getText());
+    return ts.isInterfaceDeclaration(each) || ts.isTypeAliasDeclaration(each) || ts.isEnumDeclaration(each);
+  });
+}

@@ -1,0 +1,287 @@
+import { ts } from '../../../../core/typescript.js';
+import {
+  enclosingFunction,
+  findIn,
+  functionLabel,
+  isAsync,
+  isInTry,
+  isInside,
+  unwrap,
+  type FunctionNode,
+} from '../../../../editing/ast.js';
+import { findDirectives } from '../../../../editing/directives.js';
+import { parse, type EditSet } from '../../../../editing/edits.js';
+import {
+  assignedNames,
+  declaredNames,
+  findVariable,
+  freeName,
+  identifiersIn,
+  takenNames,
+} from '../../../../editing/scope.js';
+import { indentAt, type TextStyle } from '../../../../editing/style.js';
+import { returnQuestion } from '../../../engine/questions/errors.js';
+import { questionId, type Verdict } from '../../../engine/verdict.js';
+import { onlyLogs } from '../rules/deferral.js';
+import { isPromise } from '../trace/bluebird.js';
+import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
+import { covers, endsFunction, hasNext, type StatementSpan } from '../trace/span.js';
+import type { CallbackWork, ExpressionSpan } from '../trace/sync-span.js';
+import { describe, fileOf, rangeOf } from '../trace/trace.js';
+import { isTail } from '../trace/uses.js';
+import { handOverExits, type Handover, type Results } from './exit-edits.js';
+
+/** Refuses a span whose meaning would change if it moved into a callback. */
+export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
+  const { fn, statements } = span;
+  const isOwn = (node: ts.Node): boolean => enclosingFunction(node) === fn;
+  const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
+    statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
+  const isChained = span.chain !== undefined || span.callbacks !== undefined;
+  if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
+    verdict.refuse('not-async', {
+      cause: `The function around ${describe(statements[0])} is not async, so it cannot await a transaction.`,
+      advice: 'Make it async, and await its writes.',
+    });
+  if (span.callbacks === undefined) checkExits(span, verdict);
+  for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
+    verdict.refuse('declaration-in-span', {
+      cause: `${describe(node)} is declared between the write and the publish, and used outside.`,
+      advice: 'Declare it before the write.',
+    });
+  const early = identifiersIn(span.list).find(
+    (name) => name.end <= statements[0].pos && covers(span, findVariable(name, name.text) ?? name),
+  );
+  if (early !== undefined && ts.findAncestor(early, ts.isFunctionLike) !== fn)
+    verdict.refuse('declaration-in-span', {
+      cause: `A function uses ${describe(early)} before its declaration, which would move into the callback.`,
+      advice: 'Declare it before the write.',
+    });
+}
+
+/** Tells the owner if an error that the span throws at once will arrive later. */
+export function noteLateError(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
+  const { fn, statements } = span;
+  if (span.chain !== undefined || span.callbacks !== undefined)
+    verdict.notes.add(
+      `An error that ${describe(statements[0])} throws at once now goes ${span.chain === undefined ? 'to the callback' : 'down the chain of promises'}, like a later one.`,
+    );
+  else if (!isAsync(fn) && !canMakeAsync && statements.length > 1 && returnsItsWork(span))
+    verdict.notes.add(
+      `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
+    );
+}
+
+/** A function that is not async can return the scope's promise in place of its own. */
+function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean {
+  const [first] = statements;
+  if (statements.length === 1 && ts.isReturnStatement(first)) return true;
+  const returnsPromise = (exit: Exit): boolean =>
+    ts.isReturnStatement(exit) && exit.expression !== undefined && isPromise(unwrap(exit.expression));
+  const returnsPromises = /^Promise</.test(fn.type?.getText() ?? '') || findExits(fn, statements).every(returnsPromise);
+  const last = statements.findLast((each) => !ts.isFunctionDeclaration(each));
+  return isReturned && returnsPromises && alwaysExits(last) && !isInTry(first);
+}
+
+function checkExits(span: StatementSpan, verdict: Verdict): void {
+  const { fn, statements, isReturned, exits, promises = [] } = span;
+  // A scope whose error goes to `next` has no result to go on from.
+  const canHandOver = exits !== undefined && !(hasNext(fn) && isTail(statements.at(-1) ?? fn, fn));
+  for (const exit of canHandOver ? [] : findExits(fn, statements)) {
+    if (!ts.isReturnStatement(exit))
+      verdict.refuse('exit-in-span', {
+        cause: `${describe(exit)} leaves a loop or switch between the write and the publish.`,
+        advice: "Use an 'if' around the rest instead.",
+      });
+    else if (isReturned && (exits !== undefined || !endsFunction(span)))
+      verdict.refuse('exit-in-span', {
+        cause: `${describe(exit)} leaves the function between the write and the publish, and more code follows the block.`,
+        advice: 'Move the block into a function of its own.',
+      });
+  }
+  for (const exit of promises.filter((each) => isInTry(exits === undefined ? statements[0] : each))) {
+    if (!isAsync(fn) || !isReturned)
+      verdict.refuse('exit-in-span', {
+        cause: `The 'try' around ${describe(exit)} does not await that call today, and would then.`,
+        advice: "Write 'return await' if its 'catch' should see the error.",
+      });
+    else if (!isErrorPassedOn(exit, fn))
+      verdict.decide({
+        id: questionId(
+          'return',
+          fileOf(fn),
+          functionLabel(fn),
+          exit.getText().replace(/^return\s*(?:this\.)?|\([^]*/g, ''),
+        ),
+        ...returnQuestion(describe(exit)),
+      });
+  }
+}
+
+/** Whether each `try` around a node at most logs an error, and throws the same one again. */
+function isErrorPassedOn(node: ts.Node, fn: ts.Node): boolean {
+  if (node === fn) return true;
+  if (!ts.isTryStatement(node)) return isErrorPassedOn(node.parent, fn);
+  const statements = node.catchClause?.block.statements ?? [];
+  const last = statements.at(-1);
+  return (
+    node.finallyBlock === undefined &&
+    last !== undefined &&
+    ts.isThrowStatement(last) &&
+    last.expression.getText() === node.catchClause?.variableDeclaration?.name.getText() &&
+    statements.slice(0, -1).every(onlyLogs) &&
+    isErrorPassedOn(node.parent, fn)
+  );
+}
+
+function isHoisted(node: ts.Node): boolean {
+  if (ts.isVariableDeclarationList(node)) return (node.flags & (ts.NodeFlags.Let | ts.NodeFlags.Const)) === 0;
+  return (
+    ts.isFunctionDeclaration(node) ||
+    ts.isClassDeclaration(node) ||
+    ts.isEnumDeclaration(node) ||
+    ts.isTypeAliasDeclaration(node) ||
+    ts.isInterfaceDeclaration(node)
+  );
+}
+
+function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
+  const declarations = ts.isVariableDeclarationList(declaration)
+    ? declaration.declarations
+    : [declaration as ts.NamedDeclaration];
+  const names = declarations.flatMap(({ name }) => name?.getText().match(/[\w$]+/g) ?? []);
+  return (
+    findIn(span.fn, (node) => ts.isIdentifier(node) && names.includes(node.text) && !covers(span, node)) !== undefined
+  );
+}
+
+/**
+ * Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it.
+ * With `staysSync`, the callback is async only if the span's function is.
+ */
+export function wrapSpan(
+  edits: EditSet,
+  span: StatementSpan | ExpressionSpan,
+  toCall: (work: string) => string,
+  staysSync = false,
+): void {
+  const arrow = staysSync && !isAsync(span.fn) ? '() =>' : 'async () =>';
+  if (!('list' in span)) return wrapExpression(edits, span.chain, toCall, arrow);
+  if (span.chain !== undefined) return wrapExpression(edits, span.chain, toCall, arrow);
+  const { fn, list, statements } = span;
+  const file = fileOf(fn);
+  const { text, style } = edits.open(file);
+  const { end } = statements.at(-1) ?? statements[0];
+  const range = { start: statements[0].getStart(), end: ts.getTrailingCommentRanges(text, end)?.at(-1)?.end ?? end };
+  const later = (
+    ts.isCaseOrDefaultClause(list) ? list.parent.clauses.flatMap((clause) => [...clause.statements]) : list.statements
+  ).filter(({ pos }) => pos >= end);
+  const used = new Set(later.flatMap(identifiersIn).map((name) => name.text));
+  const names = statements
+    .filter(ts.isVariableStatement)
+    .flatMap(declaredNames)
+    .filter((name) => used.has(name));
+  const keyword = later.some((statement) => names.some((name) => assignedNames(statement).has(name))) ? 'let' : 'const';
+  const { head, last, after } =
+    span.exits === undefined
+      ? handOverResult(span, { names, keyword })
+      : handOverExits(edits, span, { names, keyword });
+  const indent = indentAt(text, range.start);
+  const line = `${style.eol}${indent}`;
+  const promise = span.callbacks === undefined ? null : settleByCallback(edits, fn, span.callbacks);
+  const directives = findDirectives(text, statements[0]);
+  const body = [
+    ...directives.map(({ pos, end }) => text.slice(pos, end)),
+    edits.rendered(file, range),
+    ...(last === null ? [] : [`${last}${style.semicolon}`]),
+  ];
+  // Without semicolons, the end of the line is what ends a statement.
+  const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
+  const block = toBlock(body.join(line), indent, style);
+  const scope =
+    promise === null
+      ? `${head}${toCall(`${arrow} ${block}`)}`
+      : `${toCall(`() => ${promise.start} => ${block})`)}${promise.end}`;
+  edits.drop(file, range);
+  edits.replace(
+    file,
+    { start: directives[0]?.pos ?? range.start, end: range.end },
+    `${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
+  );
+}
+
+/** Makes the calls of a function's callback settle a promise. The callback itself is called after the scope. */
+function settleByCallback(
+  edits: EditSet,
+  fn: FunctionNode,
+  { name, failures, successes }: CallbackWork,
+): { readonly start: string; readonly end: string } {
+  const file = fileOf(fn);
+  const taken = takenNames(fn);
+  const resolve = freeName(['resolve', 'resolveScope'], taken);
+  const reject = freeName(['reject', 'rejectScope'], taken);
+  const answer = freeName(['answer', 'scopeAnswer'], taken);
+  for (const callback of failures) edits.replace(file, rangeOf(callback), reject);
+  for (const call of successes) edits.replace(file, rangeOf(call), `${resolve}(() => ${call.getText()})`);
+  return {
+    start: `new Promise${/\.[cm]?tsx?$/.test(file) ? '<() => void>' : ''}((${resolve}, ${reject})`,
+    end: `.then((${answer}) => ${answer}(), (error) => ${name}(error))`,
+  };
+}
+
+function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, keyword }: Results): Handover {
+  const isAwaited = isInTry(statements[0]) && (isAsync(fn) || statements.length > 1);
+  if (isReturned) return { head: `return ${isAwaited ? 'await ' : ''}`, last: null, after: [] };
+  if (names.length === 0) return { head: 'await ', last: null, after: [] };
+  const value = names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
+  return { head: `${keyword} ${value} = await `, last: `return ${value}`, after: [] };
+}
+
+/** Like `wrapSpan`, for the expression that is the body of an arrow function. */
+export function wrapExpression(
+  edits: EditSet,
+  body: ts.Node,
+  toCall: (work: string) => string,
+  arrow = 'async () =>',
+): void {
+  const { file, ...range } = rangeOf(body);
+  const work = `${arrow} ${edits.rendered(file, range)}`;
+  edits.drop(file, range);
+  edits.replace(file, range, toCall(work));
+}
+
+/** Hands the work of an async function to `waitFor`. */
+export function trackBody(edits: EditSet, body: ts.Block): void {
+  const { file, ...range } = rangeOf(body);
+  const { text, style } = edits.open(file);
+  const work = `return waitFor((async () => ${edits.rendered(file, range)})())${style.semicolon}`;
+  edits.drop(file, range);
+  edits.replace(file, range, toBlock(work, indentAt(text, range.start), style));
+}
+
+export function makeAsync(edits: EditSet, fn: FunctionNode): void {
+  if (isAsync(fn)) return;
+  const keyword = fn.getChildren().find(({ kind }) => kind === ts.SyntaxKind.FunctionKeyword);
+  edits.insert(fileOf(fn), (keyword ?? (ts.isMethodDeclaration(fn) ? fn.name : fn)).getStart(), 'async ');
+  const type = fn.type?.getText();
+  if (fn.type !== undefined && !/^(?:Promise<|any$)/.test(type ?? ''))
+    edits.replace(fileOf(fn), rangeOf(fn.type), `Promise<${type ?? ''}>`);
+}
+
+/** Puts statements between braces, one level deeper. The first line has no indentation yet; the others have theirs. */
+export function toBlock(statements: string, indent: string, style: TextStyle): string {
+  const prefix = 'async function f() {';
+  const source = parse('block.ts', `${prefix}${statements}\n}`);
+  const isInLiteral = (offset: number): boolean => {
+    const place = { pos: offset + prefix.length, end: offset + prefix.length + 1 } as ts.Node;
+    const holds = (node: ts.Node): boolean => isInside(place, node) && node.getStart() <= place.pos;
+    return (
+      findIn(source, (node) => (ts.isTemplateLiteralToken(node) || ts.isStringLiteral(node)) && holds(node)) !==
+      undefined
+    );
+  };
+  const deeper = statements.replace(/\n(?=[ \t]*[^\s])/g, (newline, offset: number) =>
+    isInLiteral(offset) ? newline : `\n${style.indent}`,
+  );
+  return `{${style.eol}${indent}${style.indent}${deeper}${style.eol}${indent}}`;
+}

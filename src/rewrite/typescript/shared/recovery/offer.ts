@@ -1,0 +1,193 @@
+/** Writes the call of `recoverWith` where the service has its client from the start: in a module, a factory or a constructor. */
+import { ts } from '../../../../core/typescript.js';
+import { callsIn, decoratorsOf, enclosingFunction, isFunctionNode, isInside } from '../../../../editing/ast.js';
+import type { EditSet } from '../../../../editing/edits.js';
+import { findVariable, freeName, identifiersIn } from '../../../../editing/scope.js';
+import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
+import type { Code } from '../trace/code.js';
+import { findInSources } from '../trace/sources.js';
+import { fileOf } from '../trace/trace.js';
+import { usesThis, type Recipe } from './recipe.js';
+
+/** What recovery needs of the edits of a rewrite. */
+export interface RecoveryEdits {
+  readonly set: EditSet;
+  isNew(node: ts.Node, purpose: string): boolean;
+  needFunction(at: ts.Node, name: 'recoverWith'): void;
+  needTemplates(names: readonly string[]): void;
+  canImportInto(at: ts.Node): boolean;
+}
+
+type Statements = ts.SourceFile | ts.Block;
+
+/** `self` takes the place of `this`, for a static method or one of an object literal. */
+export type Home =
+  | ts.ClassLikeDeclaration
+  | { readonly list: Statements; readonly self: string | null }
+  /** A class whose static members only its own code can read. */
+  | { readonly statics: ts.ClassLikeDeclaration; readonly self: string | null };
+
+function containerOf(home: Home): ts.Node {
+  if ('list' in home) return home.list;
+  return 'statics' in home ? home.statics : home;
+}
+
+/** Returns null if the recipe needs a `this` that has no name outside its method. */
+export function findHome({ fn, nodes, before, client, after }: Recipe): Home | null {
+  const text = [...before, client, ...after].join('\n');
+  const own = nodes.filter((node) => fileOf(node) === fileOf(fn) && isInside(node, fn));
+  if (/\.#|\['#/.test(text) && own.length < nodes.length) return null;
+  const method = own.some(usesThis) ? ts.findAncestor(fn, bindsThis) : undefined;
+  const owner = method?.parent;
+  if (own.some(usesThis) && (method === undefined || owner === undefined)) return null;
+  const isStatic = method !== undefined && (ts.getCombinedModifierFlags(method) & ts.ModifierFlags.Static) !== 0;
+  if (owner !== undefined && ts.isClassLike(owner) && !isStatic) return owner;
+  const self = owner === undefined ? null : nameOf(ts.isPropertyAssignment(owner) ? owner.parent : owner);
+  const inClass = ts.findAncestor(fn, ts.isClassLike);
+  const isHidden = inClass !== undefined && /\b(?:private|protected) static\b|\bstatic #/.test(inClass.getText());
+  if (owner !== undefined && self === null) return null;
+  if (isHidden && (isStatic || text.includes(`${nameOf(inClass)}.`))) {
+    // Each subclass may have a client of its own.
+    const isInherited = isStatic && /\bprotected static\b/.test(inClass.getText()) && isAbstract(inClass);
+    const isMember = inClass.members.some((each) => each === fn || each === fn.parent);
+    return isMember && !isInherited ? { statics: inClass, self } : null;
+  }
+  const declarations = own
+    .flatMap(identifiersIn)
+    .flatMap((name) => findVariable(name, name.text) ?? [])
+    .filter((variable) => !isInside(variable, fn));
+  const holds = (node: ts.Node): boolean =>
+    ts.isSourceFile(node) ||
+    (ts.isBlock(node) &&
+      (node.statements.some((each) => ts.isFunctionDeclaration(each) && text.includes(`${each.name?.text}(`)) ||
+        declarations.some((each) => isInside(each, node) || each.parent === node.parent)));
+  const list = ts.findAncestor(owner ?? fn.parent, holds) as Statements;
+  const isVisible = declarations.every((each) => findVariable(list, each.name.getText()) === each);
+  return isVisible ? { list, self } : null;
+}
+
+function isAbstract(owner: ts.ClassLikeDeclaration): boolean {
+  return (ts.getCombinedModifierFlags(owner) & ts.ModifierFlags.Abstract) !== 0;
+}
+
+function bindsThis(node: ts.Node): node is ts.Declaration {
+  return (isFunctionNode(node) && !ts.isArrowFunction(node)) || ts.isPropertyDeclaration(node);
+}
+
+function nameOf(owner: ts.Node): string | null {
+  if (ts.isClassDeclaration(owner)) return owner.name?.text ?? null;
+  if (!ts.isObjectLiteralExpression(owner)) return null;
+  const { parent } = owner;
+  if (ts.isVariableDeclaration(parent) && ts.isIdentifier(parent.name)) return parent.name.text;
+  return ts.isBinaryExpression(parent) && parent.left.getText() === 'module.exports' ? 'module.exports' : null;
+}
+
+/** Whether the source constructs a class only in functions that take arguments, as those of requests do. */
+export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDeclaration {
+  if ('self' in home || home.name === undefined || decoratorsOf(home).length > 0) return false;
+  const name = home.name.text;
+  const makers = findInSources(code, new RegExp(`new ${name.replaceAll('$', '\\$')}\\b`), ts.isNewExpression)
+    .filter(({ expression }) => expression.getText() === name)
+    .map(enclosingFunction);
+  const isOfRequest = (fn: (typeof makers)[number]): boolean =>
+    fn?.name?.getText() === 'getInstance' ||
+    fn?.parameters.some(({ name: each }) => /^_?(?:req|request|ctx|event|job)$/.test(each.getText())) === true;
+  return makers.length > 0 && makers.every(isOfRequest);
+}
+
+export interface Offer {
+  readonly edits: RecoveryEdits;
+  /** The client's name. */
+  readonly name: string;
+  readonly recipe: Recipe;
+  readonly home: Home;
+}
+
+/** Adds each call, unless an earlier rewrite has. Those of one class are one edit, which may have to add a constructor. */
+export function writeOffers(offers: readonly Offer[]): void {
+  const byPlace = new Map<unknown, { readonly first: Offer; readonly calls: string[] }>();
+  for (const offer of offers) {
+    const { edits, name, recipe, home } = offer;
+    const container = containerOf(home);
+    const call = renderCall(name, recipe, 'self' in home ? home.self : null, edits.set.open(fileOf(container)).style);
+    const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
+    // An offer that waits for the client first serves a publisher that does not.
+    const includes = (other: string): boolean =>
+      recipe.before.length + recipe.after.length === 0 &&
+      !/\b(?:const|let|var)\b/.test(other) &&
+      bare(other).startsWith(bare(`recoverWith(${name}async`)) &&
+      bare(other).includes(bare(`await send(${recipe.client})`));
+    const isThere = callsIn(container).some(
+      (each) =>
+        each.expression.getText() === 'recoverWith' &&
+        (bare(each.getText()) === bare(call) || includes(each.getText())),
+    );
+    if (isThere || !edits.isNew(container, call)) continue;
+    const key = 'statics' in home ? home.statics.members : home;
+    const place = byPlace.get(key) ?? { first: offer, calls: [] };
+    byPlace.set(key, place);
+    place.calls.push(call);
+  }
+  for (const { first, calls } of byPlace.values()) insertCalls(first, calls);
+}
+
+function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): void {
+  const file = fileOf(containerOf(home));
+  const { text, style } = edits.set.open(file);
+  const at = (indent: string, lines: string): string =>
+    lines.replace(/\n(?=.)/g, `\n${indent}`).replaceAll('\n', style.eol);
+  const statement = calls.map((call) => `${call}${style.semicolon}`).join('\n');
+  const insertBefore = (node: ts.Node, lines: string): void => {
+    const start = ts
+      .getLeadingCommentRanges(text, node.pos)
+      ?.find(({ pos }) => /\n[ \t]*$/.test(text.slice(0, pos)))?.pos;
+    const indent = indentAt(text, node.getStart());
+    edits.set.insert(file, start ?? node.getStart(), `${at(indent, `${lines}\n\n`)}${indent}`);
+  };
+  const append = (node: ts.Node, gap: string): void => {
+    const end = ts.getTrailingCommentRanges(text, node.end)?.at(-1)?.end ?? node.end;
+    edits.set.insert(file, end, at(indentAt(text, node.getStart()), `${gap}${statement}`));
+  };
+  edits.needFunction(recipe.fn, 'recoverWith');
+  if ('list' in home) {
+    const { statements } = home.list;
+    const own = statements.find((each) => isInside(recipe.fn, each)) ?? recipe.fn;
+    if (ts.isSourceFile(home.list)) return append(own, '\n\n');
+    return insertBefore(statements.find((each) => ts.isReturnStatement(each) && each.pos < own.pos) ?? own, statement);
+  }
+  const isTyped = /\.[cm]?tsx?$/.test(file);
+  const firstMethod = ({ members }: ts.ClassLikeDeclaration): ts.Node =>
+    members.find((each) => !ts.isPropertyDeclaration(each) || isInside(recipe.fn, each)) ?? recipe.fn;
+  const addField = (owner: ts.ClassLikeDeclaration, modifiers: string): void => {
+    const taken = new Set(owner.members.map((each) => each.name?.getText() ?? ''));
+    const field = freeName([`recoveryOf${owner.name?.text ?? 'Class'}`], taken);
+    const value = calls.length === 1 ? statement : `[${calls.join(', ')}]${style.semicolon}`;
+    insertBefore(firstMethod(owner), `${modifiers} ${field} = ${value}`);
+  };
+  if ('statics' in home) return addField(home.statics, isTyped ? 'protected static readonly' : 'static');
+  const body = home.members.filter(ts.isConstructorDeclaration).find((each) => each.body !== undefined)?.body;
+  const last = body?.statements.at(-1);
+  if (last !== undefined) return ts.isReturnStatement(last) ? insertBefore(last, statement) : append(last, '\n');
+  const inside = (lines: string): string => `\n${lines}`.replaceAll('\n', `\n${style.indent}`);
+  if (body !== undefined) {
+    const indent = indentAt(text, body.parent.getStart());
+    const start = body.getStart() + text.slice(body.getStart(), body.end - 1).trimEnd().length;
+    return edits.set.replace(file, { start, end: body.end }, at(indent, `${inside(statement)}\n}`));
+  }
+  const isDerived = home.heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword) === true;
+  // A constructor would hide the parameters of the base class from dependency injection.
+  if (isDerived && isTyped) return addField(home, 'protected readonly');
+  const lines = isDerived ? `super(...args)${style.semicolon}\n${statement}` : statement;
+  insertBefore(firstMethod(home), `constructor(${isDerived ? '...args' : ''}) {${inside(lines)}\n}`);
+}
+
+function renderCall(name: string, { before, client, after }: Recipe, self: string | null, style: TextStyle): string {
+  const words = new Set([...before, client, ...after].join(' ').match(/(?<![.\w$])[\w$]+/g));
+  const send = freeName(['send', 'resend'], words);
+  const lines = [...before, `await ${send}(${client})${style.semicolon}`, ...after].join('\n');
+  const isShort = before.length + after.length === 0 && !/\bawait\b/.test(client);
+  const open = isShort
+    ? `(${send}) => ${send}(${client})`
+    : `async (${send}) => {${`\n${lines}`.replace(/\n(?=.)/g, `\n${style.indent}`)}\n}`;
+  return `recoverWith(${quoted(style, name)}, ${self === null ? open : open.replace(/\bthis\b/g, self)})`;
+}

@@ -1,0 +1,165 @@
+/** Hands the routes of a rewrite to recovery, and offers it their clients. */
+import { note } from '../../../../core/note.js';
+import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn } from '../../../../editing/ast.js';
+import { projectOf } from '../../../../editing/project.js';
+import { propertyNameOf } from '../../../../editing/reachable.js';
+import { isRecovered, withRecoveredRoute, type RouteWay } from '../../../../scaffold/node/recovery.js';
+import type { NewRoute } from '../../../../scaffold/node/route-file.js';
+import { isOfTests } from '../../../../workspace/paths.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { INTERNAL_ERROR } from '../../../engine/internal-error.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { isInSources } from '../trace/sources.js';
+import { describe, type PublishStep } from '../trace/trace.js';
+import { findHome, mayBeMadeLate, type Offer, type RecoveryEdits } from './offer.js';
+import { findRecipe } from './recipe.js';
+import { clientName, throughClient, throughPublisher } from './ways.js';
+
+type State = Pick<PlanState, 'code' | 'steps' | 'verdict'> & { readonly edits: RecoveryEdits };
+
+/** A route, its file as it is or will be, and the publishes whose messages take it. */
+export interface RouteToRecover {
+  readonly route: Pick<NewRoute, 'name' | 'type' | 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'>;
+  readonly file: NewFile;
+  readonly publishes: readonly PublishStep[];
+}
+
+/** Returns the new text of the route's file, and adds to `offered` what `writeOffers` has to write. */
+export function planRecovery(state: State, { route, file, publishes }: RouteToRecover, offered: Offer[]): string {
+  const { code, verdict, edits } = state;
+  const [first] = publishes;
+  if (first === undefined) return file.content;
+  const mute = publishes.find((step) => !reportsSend(step));
+  if (mute !== undefined)
+    verdict.notes.addAbout(describe(mute.call), (calls) =>
+      note(
+        'unrecovered',
+        `Nothing reports whether the send of ${calls} succeeded, so recovery never sends its events. They are protected once a relay runs.`,
+      ),
+    );
+  const unacknowledged = findUnacknowledgedSend(code.context, route.transport);
+  if (unacknowledged !== null)
+    verdict.notes.add(
+      note(
+        'unrecovered',
+        `With 'acks: 0' (${unacknowledged}), Kafka confirms nothing. A message that the broker drops after it was written to the socket is still lost, and its row says that it was sent. Remove that option to protect it.`,
+      ),
+    );
+  if (first.bus.file === 'amqplib' && !isInSources(code, /\bcreateConfirmChannel\b/))
+    verdict.notes.add(
+      note(
+        'unrecovered',
+        "The channel has no confirms, so a row closes once RabbitMQ has read its message. If RabbitMQ is killed before it has stored that, the event is still lost. With 'createConfirmChannel' it is not.",
+      ),
+    );
+  if (code.context.recovery === 'none') {
+    if (!isRecovered(file.content))
+      verdict.notes.addAbout(`'${route.type}'`, (types) =>
+        note(
+          'unrecovered',
+          `The code for recovery does not pass the checks here, so only a relay can protect ${types}.`,
+        ),
+      );
+    return file.content;
+  }
+  const hasPublisher = /^ +publisher:/m.test(file.content);
+  const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
+  const own = isOffered ? offerClients(state, route, publishes, offered) : null;
+  if (isRecovered(file.content)) return file.content;
+  const way = own ?? (mute === undefined ? fallBack(state, route, first, file.file) : null);
+  if (way === null) return file.content;
+  const { workspace, service } = code.context;
+  const { content, templates } = withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
+  edits.needTemplates(templates);
+  return content;
+}
+
+/** Returns the context to plan with after a rewrite has failed, or null if recovery cannot be the cause. */
+export function withLessRecovery(failed: CodemodResult, context: CodemodContext): CodemodContext | null {
+  const isBug = failed.kind === 'skip' && failed.reason.code === INTERNAL_ERROR;
+  const { edits = [], newFiles = [] } = failed.kind === 'edits' ? failed : {};
+  const written = edits.map(({ text }) => text);
+  if (context.recovery === undefined && (isBug || written.some((text) => text.includes('recoverWith('))))
+    return { ...context, recovery: 'no-client' };
+  const addsRoute = [...written, ...newFiles.map(({ content }) => content)].some(isRecovered);
+  return context.recovery !== 'none' && (isBug || addsRoute) ? { ...context, recovery: 'none' } : null;
+}
+
+/** Returns the place of an `acks: 0`, which can stand in a send or in the options of a client. */
+function findUnacknowledgedSend({ workspace, service }: CodemodContext, transport: string): string | null {
+  if (transport !== 'kafka' && transport !== 'nest') return null;
+  const project = projectOf(workspace);
+  const isOption = (node: ts.Node): boolean =>
+    ts.isPropertyAssignment(node) &&
+    /^(?:request\.required\.)?acks$/.test(propertyNameOf(node) ?? '') &&
+    node.initializer.getText() === '0';
+  for (const file of project.filesMentioning('acks', service.root)) {
+    const source = isOfTests(file) ? null : project.source(file);
+    const option = source === null ? undefined : findIn(source, isOption);
+    if (option !== undefined) return file;
+  }
+  return null;
+}
+
+/** A Producer of node-rdkafka only queues a message. A HighLevelProducer calls back. */
+function reportsSend({ method, call }: PublishStep): boolean {
+  return method !== 'produce' || /=>|function|callback|cb$/i.test(call.arguments.at(-1)?.getText() ?? '');
+}
+
+function offerClients(
+  state: State,
+  route: RouteToRecover['route'],
+  publishes: readonly PublishStep[],
+  offered: Offer[],
+): RouteWay | null {
+  const { code, steps, verdict, edits } = state;
+  const offers = publishes.flatMap((step) => {
+    const recipe = findRecipe(code, steps, step);
+    const home = recipe && findHome(recipe);
+    return recipe === null || home === null || !edits.canImportInto(recipe.fn) ? [] : [{ step, recipe, home }];
+  });
+  const way = offers[0] === undefined ? null : throughClient(route, offers[0].step.bus);
+  if (way === null || offers.length < publishes.length) return null;
+  for (const { recipe, home } of offers) {
+    offered.push({ edits, name: clientName(route), recipe, home });
+    if (mayBeMadeLate(code, home))
+      verdict.notes.add(
+        note(
+          'unrecovered',
+          `Recovery gets its client from a ${home.name?.text ?? ''}, which the code makes only when it needs one. After a restart, events wait until then, unless you make one at start-up.`,
+        ),
+      );
+  }
+  return way;
+}
+
+function fallBack(state: State, route: RouteToRecover['route'], step: PublishStep, file: string): RouteWay | null {
+  const { code, verdict } = state;
+  const unreached = `Recovery cannot get at ${describe(step.client)}`;
+  const publisher = throughPublisher(code, route);
+  if (publisher !== null) {
+    const needs = publisher.variables.length === 0 ? "the SDK's usual settings" : publisher.variables.join(' and ');
+    verdict.notes.addAbout(`'${file}'`, (files) =>
+      note(
+        'deploy',
+        `${unreached}, so it opens a connection of its own, which needs ${needs} in the service's environment. Add other settings of your client in ${files}.`,
+      ),
+    );
+    return publisher;
+  }
+  const way = throughClient(route, step.bus);
+  if (way === null)
+    verdict.notes.addAbout(`'${route.type}'`, (types) =>
+      note('unrecovered', `${unreached}, so only a relay can protect ${types}.`),
+    );
+  else
+    verdict.notes.addAbout(`'${route.type}'`, (types) =>
+      note(
+        'unrecovered',
+        `${unreached}. Where the service makes that client, add: recoverWith('${clientName(route)}', (send) => send(client)). Until then, events of ${types} that were not sent wait in the outbox.`,
+      ),
+    );
+  return way;
+}

@@ -1,0 +1,83 @@
+/** Chooses how recovery reaches the broker of a route. */
+import { readTemplate } from '../../../../scaffold/common/files.js';
+import { findBrokerVariables, withBrokerVariables } from '../../../../scaffold/node/broker-variables.js';
+import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../../scaffold/node/publishers.js';
+import type { RouteWay } from '../../../../scaffold/node/recovery.js';
+import { wordsOf, type NewRoute } from '../../../../scaffold/node/route-file.js';
+import type { BusRewriter } from '../stacks/seams.js';
+import type { Code } from '../trace/code.js';
+
+type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'>;
+
+/** By transport: the file in `recovery/resend`, and its export. */
+const RESENDERS: Readonly<Record<string, readonly [file: string, name: string]>> = {
+  amqp: ['amqp', 'amqpResender'],
+  bull: ['jobs', 'jobResender'],
+  bullmq: ['jobs', 'jobResender'],
+  call: ['call', 'callResender'],
+  eventbridge: ['aws', 'eventBridgeResender'],
+  kafka: ['kafka', 'kafkaResender'],
+  nats: ['nats', 'natsResender'],
+  nest: ['nest', 'nestResender'],
+  pubsub: ['pubsub', 'pubSubResender'],
+  'redis-pubsub': ['redis', 'redisResender'],
+  'redis-stream': ['redis', 'redisResender'],
+  'service-bus': ['service-bus', 'serviceBusResender'],
+  sns: ['aws', 'snsResender'],
+  sqs: ['aws', 'sqsResender'],
+};
+
+const AWS_COMMANDS: Readonly<Record<string, string>> = {
+  eventbridge: 'PutEventsCommand',
+  sns: 'PublishCommand',
+  sqs: 'SendMessageCommand',
+};
+
+/** Routes that may take the same client share its name: `bullmq`, `amqp:reports`, `nest:orders-bus`. */
+export function clientName({ transport, connection, client, findClient, heldClient }: Address): string {
+  const own = (connection ?? client?.text ?? findClient?.text ?? heldClient ?? '').replace(
+    /^[^]*it has to return |\bfind\(/g,
+    '',
+  );
+  return [transport, wordsOf(own).slice(0, 8).join('-')].filter((part) => part !== '').join(':');
+}
+
+/** Returns null for node-rdkafka, whose serializers would encode a stored message a second time. */
+export function throughClient(route: Address, bus: BusRewriter): RouteWay | null {
+  const [file, name] = RESENDERS[route.transport] ?? [];
+  if (file === undefined || name === undefined || bus.file === 'node-rdkafka') return null;
+  const command = bus.file === 'aws' ? AWS_COMMANDS[route.transport] : '';
+  const sdk = command ? [{ name: command, from: `@aws-sdk/client-${route.transport}`, isPackage: true }] : [];
+  return {
+    fields: [`client: '${clientName(route)}'`, `resender: ${file === 'aws' ? `${name}(${command ?? ''})` : name}`],
+    imports: [...sdk, { name, from: `recovery/resend/${file}` }],
+  };
+}
+
+/** Returns the relay's publisher for a route and the variables that it reads, or null if the service lacks what that needs. */
+export function throughPublisher(
+  { context: { workspace, service }, project }: Code,
+  { transport, connection }: Address,
+): (RouteWay & { readonly variables: readonly string[] }) | null {
+  const isInstalled = (name: string): boolean => project.dependency(service.root, name) !== null;
+  const chosen = relayTransports.find(
+    (each) => serves(each, transport) && publishers[each].packages.every(isInstalled),
+  );
+  if (chosen === undefined || chosen === 'nest' || chosen === 'call') return null;
+  const { className, file } = publishers[chosen];
+  const usual = entryOf(readTemplate('outbox/relay/publishers.ts'), className).trim();
+  const prefix = connection === undefined ? '' : `${wordsOf(connection).join('_').toUpperCase()}_`;
+  const entry =
+    prefix === ''
+      ? withBrokerVariables(usual, findBrokerVariables(workspace, service, ''))
+      : usual.replace(/(?<=\bsetting\(')/g, prefix);
+  const variables = settingsIn(entry);
+  return {
+    fields: [`publisher: () => ${entry}`],
+    imports: [
+      { name: className, from: `relay/${file.replace(/\.ts$/, '')}` },
+      ...(variables.length === 0 ? [] : [{ name: 'setting', from: 'relay/setting' }]),
+    ],
+    variables,
+  };
+}

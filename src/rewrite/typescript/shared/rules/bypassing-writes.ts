@@ -1,0 +1,36 @@
+/**
+ * Checks writes that bypass the transaction around them, as in `db.transaction(() => db.insert(…))`. They commit on their own today,
+ * but after the rewrite they would share its connection. `isJoined`: the pool sends every query to the outbox's transaction.
+ */
+import { isWithin } from '../../../../core/place.js';
+import { bypassQuestion } from '../../../engine/questions/databases.js';
+import { normalizeTableName, rowChangeOf } from '../trace/row-changes.js';
+import { describe, isQuery, rangeOf, type QueryStep } from '../trace/trace.js';
+import { handlerQuestionId, type PlanState } from './plan-state.js';
+
+/** Asks whether the write may join the transaction, or refuses. `isInTransaction` tests whether a query runs in that transaction. */
+export function checkBypass(state: PlanState, write: QueryStep, isInTransaction: (step: QueryStep) => boolean): void {
+  const { code, steps, verdict, kind } = state;
+  const writtenTable = lockedTableOf(state, write);
+  const earlier = steps.slice(0, steps.indexOf(write)).filter(isQuery).filter(isInTransaction);
+  // The runtime library makes such a write wait for a transaction that has locked rows of its table. '' is an unknown table.
+  const locked = earlier.flatMap((step) => lockedTableOf(state, step) ?? []);
+  const wouldBlock =
+    writtenTable !== null && locked.some((table) => table === writtenTable || table === '' || writtenTable === '');
+  if (code.isJoined && kind === 'handler' && !wouldBlock)
+    verdict.decide({ id: `${handlerQuestionId(state, 'throw')}:bypass`, ...bypassQuestion(describe(write.node)) });
+  else
+    verdict.refuse('mixed-transactions', {
+      cause: `${describe(write.node)} bypasses the transaction around it and survives its rollback today.`,
+      advice: 'Pass it that transaction, or move it out.',
+    });
+}
+
+/** Returns the table whose existing rows a query locks: null if it locks none, an empty string if the table is unknown. */
+function lockedTableOf({ code, findings }: PlanState, step: QueryStep): string | null {
+  if (step.action !== 'read' && step.action !== 'write') return null;
+  const change = rowChangeOf(code, step);
+  if (change === null ? step.action === 'read' : change.kind === 'insert') return null;
+  const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));
+  return normalizeTableName(write?.target ?? '') || (change?.table ?? '');
+}

@@ -1,0 +1,115 @@
+/** Finds the calls that clear or fill a cache in memory. */
+import { ts } from '../../../../core/typescript.js';
+import { isAssignment, type FunctionNode, enclosingFunction, findIn } from '../../../../editing/ast.js';
+import { outlineOf, assignmentsOf } from '../../../../editing/outline.js';
+import { findVariable } from '../../../../editing/scope.js';
+import type { Code } from '../trace/code.js';
+import { clearedObjectOf, findFillers, looksLikeCache, filledObjectOf } from '../trace/memory-caches.js';
+import { calleeFunctions } from '../trace/origins.js';
+import { findChain } from '../trace/queries.js';
+import { isInSources } from '../trace/sources.js';
+import { isWrite, levelsOf } from '../trace/trace.js';
+import type { PlanState } from './plan-state.js';
+import type { Change } from './state-sites.js';
+
+const actionsBelow = outlineOf(
+  (node) => ts.isCallExpression(node) || ts.isDeleteExpression(node) || isAssignment(node),
+);
+
+/** Returns the nodes that evict from an in-memory cache after a write, or store a written row in one. */
+export function findCacheChanges(state: PlanState): readonly Change[] {
+  const changes = [...findChangesAfterWrite(state)]
+    .filter(([node]) => changesCache(state.code, node))
+    .map(([node, calls]) => ({ node, calls }));
+  return [...changes, ...findMemoizedWrites(state).map((node) => ({ node, calls: [] }))];
+}
+
+/** Returns the changes to in-memory caches that a function makes, also through its callees. */
+export function findCacheChangesIn(code: Code, fn: FunctionNode): readonly ts.Node[] {
+  const { found, search } = createSearch(code, []);
+  search(fn, 0, []);
+  return [...found.keys()].filter((node) => changesCache(code, node));
+}
+
+/** A function that fills a cache with what it has just read counts as that read. */
+function changesCache(code: Code, node: ts.Node): boolean {
+  const cleared = clearedObjectOf(node);
+  // Another file may be the one that reads it.
+  if (cleared !== null)
+    return (
+      findFillers(code, node).length > 0 ||
+      looksLikeCache(node) ||
+      isInSources(code, `${cleared.replace(/.*\./, '')}.get(`)
+    );
+  return looksLikeCache(node) && !findFillers(code, node).some((fn) => fn === enclosingFunction(node));
+}
+
+/** Returns nodes such as `cache.delete(id)` that change shared state after the first write, each with the calls that lead to it. */
+export function findChangesAfterWrite({ code, steps }: PlanState): ReadonlyMap<ts.Node, readonly ts.Node[]> {
+  const write = steps.find(isWrite);
+  const { found, search } = createSearch(
+    code,
+    steps.filter(({ kind }) => kind === 'external').map(({ node }) => node),
+  );
+  const levels = write === undefined ? [] : levelsOf(write);
+  // Skip code inside an existing transaction: it already runs before the commit.
+  for (const { frame, node } of levels.slice(levels.findLastIndex(({ frame }) => frame.kind === 'transaction') + 1))
+    for (const root of frame.statements ?? [frame.fn]) search(root, node.end, []);
+  return found;
+}
+
+interface Search {
+  /** The changes so far, each with the calls that lead to it. */
+  readonly found: ReadonlyMap<ts.Node, readonly ts.Node[]>;
+  /** Searches the part of `root` that begins at the position `from`. */
+  readonly search: (root: ts.Node, from: number, calls: readonly ts.Node[]) => void;
+}
+
+function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
+  const seen = new Set<ts.Node>(skipped);
+  const found = new Map<ts.Node, readonly ts.Node[]>();
+  const isChange = (node: ts.Node): boolean =>
+    (clearedObjectOf(node) ?? filledObjectOf(node)) !== null &&
+    !(ts.isCallExpression(node) && findChain(code, node) !== null);
+  const search: Search['search'] = (root, from, calls) => {
+    for (const node of actionsBelow(root)) {
+      if (node.pos >= from && !seen.has(node)) {
+        if (code.generatedName(node) === 'afterCommit') continue;
+        const functions = calleeFunctions(code, node);
+        if (functions.length === 0 && isChange(node)) found.set(node, calls);
+        for (const fn of functions.filter((each) => !seen.has(each) && seen.add(each).has(each)))
+          search(fn, 0, [...calls, node]);
+      }
+      search(node, from, calls);
+    }
+  };
+  return { found, search };
+}
+
+/** Returns assignments that may memoize a write's result in a field or module variable, such as `this.id ??= await insert()`. */
+export function findMemoizedWrites(state: PlanState): readonly ts.Node[] {
+  const remembers = (node: ts.BinaryExpression, write: ts.Node): boolean => {
+    if (node.end < write.end) return false;
+    const target = node.left.getText();
+    const name = /^[\w$]*/.exec(target)?.[0] ?? '';
+    const variable = findVariable(node, name);
+    const isShared = name === 'this' || (variable !== null && enclosingFunction(variable) === null);
+    const tests = (each: ts.Node): boolean =>
+      ts.isIfStatement(each) &&
+      each.pos <= write.pos &&
+      each.expression.getText().replace(/^!| [!=]==? (?:null|undefined)$/, '') === target;
+    return (
+      isShared &&
+      (/^(?:\?\?|\|\|)=$/.test(node.operatorToken.getText()) ||
+        findIn(enclosingFunction(node) ?? node, tests) !== undefined)
+    );
+  };
+  return state.steps
+    .filter(isWrite)
+    .flatMap(levelsOf)
+    .flatMap(({ frame, node }) =>
+      (frame.statements ?? [frame.fn]).flatMap(
+        (root) => assignmentsOf(root).find((each) => remembers(each, node)) ?? [],
+      ),
+    );
+}

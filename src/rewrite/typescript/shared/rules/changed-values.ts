@@ -1,0 +1,98 @@
+/** Finds the variables and fields that a call reads, and that other code changes before the call runs in its new place. */
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isInside, isFunctionNode, callsIn, enclosingFunction, isAssignment } from '../../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import type { Code } from '../trace/code.js';
+import { methodOf } from '../trace/external-calls.js';
+import { losesNarrowing } from '../trace/narrowing.js';
+import { calleeFunctions } from '../trace/origins.js';
+import { ancestorsOf, type Level, levelsOf } from '../trace/trace.js';
+import { localsIn } from './deferral.js';
+import type { PlanState } from './plan-state.js';
+
+/** Returns the first matching node that can run after a level's node in its frame, including in the next loop iteration. */
+export function findLater(level: Level, test: (node: ts.Node) => boolean): ts.Node | undefined {
+  const { frame, node } = level;
+  const loop = ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
+  const isLater = (each: ts.Node): boolean => each.pos >= node.end || (isInside(each, loop) && each.end <= node.pos);
+  return (frame.statements ?? [frame.fn]).flatMap(
+    (root) => findIn(root, (each) => isLater(each) && test(each)) ?? [],
+  )[0];
+}
+
+const CHANGES_RECEIVER = /^(?:set\w*|update|reload|(?:in|de)crement|push|pop|shift|splice|sort|add|delete|clear)$/;
+
+/** Returns the object that a node mutates, such as `list` in `list.push(x)`, or null. */
+export function changedBy(node: ts.Node): ts.Node | null {
+  if (!ts.isCallExpression(node)) return assignedBy(node);
+  if (/^(?:assign|merge|remove|refresh)$/.test(methodOf(node))) return node.arguments[0] ?? null;
+  return CHANGES_RECEIVER.test(methodOf(node)) && ts.isPropertyAccessExpression(node.expression)
+    ? node.expression.expression
+    : null;
+}
+
+/** Returns the argument that a called project function mutates, or null. */
+function changedByHelper(code: Code, node: ts.Node): ts.Node | null {
+  if (!ts.isCallExpression(node)) return null;
+  const changes = (fn: ts.Node, at: number): boolean => {
+    const name = isFunctionNode(fn) ? fn.parameters[at]?.name.getText() : undefined;
+    return name !== undefined && findIn(fn, (each) => changesObject(each, name)) !== undefined;
+  };
+  return node.arguments.find((_, at) => calleeFunctions(code, node).some((fn) => changes(fn, at))) ?? null;
+}
+
+function changesObject(node: ts.Node, name: string): boolean {
+  return /^[\w$]*/.exec(changedBy(node)?.getText() ?? '')?.[0] === name;
+}
+
+/** True if an argument is a module variable that some function mutates. Another request may do so before the commit. */
+function readsModuleState(root: ts.Node): boolean {
+  const isChanged = (name: ts.Identifier): boolean => {
+    const variable = findVariable(name, name.text);
+    const changes = (each: ts.Node): boolean =>
+      !ts.isCallExpression(each) && enclosingFunction(each) !== null && changesObject(each, name.text);
+    return (
+      variable !== null && enclosingFunction(variable) === null && findIn(root.getSourceFile(), changes) !== undefined
+    );
+  };
+  return callsIn(root).some((call) => call.arguments.flatMap(identifiersIn).some(isChanged));
+}
+
+/** True if deferring code until after the commit would change the values, narrowed types or async context that it sees. */
+export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level): boolean {
+  return (
+    losesNarrowing(code, place.node) ||
+    readsModuleState(place.node) ||
+    levelsOf(place).some((level) => {
+      const { frame, node } = level;
+      if (
+        // A library's `storage.run(store, callback)` sets an async context that deferred code would lose.
+        frame.site !== null &&
+        ts.isCallExpression(frame.site) &&
+        /^run(?:With)?$/.test(methodOf(frame.site)) &&
+        calleeFunctions(code, frame.site).length === 0
+      )
+        return true;
+      const outerLocals = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
+      const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
+      const changes = (each: ts.Node): boolean => {
+        const target = (changedBy(each) ?? changedByHelper(code, each))?.getText() ?? '';
+        if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
+        // A variable declared in the loop is fresh in each iteration.
+        return outerLocals.some(
+          ({ name, declaration }) =>
+            name.text === /^[\w$]*/.exec(target)?.[0] && (each.pos >= node.end || !isInside(declaration, loop)),
+        );
+      };
+      return findLater(level, changes) !== undefined;
+    })
+  );
+}
+
+/** Returns the target of an assignment, `++`, `--` or `delete`, or null for any other node. */
+export function assignedBy(node: ts.Node): ts.Expression | null {
+  if (ts.isBinaryExpression(node)) return isAssignment(node) ? node.left : null;
+  if (ts.isDeleteExpression(node)) return node.expression;
+  const isUnary = ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node);
+  return isUnary && /^(?:\+\+|--)|(?:\+\+|--)$/.test(node.getText()) ? node.operand : null;
+}

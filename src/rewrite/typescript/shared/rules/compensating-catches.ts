@@ -1,0 +1,63 @@
+/** Rules for a `catch` that reacts to a failed send, when that send moves behind the commit. */
+import { oncePerObject } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { compensationQuestion } from '../../../engine/questions/errors.js';
+import {
+  ancestorsOf,
+  isInFailurePath,
+  isPublish,
+  isWrite,
+  levelsOf,
+  type TraceFrame,
+  type TraceStep,
+  isInFrame,
+  isUnder,
+  type Level,
+  type PublishStep,
+  describe,
+} from '../trace/trace.js';
+import { canCommitSoFar, handlerQuestionId, type PlanState } from './plan-state.js';
+
+/** Returns the call-stack positions (levels) inside a `catch` that lead to a write or publish, each with the first such step. */
+const findStepsInCatches = oncePerObject((steps: readonly TraceStep[]) => {
+  const seen = new Set<TraceFrame>();
+  return steps
+    .filter((step) => (isWrite(step) || isPublish(step)) && isInFailurePath(step))
+    .flatMap((step) => {
+      const levels = levelsOf(step);
+      // The levels above a shared frame were already listed for an earlier step.
+      const shared = levels.findIndex(({ frame }) => seen.has(frame));
+      for (const { frame } of levels) seen.add(frame);
+      return (shared < 0 ? levels : levels.slice(0, shared + 1))
+        .filter((level) => level.frame.kind === 'catch' || ancestorsOf(level).some(ts.isCatchClause))
+        .map((level) => ({ step, level }));
+    });
+});
+
+/** True if `level`, a node in a call frame, is in a `catch` block or `.catch(…)` callback that receives the publish's error. */
+export function isInCatchOf(publish: PublishStep, level: Level): boolean {
+  return (
+    (level.frame.kind === 'catch' &&
+      level.frame.parent !== null &&
+      level.frame.site !== null &&
+      !isInFrame(publish, level.frame) &&
+      isUnder(publish, { frame: level.frame.parent, node: level.frame.site })) ||
+    ancestorsOf(level).some(
+      (node) => ts.isCatchClause(node) && isUnder(publish, { frame: level.frame, node: node.parent.tryBlock }),
+    )
+  );
+}
+
+/** Asks about a `catch` that writes or publishes after a failed send. It may be a compensation, whether or not it rethrows. */
+export function askAboutCompensation(state: PlanState, publish: PublishStep): void {
+  const response = findStepsInCatches(state.steps).find(({ level }) => isInCatchOf(publish, level))?.step;
+  if (response === undefined || !canCommitSoFar(state)) return;
+  state.verdict.decide({
+    id: handlerQuestionId(state, 'send'),
+    ...compensationQuestion({
+      response: describe(response.node),
+      publish: describe(publish.call),
+      isSubscriber: state.kind === 'subscriber',
+    }),
+  });
+}

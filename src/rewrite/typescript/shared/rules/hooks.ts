@@ -1,0 +1,147 @@
+/** Finds the hooks of an ORM, such as `afterCreate`, that the queries of a span trigger. */
+import { oncePerPair } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorNames, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { Verdict } from '../../../engine/verdict.js';
+import type { OrmRewriter } from '../stacks/seams.js';
+import { oncePerView, type Code } from '../trace/code.js';
+import { methodOf } from '../trace/external-calls.js';
+import { endsOf } from '../trace/origins.js';
+import { findInSources, oncePerService, sourcesWith, type Source } from '../trace/sources.js';
+import type { TraceStep } from '../trace/trace.js';
+import { Tracer } from '../trace/tracer.js';
+import { useOf } from '../trace/uses.js';
+import type { PlanState } from './plan-state.js';
+
+/** Signs of hooks that name no model: a subscriber, a middleware of Prisma, a plugin of Mongoose, a global hook of Sequelize. */
+const FOR_ANY_MODEL =
+  /Subscriber|\$use|\$allOperations|[(=]\s*schema\s*(?:[:,)]|=>)|\bsequelize\.(?:addHook|after|before)/;
+
+/** Returns the entity hooks that the writes of a span may run. */
+export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
+  if (hooks === undefined) return [];
+  const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));
+  const mayConcern = ({ text }: Source): boolean =>
+    kind === 'subscriber' || FOR_ANY_MODEL.test(text) || targets.some((target) => text.toLowerCase().includes(target));
+  return listHooks(code, hooks, mayConcern);
+}
+
+/** Returns the functions that are registered under these names, in the files that pass a test. */
+export function listHooks(
+  code: Code,
+  hooks: RegExp,
+  mayConcern: (source: Source) => boolean = () => true,
+): readonly FunctionNode[] {
+  return sourcesWithHooks(code, hooks)
+    .filter(mayConcern)
+    .flatMap(({ file }) => {
+      const source = code.project.source(file);
+      return source === null ? [] : hooksIn(source, hooks);
+    })
+    .flatMap((node) => resolveHook(code, node));
+}
+
+/** The names under which a function is registered elsewhere, as in `Order.afterCreate(forget)`. */
+const referenceNames = new WeakMap<FunctionNode, readonly string[]>();
+
+function resolveHook(code: Code, node: FunctionNode | ts.Expression): readonly FunctionNode[] {
+  if (isFunctionNode(node)) return [node];
+  const functions = endsOf(code, node).filter(isFunctionNode);
+  for (const fn of functions) referenceNames.set(fn, [...new Set([...hookNames(fn), ...namesAt(node)])]);
+  return functions;
+}
+
+function isPassedReference(node: ts.Node): node is ts.Expression {
+  if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
+  const { parent } = node;
+  return ts.isCallExpression(parent)
+    ? parent.arguments.includes(node)
+    : ts.isPropertyAssignment(parent) && parent.initializer === node;
+}
+
+const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly (FunctionNode | ts.Expression)[] => {
+  const found: (FunctionNode | ts.Expression)[] = [];
+  walk(source, (node) => {
+    if (!isFunctionNode(node) && !isPassedReference(node)) return;
+    if (namesAt(node).some((name) => names.test(name))) found.push(node);
+  });
+  return found;
+});
+
+export function isCommitHook(node: ts.Node): boolean {
+  return ts.isCallExpression(node) && methodOf(node) === 'afterCommit';
+}
+
+/** Finds the service's after-commit hooks, such as `runOnTransactionCommit`. Omits Sequelize's `afterCommit`, which our runtime defers. */
+export const findCommitHooks = oncePerService((code, _: null) => {
+  const names = /\b(?:afterTransactionCommit|runOnTransaction(?:Commit|Complete)|executionPromise)\b/;
+  return findInSources(code, names, ts.isIdentifier).filter((name) => names.test(name.text) && registersHook(name));
+});
+
+/** False for a name that is only imported, declared in a type, or tested for. */
+function registersHook(name: ts.Identifier): boolean {
+  const { parent } = name;
+  if (ts.isImportSpecifier(parent) || ts.isBindingElement(parent)) return false;
+  if (ts.findAncestor(name, (node) => ts.isTypeElement(node) || ts.isTypeNode(node)) !== undefined) return false;
+  if (name.text !== 'executionPromise') return true;
+  const { kind, node, isStarted } = useOf(ts.isPropertyAccessExpression(parent) ? parent : name);
+  return isStarted || kind !== 'value' || !isTested(node);
+}
+
+function isTested({ parent }: ts.Node): boolean {
+  if (ts.isCallExpression(parent)) return parent.expression.getText() === 'Boolean';
+  if (ts.isBinaryExpression(parent)) return !isAssignment(parent);
+  return [ts.isPrefixUnaryExpression, ts.isTypeOfExpression, ts.isIfStatement, ts.isConditionalExpression].some(
+    (test) => test(parent),
+  );
+}
+
+/** Traces a function on its own, and returns its queries, publishes and external calls. The tracer's refusals are discarded. */
+export const stepsOf = oncePerView((code: Code, fn: FunctionNode): readonly TraceStep[] => {
+  const statements = fn.body === undefined ? [] : [fn.body];
+  return new Tracer(code, [], new Verdict({})).trace({ parent: null, site: null, kind: 'root', fn, statements });
+});
+
+/** What stands between a method and the event that it registers for: a string, a list, a regular expression or a constant. */
+const BEFORE_EVENT = String.raw`(?:<[^(]*>)?\([\s[]*(?:['"\x60]|\/[\^(?:]*)?`;
+
+/** Returns the events that a call's argument may name. Only on a schema is any other value taken for one. */
+function listEvents(call: ts.CallExpression, argument: ts.Expression): readonly string[] {
+  if (ts.isStringLiteralLike(argument)) return [argument.text];
+  if (ts.isArrayLiteralExpression(argument)) return argument.elements.flatMap((each) => listEvents(call, each));
+  return /schema\W*\.\w+$/i.test(call.expression.getText()) && !isFunctionNode(argument) ? ['any'] : [];
+}
+
+/** Returns the files with a word that `names` matches. `pre:save` stands for `.pre('save'`. */
+const sourcesWithHooks = oncePerService((code, names: RegExp): readonly Source[] => {
+  // Few files have the pattern anywhere, and only those are split into words.
+  const anywhere = new RegExp(names.source.replace(/^\^|\$$/g, '').replace(/(?<!\?):/g, BEFORE_EVENT), names.flags);
+  return sourcesWith(code, anywhere).filter(({ text }) =>
+    [
+      ...new Set(text.match(/[\w$]+/g)),
+      ...[...text.matchAll(new RegExp(String.raw`\.(\w+)${BEFORE_EVENT}(\w+)`, 'g'))].map(([, ...parts]) =>
+        parts.join(':'),
+      ),
+    ].some((word) => names.test(word)),
+  );
+});
+
+/** Returns the names that may register a function as a hook: its own, its decorators', and `pre`, `save`, `pre:save` for `.pre('save', fn)`. */
+export function hookNames(fn: FunctionNode): readonly string[] {
+  return referenceNames.get(fn) ?? namesAt(fn);
+}
+
+function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
+  const { parent } = fn;
+  const registered = ts.isCallExpression(parent)
+    ? [
+        methodOf(parent),
+        ...parent.arguments
+          .flatMap((each) => listEvents(parent, each))
+          .flatMap((event) => [event, `${methodOf(parent)}:${event}`]),
+      ]
+    : [];
+  const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
+  if (ts.isExpression(named) && !isFunctionNode(named)) return registered;
+  return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
+}

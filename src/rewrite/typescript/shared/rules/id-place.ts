@@ -1,0 +1,58 @@
+/** Where the id of a message travels: in its body, or beside it in a header, an attribute or a job's options. */
+import type { Finding, Publish } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, findCall } from '../../../../editing/ast.js';
+import { isTestFile, type Project } from '../../../../editing/project.js';
+
+/** Buses that have headers, attributes or job options in every message. */
+const WITH_HEADERS =
+  /^(?:kafkajs|node-rdkafka|amqplib|amqp-connection-manager|golevelup-rabbitmq|bullmq|aws-s[qn]s|nats|azure-service-bus|google-pubsub)$/;
+
+/** True if a quiet scope (the default rewrite) may put the id into this message's body, because the call offers no headers. */
+export function hasIdInBody(project: Project, { bus, span }: Pick<Publish, 'bus' | 'span'>): boolean {
+  const text = project.source(span.file)?.text.slice(span.start, span.end) ?? '';
+  if (bus === 'redis') return !/\.xadd\(/i.test(text);
+  if (bus === 'nest-clientproxy') return !hasNestHeaders(project);
+  return !WITH_HEADERS.test(bus) || text.includes('MessageStructure');
+}
+
+/** True if all Nest transports in the project support headers, and none sets a custom `serializer`. */
+export function hasNestHeaders(project: Project): boolean {
+  const texts = project
+    .filesMentioning('Transport.')
+    .filter((file) => !isTestFile(file))
+    .map((file) => project.source(file)?.text ?? '');
+  const transports = texts.flatMap(
+    (text) => text.match(/(?<=\bTransport\.)(?:RMQ|KAFKA|NATS|MQTT|REDIS|TCP)\b/g) ?? [],
+  );
+  return (
+    transports.length > 0 &&
+    transports.every((name) => /^(?:RMQ|KAFKA|NATS)$/.test(name)) &&
+    !texts.some((text) => /\bserializer\b/.test(text))
+  );
+}
+
+/** True if a rewritten handler's message may carry its id only outside the body, such as in a header. */
+export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boolean {
+  const { publish, stage } = finding;
+  if (stage === 'legacy' || !isInQuietScope(project, finding)) return false;
+  return publish.bus === 'nest-clientproxy' || !hasIdInBody(project, publish);
+}
+
+/** True if the innermost scope around the publish has `quiet: true`. */
+function isInQuietScope(project: Project, { publish }: Finding): boolean {
+  const options = [...publish.path, publish].flatMap(({ span }) => {
+    const source = project.source(span.file);
+    const call = source === null ? null : findCall(source, span);
+    const scope = call === null ? undefined : ts.findAncestor(call, (node) => scopeOptionsOf(node) !== undefined);
+    return scope === undefined ? [] : (scopeOptionsOf(scope) ?? []);
+  });
+  return /\bquiet\s*:\s*true\b/.test(options.at(-1)?.getText() ?? '');
+}
+
+/** Returns the options of a `withOutbox(options, …)` call, or of a method's `@WithOutbox(options)` decorator. */
+function scopeOptionsOf(node: ts.Node): ts.Expression | undefined {
+  const calls = ts.isMethodDeclaration(node) ? decoratorsOf(node).map(({ expression }) => expression) : [node];
+  return calls.filter(ts.isCallExpression).find(({ expression }) => /\b[wW]ithOutbox$/.test(expression.getText()))
+    ?.arguments[0];
+}

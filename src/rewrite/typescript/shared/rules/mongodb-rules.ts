@@ -1,0 +1,156 @@
+/** Rules for moving a handler's writes into a MongoDB transaction: replica sets, unsupported collections and write conflicts. */
+import { isWithin } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { composesReplicaSet } from '../../../../workspace/compose.js';
+import { collectionQuestion, replicaSetQuestion } from '../../../engine/questions/databases.js';
+import { questionId } from '../../../engine/verdict.js';
+import type { Code } from '../trace/code.js';
+import { injectionsOf } from '../trace/constants.js';
+import { methodOf } from '../trace/external-calls.js';
+import { endsOf, keyOf, originOf, propertiesOf } from '../trace/origins.js';
+import { findInSources, isInSources, oncePerService, sourcesWith } from '../trace/sources.js';
+import { describe, isWrite, rangeOf, type QueryStep } from '../trace/trace.js';
+import { rootOf } from './client-rules.js';
+import { handlerQuestionId, type PlanState } from './plan-state.js';
+
+const REPLICA_SET_NOTE = 'The writes run in a MongoDB transaction, which needs a replica set.';
+
+export function checkReplicaSet({ code, verdict }: PlanState): void {
+  const { name } = code.context.service;
+  if (hasReplicaSet(code, null)) verdict.notes.add(REPLICA_SET_NOTE);
+  else
+    verdict.require(
+      {
+        id: questionId('replica-set', name),
+        ...replicaSetQuestion(name, REPLICA_SET_NOTE),
+      },
+      `the MongoDB of '${name}' has to be a replica set or a sharded cluster, in every environment. On a standalone server, every call fails. 'outboxify check --db' tests it.`,
+    );
+}
+
+export function checkCollections(state: PlanState): void {
+  for (const write of state.steps.filter(isWrite)) checkCollection(state, write);
+}
+
+/** True if the service evidently has a replica set: it opens transactions, or its source or Compose file names one. */
+const hasReplicaSet = oncePerService((code: Code, _: null): boolean => {
+  // Tests on mongodb-memory-server get a standalone server by default, whatever Compose starts.
+  const { workspace, service } = code.context;
+  if (composesReplicaSet(workspace) && code.project.dependency(service.root, 'mongodb-memory-server') === null)
+    return true;
+  return sourcesWith(code, /Transaction\(|replicaSet=/).some(({ text }) =>
+    /^(?!\s*(?:\/\/|\/?\*)).*(?:[sS]ession\.(?:start|with)Transaction\(|[?&]replicaSet=\w)/m.test(text),
+  );
+});
+
+/** Refuses a write to a capped or time series collection, which MongoDB forbids in a transaction. Asks if a name is unknown. */
+function checkCollection(state: PlanState, write: QueryStep): void {
+  const { code, findings, verdict } = state;
+  const special = findSpecialCollections(code, null);
+  const [first] = special;
+  if (first === undefined) return;
+  const targets = findings.flatMap(({ writes }) => writes.filter(({ span }) => isWithin(span, rangeOf(write.node))));
+  const modelNames = modelsOf(code, write.node, rootOf(code, write));
+  const names = (modelNames.length > 0 ? modelNames : targets.flatMap(({ target }) => target ?? [])).map(normalize);
+  const found = special.find((each) => each.names.some((name) => names.includes(normalize(name))));
+  if (found !== undefined)
+    verdict.refuse('query-unsupported', {
+      cause: `${describe(write.node)} writes to a collection with ${describe(found.option)}, which MongoDB does not allow in a transaction.`,
+      advice: 'Move that write out of the function.',
+    });
+  else if (names.length === 0 || special.some((each) => each.names.length === 0))
+    verdict.decide({
+      id: handlerQuestionId(state, 'collection', write.node),
+      ...collectionQuestion(describe(first.option), describe(write.node)),
+    });
+}
+
+/** Reduces a model or collection name to a common stem, since a collection is its model's lower-case plural. */
+function normalize(name: string): string {
+  return name.toLowerCase().replace(/(?:ies|es|s|y|e)$/, '');
+}
+
+/** Returns the names of the models or collections that a query may start from. */
+function modelsOf(code: Code, query: ts.Node, root: ts.Node, depth = 0): readonly string[] {
+  const inChain = /\.collection(?:<[^()]*>)?\(\s*['"]([^'"]+)/.exec(query.getText())?.[1];
+  if (inChain !== undefined) return [inChain];
+  const injection = ts.isExpression(root)
+    ? injectionsOf(root).find(({ expression }) => expression.getText() === 'InjectModel')
+    : undefined;
+  if (injection !== undefined) return namesIn(code, injection.arguments[0]);
+  return (depth > 6 ? [] : endsOf(code, root)).flatMap((end): readonly string[] => {
+    if (ts.isCallExpression(end) && /^(?:model|collection)$/.test(methodOf(end)))
+      return namesIn(code, end.arguments[0]);
+    if (ts.isBinaryExpression(end)) return modelsOf(code, end.right, end.right, depth + 1);
+    const isLink = ts.isCallOrNewExpression(end) || ts.isPropertyAccessExpression(end);
+    return isLink ? modelsOf(code, end.expression, end.expression, depth + 1) : [];
+  });
+}
+
+/** Returns the model names that an argument may be: a literal `'Reading'`, a constant, or `Reading.name`. */
+function namesIn(code: Code, node: ts.Node | undefined): readonly string[] {
+  return (node === undefined ? [] : endsOf(code, node)).flatMap((end) =>
+    ts.isStringLiteralLike(end) ? end.text : (/^(\w+)\.name$/.exec(end.getText())?.[1] ?? []),
+  );
+}
+
+/** A capped or time series collection. `option` is the setting that makes it one. */
+interface SpecialCollection {
+  readonly option: ts.Node;
+  /** The names of the collection and its models. Empty if unknown. */
+  readonly names: readonly string[];
+}
+
+const SPECIAL = /\b(?:timeseries|capped)\b/;
+
+/** Finds `capped` or `timeseries` in `new Schema(…, options)`, `@Schema(options)`, `schema.set(…)` and `createCollection(…)`. */
+const findSpecialCollections = oncePerService((code, _: null): readonly SpecialCollection[] => {
+  const isOn = (node: ts.Node): boolean => node.kind !== ts.SyntaxKind.FalseKeyword;
+  const optionsIn = (given: ts.Node | undefined): readonly ts.Node[] =>
+    given === undefined ? [] : ['timeseries', 'capped'].flatMap((name) => propertiesOf(code, given, name)).filter(isOn);
+  if (!isInSources(code, SPECIAL)) return [];
+  return findInSources(code, /Schema\b|createCollection/, ts.isCallOrNewExpression).flatMap(
+    (call): readonly SpecialCollection[] => {
+      const [first, second] = call.arguments ?? [];
+      const callee = call.expression.getText();
+      if (
+        ts.isPropertyAccessExpression(call.expression) &&
+        callee.endsWith('.set') &&
+        /^['"](?:timeseries|capped)['"]$/.test(first?.getText() ?? '')
+      )
+        return second !== undefined && isOn(second)
+          ? [
+              {
+                option: call,
+                names: endsOf(code, call.expression.expression).flatMap((schema) => modelsWith(code, schema)),
+              },
+            ]
+          : [];
+      const decorated =
+        ts.isDecorator(call.parent) && ts.isClassDeclaration(call.parent.parent) ? call.parent.parent : null;
+      const options = decorated === null ? second : first;
+      const [value] = /(?:Schema|createCollection)$/.test(callee) ? optionsIn(options) : [];
+      if (value === undefined || options === undefined) return [];
+      const names = callee.endsWith('createCollection')
+        ? namesIn(code, first)
+        : [
+            decorated?.name?.text ?? [],
+            modelsWith(code, call),
+            propertiesOf(code, options, 'collection').flatMap((each) => namesIn(code, each)),
+          ].flat();
+      return [{ option: value.parent, names }];
+    },
+  );
+});
+
+/** Returns the names under which a schema is registered: `model(name, schema)`, or Nest's `{ name, schema }`. */
+function modelsWith(code: Code, schema: ts.Node): readonly string[] {
+  const isSchema = (node: ts.Node | undefined): boolean => node !== undefined && originOf(code, node).nodes.has(schema);
+  const direct = findInSources(code, /\bmodel\b/, ts.isCallExpression)
+    .filter((call) => methodOf(call) === 'model' && isSchema(call.arguments[1]))
+    .map((call) => call.arguments[0]);
+  const inNest = findInSources(code, /forFeature/, ts.isObjectLiteralExpression)
+    .filter(({ properties }) => isSchema(properties.find((each) => keyOf(each) === 'schema')))
+    .flatMap((each) => propertiesOf(code, each, 'name'));
+  return [...direct, ...inNest].flatMap((name) => namesIn(code, name));
+}

@@ -1,0 +1,136 @@
+/** Builds warnings about storing a message: secrets in the rows that it contains, and hashes that depend on its exact bytes. */
+import { findEventName, type Finding, type Publish } from '../../../../core/finding.js';
+import { listSubjects, note, type GivenNote, type Note } from '../../../../core/note.js';
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import { describeSecrets, describeUnseenFields, isIdName } from '../../../engine/secrets.js';
+import { followFurther } from '../trace/alternatives.js';
+import type { Code } from '../trace/code.js';
+import { describe, type TraceFrame } from '../trace/trace.js';
+import { findModelOf, type Model } from './model-fields.js';
+
+const MAX_DEPTH = 12;
+
+export function payloadNotes(code: Code, findings: readonly Finding[]): readonly GivenNote[] {
+  const records = findings.flatMap(({ publish }) =>
+    partsOf(code, publish).flatMap((part) => findRecords(code, part, 0)),
+  );
+  const warnings = records.flatMap(
+    ({ node, model }) =>
+      (model && describeSecrets(`the message with ${describe(node)}`, model.fields, model.name)) ?? [],
+  );
+  const withoutModel = new Set(records.flatMap(({ node, model }) => (model === null ? describe(node) : [])));
+  return [
+    ...new Map(warnings.map((each) => [each.text, each])).values(),
+    ...(withoutModel.size === 0 ? [] : [describeUnseenFields(listSubjects([...withoutModel]))]),
+    ...hashingNotes(code, findings),
+  ];
+}
+
+/** An expression that goes into a message, with the call frame in which its parameters are resolved. */
+interface Part {
+  readonly node: ts.Node;
+  readonly frame: TraceFrame | null;
+  /** True if the expression is the message or is spread into it; false for the value of one field. */
+  readonly isWhole: boolean;
+}
+
+/** Returns the message as the handler writes it, or else the arguments of the publish. */
+function partsOf(code: Code, publish: Publish): readonly Part[] {
+  const source = publish.message === null ? null : code.project.source(publish.message.span.file);
+  const message = source === null || publish.message === null ? null : findNode(source, publish.message.span);
+  let frame: TraceFrame | null = null;
+  let site: ts.CallExpression | null = null;
+  for (const { span } of [...publish.path, publish]) {
+    const call = code.callAt(span);
+    const fn = call === null ? null : enclosingFunction(call);
+    if (fn === null) continue;
+    frame = { parent: frame, site, fn, kind: site === null ? 'root' : 'call' };
+    site = call;
+    if (message !== null && isInside(message, fn)) return [{ node: message, frame, isWhole: true }];
+  }
+  return (site?.arguments ?? []).map((node) => ({ node, frame, isWhole: false }));
+}
+
+/** An object, such as a row, that goes into a message whole and not field by field. `model` is null if its fields are unknown. */
+interface EmbeddedRecord {
+  readonly node: ts.Node;
+  readonly model: Model | null;
+}
+
+/** Returns the whole objects in a part of a message, such as `user` in `{ id, user }` or `{ ...user }`. Skips ids and options. */
+function findRecords(code: Code, part: Part, depth: number): readonly EmbeddedRecord[] {
+  if (depth > MAX_DEPTH || !ts.isExpression(part.node)) return [];
+  if (/^[\w.]*(?:opt(?:ion)?s|config|settings|headers)$/i.test(part.node.getText())) return [];
+  const { node: value, frame } = followFurther(code, { node: part.node, frame: part.frame });
+  const node = unwrap(value);
+  const within = (inner: ts.Node, isWhole = part.isWhole): readonly EmbeddedRecord[] =>
+    findRecords(code, { node: inner, frame, isWhole }, depth + 1);
+  if (ts.isLiteralExpression(node) || ts.isTemplateExpression(node)) return [];
+  if (ts.isArrayLiteralExpression(node)) return node.elements.flatMap((each) => within(each));
+  if (ts.isObjectLiteralExpression(node))
+    return node.properties.flatMap((each) => {
+      if (ts.isSpreadAssignment(each)) return within(each.expression, true);
+      if (isIdName(each.name.getText())) return [];
+      return within(ts.isPropertyAssignment(each) ? each.initializer : each.name, false);
+    });
+  const row = findCopiedRow(node);
+  if (row !== null) return within(row, true);
+  if ([part.node, node].some((each) => isIdName(/\w*$/.exec(each.getText())?.[0] ?? ''))) return [];
+  const model = findModelOf(code, node, part.node);
+  if (model !== null) return [{ node: part.node, model }];
+  if (ts.isNewExpression(node)) return node.arguments?.flatMap((each) => within(each, false)) ?? [];
+  return part.isWhole || isRecord(part.node) || isRecord(node) ? [{ node: part.node, model }] : [];
+}
+
+/** Returns `row` for an expression that copies all its fields, such as `row.toJSON()` or `JSON.stringify(row)`. */
+function findCopiedRow(node: ts.Node): ts.Expression | null {
+  if (ts.isPropertyAccessExpression(node)) return node.name.text === 'dataValues' ? node.expression : null;
+  if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return null;
+  if (/^(?:JSON\.stringify|Buffer\.from)$/.test(node.expression.getText())) return node.arguments[0] ?? null;
+  return /^to(?:JSON|Object)$/.test(node.expression.name.text) ? node.expression.expression : null;
+}
+
+/** Whether the value of a field appears to have fields of its own, as a row or the body of a request does. */
+function isRecord(node: ts.Node): boolean {
+  if (ts.isAwaitExpression(node)) return true;
+  if (!ts.isIdentifier(node)) return /\.(?:body|data|rows(?:\[0\])?)$/.test(node.getText());
+  const variable = findVariable(node, node.text);
+  if (variable === null || isIdName(node.text)) return false;
+  const { type, initializer } = ts.isBindingElement(variable)
+    ? ts.walkUpBindingElementsAndPatterns(variable)
+    : variable;
+  const isOneField = ts.isObjectBindingPattern(variable.parent);
+  if (!isOneField && initializer !== undefined && ts.isAwaitExpression(initializer)) return true;
+  if (!isOneField && type !== undefined) return ts.isTypeReferenceNode(type) && type.getText() !== 'Date';
+  return identifiersIn(enclosingFunction(variable) ?? variable).some(
+    ({ text, parent }) =>
+      text === node.text &&
+      (ts.isSpreadAssignment(parent) ||
+        (ts.isPropertyAccessExpression(parent) && !/^(?:length|trim|to[A-Z]\w*)$/.test(parent.name.text))),
+  );
+}
+
+/** Warns if a sender or subscriber hashes or signs data, since the database preserves JSON values but not their bytes. */
+function hashingNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
+  const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);
+  const senders = findings
+    .flatMap(({ publish }) => [...publish.path, publish])
+    .map(({ span }) => code.callAt(span))
+    .map((call) => call && enclosingFunction(call));
+  const receivers = code.context.analysis.result.subscribers
+    .filter(({ destination }) => destination !== null && names.includes(destination))
+    .map(({ span }) => code.functionAt(span));
+  const isDigest = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) && /\bcreate(?:Hash|Hmac|Sign|Verify)$/.test(node.expression.getText());
+  const [digest] = [...senders, ...receivers].flatMap((fn) => (fn && findIn(fn, isDigest)) ?? []);
+  return digest === undefined
+    ? []
+    : [
+        note(
+          'task',
+          `A stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
+        ),
+      ];
+}

@@ -1,0 +1,230 @@
+/**
+ * Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox.
+ * The span is the code that becomes that transaction. `isJoined`: the pool is passed to `joinPool`, so its queries take part unchanged.
+ */
+import { transactionsOf } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn } from '../../../../editing/ast.js';
+import { hasScope, upgradeCommand } from '../../../../scaffold/node/delivery.js';
+import { findOldLibraries } from '../../../../scaffold/node/floor.js';
+import { hasMongoose5 } from '../../../../scaffold/node/mongoose-5.js';
+import { hasTableCode } from '../../../../scaffold/node/table-code.js';
+import { hasOnlyMongooseClient } from '../../../../workspace/joins.js';
+import { isOnMongodb, PRISMA_ON_MONGODB } from '../../../../workspace/prisma.js';
+import { sharedPoolOf } from '../../../../workspace/shared-pools.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { poolQuestion } from '../../../engine/questions/databases.js';
+import { questionId, type Decision, type Verdict } from '../../../engine/verdict.js';
+import { ormRewriters } from '../stacks/orms.js';
+import type { OrmRewriter } from '../stacks/seams.js';
+import type { Code } from '../trace/code.js';
+import { injectionsOf } from '../trace/constants.js';
+import { choosePool } from '../trace/pool-choice.js';
+import { isDefaultConnection } from '../trace/pool-makers.js';
+import { findClients, findPools } from '../trace/pools.js';
+import { isInSources, sourcesWith } from '../trace/sources.js';
+import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
+import { checkClients, describeClients, clientNamesOf } from './client-rules.js';
+import { checkIndirectWrites } from './indirect-writes.js';
+import type { PlanState } from './plan-state.js';
+import {
+  areOnJoinedPool,
+  checkForeignScopes,
+  checkReplicas,
+  checkSharedLibrary,
+  checkTenants,
+  pointsToOtherPool,
+} from './pool-rules.js';
+
+/** Adds imported workspace libraries to the sources if one creates the pool: it also holds the settings, models and hooks. */
+export function withPoolLibrary(state: PlanState): PlanState {
+  const { workspace, service } = state.code.context;
+  return sharedPoolOf(workspace, service) === null ? state : { ...state, code: state.code.withLibraries() };
+}
+
+/** Checks that all queries go to the outbox's database. Returns their ORM and the state from `withPoolLibrary`; null if no one ORM fits. */
+export function checkDatabase(initial: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
+  checkForeignScopes(initial);
+  checkSharedLibrary(initial);
+  checkTenants(initial);
+  checkReplicas(initial);
+  checkIndirectWrites(initial);
+  const state = withPoolLibrary(initial);
+  const { code, steps, verdict } = state;
+  const { service } = code.context;
+  const queries = steps.filter(isQuery);
+  const serviceOrm = ormRewriters.find(({ id }) => id === service.orm);
+  const ormOf = (step: QueryStep): OrmRewriter | undefined =>
+    step.orm.id === service.orm || usesMongooseClient(state, step) ? serviceOrm : step.orm;
+  const [orm = state.kind === 'subscriber' ? serviceOrm : undefined] = steps.filter(isWrite).map(ormOf);
+  if (orm === undefined) return null;
+  const foreign = queries.find((step) => ormOf(step) !== serviceOrm && state.edits.isEnlisted(step));
+  if (foreign !== undefined) {
+    verdict.refuse(
+      'several-data-sources',
+      `${describe(foreign.node)} goes through ${foreign.orm.id}, and the outbox of '${service.name}' through ${service.orm ?? 'no known ORM'}. One transaction cannot span both. If that is wrong, set 'orm' of the service in outboxify.json.`,
+    );
+    return null;
+  }
+  const unfitSource =
+    service.database === 'mongodb'
+      ? undefined
+      : orm.withoutTransactions &&
+        sourcesWith(code, orm.withoutTransactions).find(
+          ({ text }) => service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
+        );
+  if (unfitSource !== undefined)
+    verdict.refuse(
+      'database-unsupported',
+      `'${unfitSource.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
+    );
+  else if (service.database === null && isOnMongodb(code.context.workspace, { ...service, orm: 'prisma' }))
+    verdict.refuse('database-unsupported', PRISMA_ON_MONGODB);
+  else if (service.database === null || service.database === 'sqlite')
+    verdict.refuse(
+      'database-unsupported',
+      `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,
+    );
+  for (const { message } of findOldLibraries(code.context.workspace, service))
+    verdict.refuse('database-unsupported', message);
+  if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
+  if (orm.id === 'typeorm' && service.database === 'mongodb') checkTypeormOnMongodb(state);
+  const ambient = orm.ambient === undefined ? undefined : sourcesWith(code, orm.ambient)[0];
+  if (ambient !== undefined && !code.isJoined)
+    verdict.refuse(
+      'transaction-handed-in',
+      `'${ambient.file}' sets up an ambient transaction, which a caller may have open. Put the handler's writes into that transaction, and call 'store' in it.`,
+    );
+  const enlisted = queries.filter((step) => state.edits.isEnlisted(step));
+  checkConnections(state, orm, enlisted);
+  checkClients(state, orm, enlisted);
+  return { state, orm };
+}
+
+/** True for a handler's native MongoDB query on Mongoose's joined client. An inbox needs a Mongoose model or connection. */
+function usesMongooseClient({ code, kind }: PlanState, { orm }: QueryStep): boolean {
+  const { workspace, service } = code.context;
+  return orm.id === 'mongodb' && code.isJoined && kind === 'handler' && hasOnlyMongooseClient(workspace, service);
+}
+
+/** Mongoose 5 uses callbacks, which stay in the right transaction only with a joined connection and native promises. */
+function checkMongoose5({ code, verdict }: PlanState): void {
+  const [replaced] = sourcesWith(
+    code,
+    /\bmongoose(?: as any)?['"]?\)?\.Promise\s*=(?!\s*(?:global(?:This)?\.)?Promise\b|.*[bB]lue[bB]ird)/,
+  );
+  if (replaced !== undefined)
+    verdict.refuse(
+      'database-unsupported',
+      `'${replaced.file}' gives Mongoose 5 a promise library other than Bluebird, whose callbacks can run in the transaction of another request. Remove the assignment to 'mongoose.Promise'.`,
+    );
+  if (!code.isJoined)
+    verdict.refuse(
+      'database-unsupported',
+      "With Mongoose 5, queries reach a scope only through a joined connection. Call 'joinPool' on the connection where it is made.",
+    );
+}
+
+/** Refuses TypeORM transactions and hooks on MongoDB: its transactions are no-ops there, but the other rules rely on them. */
+function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): void {
+  const hasOwn =
+    steps.some((step) => isQuery(step) && step.action !== 'read' && step.action !== 'write') ||
+    findings.some(({ writes }) =>
+      writes.some((write) => write.receiver === null || transactionsOf(write).some((site) => site !== null)),
+    );
+  if (hasOwn)
+    verdict.refuse(
+      'database-unsupported',
+      'The write is in a transaction or a hook of TypeORM, which has no transactions on MongoDB. Write and publish in a plain function, and run this again: the scope is then their transaction.',
+    );
+  if (!code.isJoined)
+    verdict.refuse(
+      'database-unsupported',
+      "On MongoDB, TypeORM's queries reach a scope only through a joined data source. Call 'joinPool' on it where it is made.",
+    );
+}
+
+/** Refuses if the generated code has no scope functions, because the outbox or its `delivery` column is missing. */
+export function checkOutbox({ workspace, service, advise }: CodemodContext, verdict: Verdict): void {
+  if (hasScope(workspace, service)) return;
+  if (!hasTableCode(workspace, service, 'outbox'))
+    verdict.refuse('no-outbox', `'${service.outbox}' has no outbox to store the event in. ${advise('outbox')}`);
+  else
+    verdict.refuse(
+      'no-delivery-column',
+      `This rewrite stores each message's destination with it, in the column 'delivery', which the outbox of '${service.name}' lacks. Run '${upgradeCommand(service)}'.`,
+    );
+}
+
+/** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
+function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
+  const { code, verdict } = state;
+  const connectionOf = ({ root }: QueryStep): string | undefined => {
+    const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
+    const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);
+    const index = orm.injectors?.[injection?.expression.getText() ?? ''];
+    if (index === undefined) return undefined;
+    const name = injection?.arguments[index];
+    return isDefaultConnection(code, name) ? 'default' : name?.getText();
+  };
+  const names = [...new Set(queries.map(connectionOf))];
+  const [one, other] = names.filter((name) => name !== undefined);
+  if (other !== undefined)
+    return verdict.refuse(
+      'several-data-sources',
+      `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
+    );
+  const pools = code.isJoined ? filesOfPools(code, orm) : findPools(code, orm);
+  if (code.isJoined && one !== undefined && one !== 'default' && !isInSources(code, 'joinPool('))
+    return verdict.refuse(
+      'several-data-sources',
+      `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,
+    );
+  if (names.every((name) => name === 'default') && !(code.isJoined && choosePool(code).hasTwin)) return;
+  if (pools.length < 2 && (one ?? 'default') === 'default') return;
+  if (
+    code.isJoined &&
+    (one ?? 'default') === 'default' &&
+    areOnJoinedPool(
+      state,
+      queries.filter((step) => connectionOf(step) === undefined),
+    )
+  )
+    return;
+  const question: Decision = {
+    id: questionId(
+      'database',
+      code.context.service.name,
+      one ?? clientNamesOf(queries).join('+').replaceAll('this.', ''),
+    ),
+    ...poolQuestion({
+      pools: [...new Set(pools)].join(', '),
+      queries: describeClients(queries),
+      isJoined: code.isJoined,
+    }),
+  };
+  // A precondition is enough: other pools stay outside the transaction, and messages are sent directly if it has seen no write.
+  if (
+    code.isJoined &&
+    state.kind === 'handler' &&
+    (one ?? 'default') === 'default' &&
+    !pointsToOtherPool(state, queries)
+  )
+    verdict.require(
+      question,
+      `check that the queries on ${describeClients(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. A read there misses the handler's writes.`,
+    );
+  else verdict.decide(question);
+}
+
+/** Returns the file of each pool's creation. Chosen pools are listed twice unless they are one per process, so they count as several. */
+function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {
+  const { chosen, others, isSingle } = choosePool(code);
+  const files = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));
+  // The extensions of a joined Prisma client are joined with it.
+  return files.length > 1
+    ? files
+    : orm.clientClass === undefined
+      ? findPools(code, orm)
+      : findClients(code, orm.clientClass);
+}

@@ -1,0 +1,108 @@
+/** Finds the nodes of a function that write, release a lock or access shared state. Memoized across findings. */
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { oncePerView, type Code } from '../trace/code.js';
+import { findChain, isInvocation } from '../trace/queries.js';
+import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
+
+/** A node that changes state outside the database, such as `lock.release()`. */
+export interface Change {
+  readonly node: ts.Node;
+  /** The calls that lead to `node`, outermost first. */
+  readonly calls: readonly ts.Node[];
+}
+
+/** A database write, a lock release, a call named as if it records progress (`mark`), or an access to a shared set, flag or key. */
+export type Event =
+  | { readonly kind: 'write' }
+  | (Change & { readonly kind: 'release' | 'mark' })
+  | (Change & { readonly kind: 'access'; readonly access: StateAccess });
+
+export const WRITE: Event = { kind: 'write' };
+/** A call of a callback parameter that writes for some callers of the function. Told from `WRITE` by identity. */
+export const CALLBACK_WRITE: Event = { kind: 'write' };
+
+/** A node that has an event, or that a trace may treat as a write. The fields are listed in execution order. */
+export interface Site {
+  readonly node: ts.Node;
+  readonly inner: readonly Site[];
+  /** The shared state that the node waits on, as `while (this.busy) await sleep()` does. */
+  readonly waits: readonly StateAccess[];
+  readonly callees: readonly FunctionNode[];
+  readonly event: Event | null;
+}
+
+const NONE: readonly never[] = [];
+
+/** Returns the outermost sites in `root`, in execution order. Those nested in a site, such as its arguments, are its `inner`. */
+export const sitesIn = oncePerView((code, root: ts.Node): readonly Site[] => {
+  const sites: Site[] = [];
+  const visit = (node: ts.Node): void => {
+    if (node.kind === ts.SyntaxKind.Identifier && !ts.isAwaitExpression(node.parent)) return;
+    if (!runsInPlace(code, node)) return;
+    const start = sites.length;
+    node.forEachChild(visit);
+    if (ts.isBlock(node)) return void sites.push(...releasesAfter(node.statements));
+    const waits = waitsOf(node);
+    const isCall = ts.isCallExpression(node);
+    const { callees, event } = isCall ? readCall(code, node) : { callees: NONE, event: accessEventOf(node) };
+    if (event !== null || waits.length > 0 || isInvocation(node) || ts.isAwaitExpression(node.parent))
+      sites.push({ node, inner: sites.length === start ? NONE : sites.splice(start), waits, callees, event });
+  };
+  visit(root);
+  return sites;
+});
+
+/** Returns a release site for each `using lock = …` or `@Lock()` among `nodes`. These release when their block or function ends. */
+export function releasesAfter(nodes: readonly ts.Node[]): readonly Site[] {
+  return nodes
+    .filter(holdsLock)
+    .map((node) => ({ node, inner: NONE, waits: NONE, callees: NONE, event: { kind: 'release', node, calls: NONE } }));
+}
+
+export const sitesOfFunction = oncePerView((code, fn: FunctionNode): readonly Site[] =>
+  fn.body === undefined ? NONE : [...sitesIn(code, fn.body), ...releasesAfter(decoratorsOf(fn))],
+);
+
+/** False for code that does not run here: declarations, `const f = () => …` and `afterCommit(…)`. Inline callbacks do run here. */
+function runsInPlace(code: Code, node: ts.Node): boolean {
+  if (ts.isFunctionDeclaration(node) || ts.isClassLike(node) || ts.isTypeNode(node)) return false;
+  if (isFunctionNode(node)) return !ts.isVariableDeclaration(node.parent);
+  return !ts.isCallExpression(node) || code.generatedName(node) !== 'afterCommit';
+}
+
+function readCall(code: Code, node: ts.CallExpression): Pick<Site, 'callees' | 'event'> {
+  if (code.generatedName(node) !== null) return { callees: NONE, event: null };
+  const callee = code.resolved(node)?.callee;
+  const functions =
+    callee?.kind === 'project' ? callee.functions.flatMap(({ span }) => code.functionAt(span) ?? []) : NONE;
+  // For `callback()`, the analysis lists the inline callbacks of all callers. Skip them: each is an inner site of the call that passes it.
+  const callees = functions.filter((fn) => !ts.isCallExpression(fn.parent));
+  return { callees, event: callEventOf(code, node, callees.length < functions.length) };
+}
+
+function callEventOf(code: Code, node: ts.CallExpression, runsCallback: boolean): Event | null {
+  const { callee, effects } = code.resolved(node) ?? {};
+  if (passesRelease(node)) return { kind: 'release', node, calls: NONE };
+  if (effects?.write === true) return callee?.kind !== 'project' ? WRITE : runsCallback ? CALLBACK_WRITE : null;
+  if (effects?.read === true || findChain(code, node) !== null) return null;
+  if (releasesLock(node)) return { kind: 'release', node, calls: NONE };
+  return recordsProgress(node) ? { kind: 'mark', node, calls: NONE } : accessEventOf(node);
+}
+
+function accessEventOf(node: ts.Node): Event | null {
+  const access = accessOf(node);
+  return access === null ? null : { kind: 'access', node, calls: NONE, access };
+}
+
+/** True for `save().finally(release)`. */
+function passesRelease({ expression, arguments: [callback] }: ts.CallExpression): boolean {
+  const callee = unwrap(expression);
+  return (
+    ts.isPropertyAccessExpression(callee) &&
+    /^(?:finally|then)$/.test(callee.name.text) &&
+    callback !== undefined &&
+    ts.isIdentifier(callback) &&
+    /release|unlock/i.test(callback.text)
+  );
+}

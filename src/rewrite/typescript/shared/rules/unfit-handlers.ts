@@ -1,0 +1,34 @@
+/** Refuses the handlers that no form can rewrite. */
+import { adapters } from '../../../../adapters/registry.js';
+import { OUTBOX, type Finding } from '../../../../core/finding.js';
+import { refuse } from '../../../engine/refusal.js';
+
+/** Refuses a bus that a relay cannot publish to, and a publish in a hook of the ORM. */
+export function guardBus({ handler, publish, writes }: Finding): void {
+  const at = `(${publish.file}:${publish.line})`;
+  if (publish.transport === 'in-process')
+    refuse(
+      'in-process',
+      `'${publish.bus}' ${at} is an in-process bus: nobody outside of this process hears of it, so a relay has nobody to publish to.`,
+    );
+  if (publish.bus === OUTBOX)
+    refuse(
+      'own-outbox',
+      `The event goes into an outbox of your own, '${publish.destination ?? ''}' ${at}, outside of the transaction that writes ${writes[0]?.target ?? 'the state'}. Hand that transaction to where the event is stored; where the table is in another database, move it.`,
+    );
+  const hooked = writes.find(
+    ({ orm, operation, receiver }) => receiver === null && hookNames.has(`${orm}.${operation}`),
+  );
+  if (hooked !== undefined)
+    refuse(
+      'hook',
+      `'${handler.name}' is called by the ORM around each write (${hooked.operation}): whoever writes has to store the event. Publish where the write is, and run this again for that handler.`,
+    );
+}
+
+/** The ORMs' hooks. A finding in one has the hook's name as the operation of its write. */
+const hookNames: ReadonlySet<string> = new Set(
+  adapters.flatMap(({ name: orm, hooks = [], hookCalls = [] }) =>
+    [...hooks, ...hookCalls.flatMap(({ events }) => Object.values(events))].map(({ name }) => `${orm}.${name}`),
+  ),
+);

@@ -1,0 +1,72 @@
+import { adapters } from '../../../../adapters/registry.js';
+import { isMail, OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../../core/finding.js';
+import { isJavaScript, isPhp } from '../../../engine/languages.js';
+import { findHookObstacle } from '../../../engine/php-hooks.js';
+import { capturedBuses } from './buses.js';
+import { ormRewriters } from './orms.js';
+import { repeatedBuses } from './repeated-clients.js';
+
+/** Buses that adapters know, and the explicit codemods don't. */
+const unroutable: ReadonlySet<string> = new Set(
+  adapters.flatMap(({ effects }) =>
+    (effects ?? []).flatMap((effect) =>
+      effect.effect === 'publish' && effect.route === undefined ? [effect.bus] : [],
+    ),
+  ),
+);
+
+const knownBuses: ReadonlySet<string> = new Set(
+  adapters.flatMap(({ effects = [] }) => effects.flatMap((effect) => (effect.effect === 'publish' ? effect.bus : []))),
+);
+
+/** Whether a publish goes through a package or wrapper that no adapter knows. */
+export function isOfPackage({ bus, transport }: Publish): boolean {
+  return (transport === 'unknown' || transport === 'broker') && bus !== OUTBOX && !knownBuses.has(bus);
+}
+
+/** True for a broker's client that the scan knows, and that can be captured only at a function of the project around it. */
+export function needsWrapper({ bus, transport, route }: Publish): boolean {
+  if (transport !== 'broker' || route.transport !== 'unknown') return false;
+  return knownBuses.has(bus) && !capturedBuses.has(bus) && !repeatedBuses.test(bus);
+}
+
+/** Whether codemods exist for the language and the libraries of a finding. Whether one accepts the handler, only a preview tells. */
+export function hasCodemod(finding: Finding): boolean {
+  const { handler, publish, writes } = finding;
+  if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish) && findHookObstacle(finding) === null;
+  const isCapturable =
+    capturedBuses.has(publish.bus) ||
+    repeatedBuses.test(publish.bus) ||
+    isOfPackage(publish) ||
+    (needsWrapper(publish) && publish.path.length > 0) ||
+    publish.route.transport !== 'unknown';
+  const isEnlistable = ({ orm }: Write): boolean =>
+    ormRewriters.some(({ id, modules }) => [id, ...modules].some((name) => name.replace(/2$/, '') === orm));
+  return isCapturable && writes.every(isEnlistable);
+}
+
+/** Whether the explicit form knows the language and the libraries of a finding. */
+export function hasExplicitCodemod({ handler, publish, writes, confidence }: Finding): boolean {
+  return confidence !== 'low' && !isJavaScript(handler.file) && !isUnroutable(publish) && writes.every(isRewritable);
+}
+
+export function isRewritable({ orm }: Write): boolean {
+  return orm === 'typeorm';
+}
+
+export function isUnroutable({ bus, route }: Publish): boolean {
+  return route.transport === 'unknown' && (unroutable.has(bus) || bus === OUTBOX);
+}
+
+/** Buses whose subscribers a codemod gives an inbox of the explicit form, with its id. */
+export const inboxCodemods: Readonly<Record<string, string>> = {
+  'nest-clientproxy': 'inbox-event-pattern',
+  'golevelup-rabbitmq': 'inbox-rabbit-subscribe',
+  amqplib: 'inbox-amqp-consume',
+  'amqp-connection-manager': 'inbox-amqp-consume',
+};
+
+/** Whether a codemod exists that may give a subscriber its inbox. */
+export function hasInboxCodemod({ bus }: Subscriber): boolean {
+  return bus === 'messenger' || capturedBuses.has(bus);
+}

@@ -1,0 +1,73 @@
+import { note, type Note } from '../../../../core/note.js';
+import { ts } from '../../../../core/typescript.js';
+import { walk, type FunctionNode } from '../../../../editing/ast.js';
+import { isTestFile, projectOf, type Project } from '../../../../editing/project.js';
+import { findReachableNodes } from '../../../../editing/reachable.js';
+import { isInFolder } from '../../../../workspace/paths.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+
+/** Warns if a Nest RabbitMQ server lacks `noAck: false`. The broker then drops a message on delivery, which no inbox can undo. */
+export function noAckNote(subscriber: FunctionNode, { workspace, service }: CodemodContext): readonly Note[] {
+  const project = projectOf(workspace);
+  const isServiceFile = (file: string): boolean => !isTestFile(file) && isInFolder(file, service.root);
+  const servers = project
+    .filesMentioning('Microservice', service.root)
+    .filter(isServiceFile)
+    .flatMap((file) => serversIn(project, file));
+  const file =
+    servers.length > 0
+      ? servers.find(({ isAutomatic }) => isAutomatic)?.file
+      : guessServer(subscriber, project, project.filesMentioning('Transport.RMQ', service.root).filter(isServiceFile));
+  if (file === undefined) return [];
+  return [
+    note(
+      'task',
+      `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge behind the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
+    ),
+  ];
+}
+
+/** Fallback if no server's options resolve: returns a file that probably leaves `noAck` on, e.g. as the subscriber never acks. */
+function guessServer(subscriber: FunctionNode, { workspace }: Project, files: readonly string[]): string | undefined {
+  const textOf = (file: string): string => workspace.read(file) ?? '';
+  const makesServer = (file: string): boolean => /\b(?:create|connect)Microservice\b/.test(textOf(file));
+  const acknowledges = /\back\w*\(/i.test(subscriber.getText());
+  return files.find(
+    (each) =>
+      !/\bnoAck\s*:\s*false\b/.test(textOf(each)) &&
+      (makesServer(each) || (!acknowledges && !files.some(makesServer) && !/ClientsModule/.test(textOf(each)))),
+  );
+}
+
+/** Returns the RabbitMQ servers that a file creates, with options resolved across files and libraries. `isAutomatic`: `noAck` is on. */
+function serversIn(
+  project: Project,
+  file: string,
+): readonly { readonly file: string; readonly isAutomatic: boolean }[] {
+  const calls: ts.CallExpression[] = [];
+  const source = project.source(file);
+  if (source !== null)
+    walk(source, (node) => {
+      if (ts.isCallExpression(node) && /\.(?:create|connect)Microservice$/.test(node.expression.getText()))
+        calls.push(node);
+    });
+  return calls.flatMap(({ expression, arguments: args }) => {
+    const options = args[expression.getText().endsWith('createMicroservice') ? 1 : 0];
+    const nodes =
+      options === undefined ? [] : findReachableNodes(project, { file, node: options }).map(({ node }) => node);
+    if (!nodes.some((node) => ts.isPropertyAccessExpression(node) && node.getText() === 'Transport.RMQ')) return [];
+    const settings = nodes.filter(
+      (node) =>
+        (ts.isPropertyAssignment(node) || ts.isParameter(node) || ts.isBindingElement(node)) &&
+        node.name.getText() === 'noAck',
+    );
+    // A helper may take the setting as a parameter: `rmqOptions(queue, false)`.
+    const passesFalse =
+      options !== undefined &&
+      ts.isCallExpression(options) &&
+      options.arguments.some((each) => each.getText() === 'false');
+    const isOff =
+      settings.some((node) => node.getText().endsWith('false')) || (passesFalse && settings.some(ts.isParameter));
+    return { file, isAutomatic: !isOff };
+  });
+}

@@ -1,0 +1,105 @@
+/** Checks whether a subscriber's `withInbox({ message }, …)` can read a message id from a header, an attribute or a job's options. */
+import type { ServiceConfig } from '../../../../core/config.js';
+import type { Subscriber } from '../../../../core/finding.js';
+import type { Span } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorNames, findCall, findIn, findNode, unwrap } from '../../../../editing/ast.js';
+import { isTestFile, projectOf, type Project } from '../../../../editing/project.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { supports } from '../../../../scaffold/api-level.js';
+import { serviceOf } from '../../../../workspace/services.js';
+import type { Workspace } from '../../../../workspace/workspace.js';
+
+/**
+ * `no-scope`: the subscriber has no `withInbox`. `body-only`, `wrapper`: the subscriber, or a wrapper that calls it, passes only the body.
+ * `older-inbox`: the generated runtime is too old to look there. `no-attributes`: the SQS client does not request the attributes.
+ */
+export type HeaderObstacle = 'no-scope' | 'body-only' | 'wrapper' | 'older-inbox' | 'no-attributes';
+
+/** Returns why a Node subscriber's inbox cannot read an id outside the body, or null if it can. */
+export function findHeaderObstacle(
+  workspace: Workspace,
+  services: readonly ServiceConfig[],
+  subscriber: Subscriber,
+): HeaderObstacle | null {
+  const project = projectOf(workspace);
+  const service = serviceOf(services, subscriber.file);
+  // `forwardsTo` is the function that the subscriber delegates to, and `via` a wrapper's call of the subscriber.
+  const message = [subscriber.span, subscriber.forwardsTo?.span]
+    .map((span) => (span === undefined ? undefined : findMessageOption(project, span)))
+    .find((each) => each !== undefined);
+  if (message === undefined) return 'no-scope';
+  if (!partsOf(message).some((part) => isClientMessage(part, subscriber))) return 'body-only';
+  if (subscriber.via !== undefined && !passesClientMessage(project, subscriber.via)) return 'wrapper';
+  if (service === null) return null;
+  // Earlier run times read headers already, but not a job's options.
+  const needsNewRuntime = subscriber.bus === 'bullmq' || subscriber.via !== undefined;
+  if (needsNewRuntime && !supports(workspace, service, 'quietScope')) return 'older-inbox';
+  return lacksAttributes(project, service, subscriber) ? 'no-attributes' : null;
+}
+
+/** True for an SQS service that never lists `eventId` or all in `MessageAttributeNames`. SQS returns only requested attributes. */
+export function lacksAttributes(project: Project, { root }: ServiceConfig, { bus }: Subscriber): boolean {
+  const requestsAttributes = (file: string): boolean =>
+    !isTestFile(file) && /essageAttributeNames\s*:\s*\[[^\]]*['"](?:All|\.?\*|eventId)['"]/.test(textOf(project, file));
+  return bus === 'aws-sqs' && !project.filesMentioning('essageAttributeNames', root).some(requestsAttributes);
+}
+
+function textOf(project: Project, file: string): string {
+  return project.source(file)?.text ?? '';
+}
+
+/** Returns the `message` option of the first `withInbox` call in a source range. */
+function findMessageOption(project: Project, span: Span): ts.Expression | undefined {
+  const source = project.source(span.file);
+  const isInbox = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    /\bwithInbox$/.test(node.expression.getText()) &&
+    node.getStart() >= span.start &&
+    node.end <= span.end;
+  const call = source === null ? undefined : findIn(findNode(source, span) ?? source, isInbox);
+  const options = call !== undefined && ts.isCallExpression(call) ? call.arguments[0] : undefined;
+  const option =
+    options !== undefined && ts.isObjectLiteralExpression(options)
+      ? options.properties.find(({ name }) => name?.getText() === 'message')
+      : undefined;
+  return option === undefined ? undefined : valueOf(option);
+}
+
+function valueOf(property: ts.ObjectLiteralElementLike): ts.Expression | undefined {
+  if (ts.isShorthandPropertyAssignment(property)) return property.name;
+  return ts.isPropertyAssignment(property) ? unwrap(property.initializer) : undefined;
+}
+
+function partsOf(message: ts.Expression): readonly ts.Expression[] {
+  return ts.isObjectLiteralExpression(message) ? message.properties.flatMap((each) => valueOf(each) ?? []) : [message];
+}
+
+/** True if an expression is the broker client's full message, including its headers. */
+function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>): boolean {
+  if (isFromMessage(node)) return true;
+  if (ts.isPropertyAccessExpression(node))
+    return node.name.text === 'message' && bus === 'kafkajs' && isClientMessage(node.expression, { bus });
+  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (declaration === null) return false;
+  if (ts.isBindingElement(declaration))
+    return /^(?:message|headers|properties)$/.test((declaration.propertyName ?? declaration.name).getText());
+  if (!ts.isParameter(declaration)) return ts.isForOfStatement(declaration.parent.parent);
+  const decorators = decoratorNames(declaration);
+  if (bus === 'nest-clientproxy') return decorators.includes('Ctx');
+  if (bus !== 'golevelup-rabbitmq') return true;
+  return decorators.length === 0
+    ? declaration.parent.parameters[1] === declaration
+    : decorators.includes('RabbitRequest');
+}
+
+function passesClientMessage(project: Project, via: Span): boolean {
+  const source = project.source(via.file);
+  const [first, ...rest] = (source === null ? null : findCall(source, via))?.arguments ?? [];
+  return rest.some(isFromMessage) || (first !== undefined && isClientMessage(unwrap(first), { bus: 'kafkajs' }));
+}
+
+/** True for `fromMessage(message, body)`, the runtime helper that links a parsed body to its message, so an inbox finds the headers. */
+export function isFromMessage(node: ts.Node): node is ts.CallExpression {
+  return ts.isCallExpression(node) && node.expression.getText() === 'fromMessage';
+}

@@ -1,0 +1,82 @@
+/** Detects when Nest's validation would remove `eventId`, by which the inbox recognises duplicates, from a subscriber's payload. */
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { isTestFile, projectOf } from '../../../../editing/project.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+
+/** Returns the first argument of the parameter's decorator `name`: null if it has none, undefined without that decorator. */
+export function parameterDecorator(parameter: ts.ParameterDeclaration, name: string): ts.Expression | null | undefined {
+  const decorator = decoratorsOf(parameter).find(
+    ({ expression }) =>
+      (ts.isCallExpression(expression) ? expression.expression.getText() : expression.getText()) === name,
+  );
+  if (decorator === undefined) return undefined;
+  return ts.isCallExpression(decorator.expression) ? (decorator.expression.arguments[0] ?? null) : null;
+}
+
+/** Returns the parameter's class if a `ValidationPipe` with `whitelist: true` would strip `eventId` from the payload. */
+export function findStrippedClass(
+  fn: FunctionNode,
+  { type }: ts.ParameterDeclaration,
+  context: CodemodContext,
+): ts.ClassDeclaration | null {
+  const file = fn.getSourceFile().fileName;
+  if (
+    type === undefined ||
+    !ts.isTypeReferenceNode(type) ||
+    !isValidatedWithoutId(context, file, type.typeName.getText())
+  )
+    return null;
+  const project = projectOf(context.workspace);
+  const hasWhitelist = (text: string): boolean => /whitelist\s*:\s*true/.test(text);
+  const decorators = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
+  // Looks for a global pipe. One in a decorator, such as `@UsePipes(…)`, applies only there, so its text is removed first.
+  const hasGlobalWhitelist = (other: string): boolean => {
+    let text = isTestFile(other) ? '' : (project.source(other)?.text ?? '');
+    for (const decorator of text === '' ? [] : pipeDecoratorsIn(project.source(other)))
+      text = text.replace(decorator, '');
+    return hasWhitelist(text);
+  };
+  const applies =
+    decorators.some((each) => hasWhitelist(each.getText())) ||
+    project.filesMentioning('ValidationPipe', context.service.root).some(hasGlobalWhitelist);
+  const declared = applies ? project.findType(file, type.typeName.getText())?.node : undefined;
+  return declared !== undefined && ts.isClassDeclaration(declared) ? declared : null;
+}
+
+function pipeDecoratorsIn(source: ts.SourceFile | null): readonly string[] {
+  const found: string[] = [];
+  if (source !== null)
+    walk(source, (node) => {
+      if (ts.isDecorator(node) && /^@(?:UsePipes|Payload|Body|Query|Param)\(/.test(node.getText()))
+        found.push(node.getText());
+    });
+  return found;
+}
+
+/** True for a class with decorated members and no `eventId` field, counting inherited members. */
+function isValidatedWithoutId(context: CodemodContext, file: string, name: string): boolean {
+  const fields = fieldsOf(context, file, name, 0);
+  return fields.isDecorated && !fields.hasEventId;
+}
+
+function fieldsOf(
+  context: CodemodContext,
+  file: string,
+  name: string,
+  depth: number,
+): { readonly isDecorated: boolean; readonly hasEventId: boolean } {
+  const declared = projectOf(context.workspace).findType(file, name);
+  if (declared === null || !ts.isClassDeclaration(declared.node) || depth > 4)
+    return { isDecorated: false, hasEventId: false };
+  const { members, heritageClauses } = declared.node;
+  const base = heritageClauses
+    ?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)
+    ?.types[0]?.expression.getText();
+  const inherited =
+    base === undefined ? { isDecorated: false, hasEventId: false } : fieldsOf(context, declared.file, base, depth + 1);
+  return {
+    isDecorated: inherited.isDecorated || members.some((member) => decoratorsOf(member).length > 0),
+    hasEventId: inherited.hasEventId || members.some((member) => member.name?.getText() === 'eventId'),
+  };
+}

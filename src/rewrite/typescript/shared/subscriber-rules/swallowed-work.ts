@@ -1,0 +1,58 @@
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isInside } from '../../../../editing/ast.js';
+import { ROLL_BACK_DELIVERY, swallowedText } from '../../../engine/questions/subscribers.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import { canCommitSoFar, handlerQuestionId, writesBefore, type PlanState } from '../rules/plan-state.js';
+import { describe, isQuery, isWrite, sharesLoop, type TraceStep, isInFailurePath, isPublish } from '../trace/trace.js';
+import { findFailureRecord, keepChoice } from '../transaction-rules/failure-rules.js';
+
+/**
+ * A subscriber that swallows an error gets no redelivery, so its rolled-back writes would be lost.
+ * If a query inside its `try` can fail after a write, asks the user. Returns true if the earlier writes should be committed anyway.
+ */
+export function checkSwallowedWork(state: PlanState): boolean {
+  const { span, steps, verdict } = state;
+  const canKeep = canCommitSoFar(state);
+  // A subscriber that records its failure, as in `catch { await markFailed() }`, is left to the rules of failure-rules.ts.
+  if (findFailureRecord(state) !== undefined) return false;
+  const [first = span.fn] = span.statements;
+  const swallows = (node: ts.Node): node is ts.TryStatement =>
+    ts.isTryStatement(node) &&
+    isInside(first, node.tryBlock) &&
+    node.catchClause !== undefined &&
+    findIn(node.catchClause, rejectsMessage) === undefined;
+  const clause = ts.findAncestor(first, swallows)?.catchClause;
+  if (clause === undefined || !isInside(clause, span.fn)) return false;
+  const failing = steps.filter(mayFail).find((query) => {
+    const earlier = [...writesBefore(state, query), ...(isWrite(query) && sharesLoop(query, query) ? [query] : [])];
+    // A write that the subscriber's own transaction already rolls back is no new loss.
+    return earlier.some((each) => !isUndoneWith(state, each, query));
+  });
+  if (failing === undefined) return false;
+  const answer = verdict.ask(
+    handlerQuestionId(state, 'swallowed'),
+    swallowedText(describe(failing.node), describe(clause)),
+    [ROLL_BACK_DELIVERY, ...(canKeep ? [keepChoice(state)] : [])],
+  );
+  return answer === 'keep';
+}
+
+/** True if a step can fail on a healthy database: a write, or a read such as `findOneOrFail()`. */
+function mayFail(step: TraceStep): boolean {
+  return isQuery(step) && (step.action === 'write' || /Or(?:Fail|Throw)\(/.test(step.node.getText()));
+}
+
+function rejectsMessage(node: ts.Node): boolean {
+  return (
+    ts.isThrowStatement(node) ||
+    (ts.isCallOrNewExpression(node) && /(?:^|\.)(?:nack|nak|reject|abandon)\w*$/i.test(node.expression.getText()))
+  );
+}
+
+/** Whether a duplicate has to skip a step. A read counts, as it may throw or branch on what the first delivery wrote. */
+export function isWork(step: TraceStep): boolean {
+  if (isInFailurePath(step)) return isWrite(step);
+  return (
+    isQuery(step) || isPublish(step) || (step.kind === 'external' && (step.role === 'other' || step.role === 'queue'))
+  );
+}

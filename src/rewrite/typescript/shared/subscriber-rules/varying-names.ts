@@ -1,0 +1,72 @@
+/** Finds the part of a subscription that differs between processes or deployments. */
+import { ts } from '../../../../core/typescript.js';
+import {
+  findIn,
+  isFunctionNode,
+  isInside,
+  type FunctionNode,
+  walk,
+  enclosingFunction,
+} from '../../../../editing/ast.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import type { Code } from '../trace/code.js';
+import { methodOf } from '../trace/external-calls.js';
+import { sourcesWith } from '../trace/sources.js';
+
+/**
+ * Returns what lets one function act as several subscribers: a variable from a loop or a factory around it, or `this` of
+ * a class that has several instances or subclasses. They would all share one name in the inbox. Null if there is none.
+ */
+export function findVaryingPart(code: Code, subscriber: FunctionNode): ts.Node | null {
+  const visited = new Set<ts.Node>();
+
+  const findVarying = (node: ts.Node, isLocal: (declaration: ts.Node) => boolean): ts.Node | undefined =>
+    identifiersIn(node).find((name) => {
+      const declaration = findVariable(name, name.text);
+      return declaration !== null && !isLocal(declaration) && varies(declaration);
+    }) ?? findIn(node, (each) => each.kind === ts.SyntaxKind.ThisKeyword && hasSeveralInstances(code, each));
+  const dependsOnVarying = (node: ts.Node | undefined): boolean =>
+    node !== undefined && findVarying(node, (declaration) => isInside(declaration, node)) !== undefined;
+
+  const varies = (declaration: ts.Node): boolean => {
+    const owner = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
+    if (owner === undefined || visited.has(owner)) return false;
+    visited.add(owner);
+    if (ts.isVariableDeclaration(owner))
+      return ts.isIterationStatement(owner.parent.parent, false) || dependsOnVarying(owner.initializer);
+    const fn = owner.parent;
+    if (!isFunctionNode(fn)) return false;
+    if (isIterationCallback(fn)) return true;
+    const given = code.callersOf(fn).map((call) => call.arguments[fn.parameters.indexOf(owner)]);
+    return new Set(given.map((each) => each?.getText())).size > 1 || given.some(dependsOnVarying);
+  };
+
+  return findVarying(subscriber, (declaration) => isInside(declaration, subscriber)) ?? null;
+}
+
+function hasSeveralInstances(code: Code, self: ts.Node): boolean {
+  const name = ts.findAncestor(self, ts.isClassLike)?.name?.text;
+  if (name === undefined) return false;
+  const uses = sourcesWith(code, new RegExp(`(?:extends|new) ${name.replaceAll('$', '\\$')}`)).flatMap(({ file }) => {
+    const found: ts.Node[] = [];
+    const isUse = (node: ts.Node): boolean =>
+      (ts.isNewExpression(node) || (ts.isExpressionWithTypeArguments(node) && ts.isHeritageClause(node.parent))) &&
+      node.expression.getText() === name;
+    const source = code.project.source(file);
+    if (source !== null) walk(source, (node) => void (isUse(node) && found.push(node)));
+    return found;
+  });
+  const kinds = new Set(uses.map((node) => (ts.isNewExpression(node) ? node.getText() : node)));
+  return kinds.size > 1 || uses.some(isRepeated);
+}
+
+/** Whether a loop or an iteration callback around a node repeats it. */
+function isRepeated(node: ts.Node): boolean {
+  const fn = enclosingFunction(node);
+  const loop = ts.findAncestor(node, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
+  return loop !== undefined || (fn !== null && isIterationCallback(fn));
+}
+
+function isIterationCallback({ parent }: FunctionNode): boolean {
+  return ts.isCallExpression(parent) && /^(?:forEach|each|map|flatMap)$/.test(methodOf(parent));
+}

@@ -1,0 +1,71 @@
+/** Decides whether two steps of a trace exclude each other. A `Level` is a node together with the call frame in which it runs. */
+import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isInside } from '../../../../editing/ast.js';
+import { countComparison } from './limits.js';
+import { ancestorsOf, sharesLoop, type TraceFrame, type Level } from './trace.js';
+
+/** Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none. */
+export function commonFrameOf(first: Level, second: Level): readonly [Level, Level] | null {
+  countComparison(first.frame);
+  let { frame: one, node: inOne } = first;
+  let { frame: other, node: inOther } = second;
+  for (let deeper = depthOf(one) - depthOf(other); one !== other;) {
+    const { parent, site } = deeper > 0 ? one : other;
+    if (parent === null || site === null) return null;
+    if (deeper > 0) [one, inOne, deeper] = [parent, site, deeper - 1];
+    else [other, inOther, deeper] = [parent, site, deeper + 1];
+  }
+  return [
+    { frame: one, node: inOne },
+    { frame: one, node: inOther },
+  ];
+}
+
+function depthOf(frame: TraceFrame): number {
+  let depth = 0;
+  for (let each = frame.parent; each !== null; each = each.parent) depth += 1;
+  return depth;
+}
+
+/** True if `second` provably cannot run after `first` in one execution, as in the two branches of an `if`. False when unsure. */
+export function cannotFollow(first: Level, second: Level): boolean {
+  if (sharesLoop(first, second)) return false;
+  const meeting = commonFrameOf(first, second);
+  if (meeting === null) return false;
+  const [one, other] = meeting;
+  return getOrMake(knownExclusions(one.frame, one.node), other.node, () => excludes(one, other));
+}
+
+/** Memoizes `excludes`: many pairs of steps go through the same two call sites. */
+const knownExclusions = oncePerPair((_frame: TraceFrame, _first: ts.Node) => new Map<ts.Node, boolean>());
+
+function excludes(one: Level, other: Level): boolean {
+  const around = [one.node, ...ancestorsOf(one)];
+  const isInOtherBranch = (node: ts.Node): boolean =>
+    (ts.isIfStatement(node) && isInside(one.node, node.thenStatement) && isInside(other.node, node.elseStatement)) ||
+    (ts.isConditionalExpression(node) && isInside(one.node, node.whenTrue) && isInside(other.node, node.whenFalse));
+  if (around.some(isInOtherBranch)) return true;
+  // A block that ends in `return` or `throw` skips `other`, unless a `try` lets an error continue to `other`.
+  const isCaught = (node: ts.Node): boolean =>
+    ts.isTryStatement(node) &&
+    !isInside(other.node, node.tryBlock) &&
+    (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock));
+  return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
+}
+
+/** True if a block (or single statement) always ends in a `return`, `throw` or `break` that skips `node`. */
+function exitsPast(block: ts.Node, node: ts.Node): boolean {
+  if (ts.isReturnStatement(block) || ts.isThrowStatement(block)) return true;
+  const last = ts.isBlock(block) || ts.isCaseClause(block) ? block.statements.at(-1) : undefined;
+  if (last === undefined) return false;
+  if (ts.isBreakStatement(last)) {
+    const clause = ts.isBlock(block) ? block.parent : block;
+    return (
+      last.label === undefined && ts.isCaseClause(clause) && !isInside(node, clause) && isInside(node, clause.parent)
+    );
+  }
+  return (ts.isReturnStatement(last) || ts.isThrowStatement(last)) && !hasJump(block);
+}
+
+const hasJump = oncePerObject((node: ts.Node): boolean => findIn(node, ts.isBreakOrContinueStatement) !== undefined);

@@ -1,0 +1,44 @@
+/** A bridge is a listener that forwards an in-process event to a broker: `@OnEvent('paid') forward(e) { this.client.emit('paid', e) }`. */
+import type { Finding, ResolvedCall } from '../../../../core/finding.js';
+import { isSameSpan, isWithin } from '../../../../core/place.js';
+import type { ts } from '../../../../core/typescript.js';
+import type { FunctionNode } from '../../../../editing/ast.js';
+import type { Verdict } from '../../../engine/verdict.js';
+import type { Code } from './code.js';
+import { describe } from './trace.js';
+
+/** Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners cannot be followed. */
+export function findBridgeListeners(
+  code: Code,
+  findings: readonly Finding[],
+  { deliveries = [], span, node }: ResolvedCall & { readonly node: ts.Node },
+  verdict: Verdict,
+): readonly FunctionNode[] | null {
+  // Where each finding's call path continues after this emit: a place inside a bridge.
+  const bridgeSpans = findings.flatMap(({ publish }) =>
+    publish.path.flatMap((site, index) =>
+      isSameSpan(site.span, span) ? (publish.path[index + 1] ?? publish).span : [],
+    ),
+  );
+  if (bridgeSpans.length === 0) return null;
+  const [{ handler } = { handler: null }] = findings;
+  const published = code.context.analysis.result.findings
+    .filter(
+      (each) => handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),
+    )
+    .map(({ publish }) => publish.destination);
+  const relevant = deliveries.filter(
+    ({ destination, listeners }) =>
+      published.includes(destination) ||
+      listeners.some((listener) => bridgeSpans.some((inner) => isWithin(inner, listener.span))),
+  );
+  const sagas = code.project.filesMentioning('@Saga(', code.context.service.root);
+  const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
+  // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the listeners.
+  if (relevant.some(({ destination }) => destination === null || isHeardBySaga(destination)))
+    verdict.refuse('bridge', {
+      cause: `Not all listeners of ${describe(node)} can be followed, and they would run before the commit.`,
+      advice: 'Publish to the broker in the handler itself.',
+    });
+  return relevant.flatMap(({ listeners }) => listeners).flatMap((listener) => code.functionAt(listener.span) ?? []);
+}

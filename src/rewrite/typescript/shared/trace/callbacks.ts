@@ -1,0 +1,103 @@
+/** Classifies how library functions, such as `then`, `map` and `pRetry`, run the callbacks that they are passed. */
+import type { ResolvedCall } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { findOrmRewriter } from '../stacks/orms.js';
+import { findStaticName, isBluebirdLink, isIterationName, readMethodCall } from './bluebird.js';
+import type { Code } from './code.js';
+import { methodOf } from './external-calls.js';
+import { findChain } from './queries.js';
+import { levelsOf, type TraceFrame, type FrameKind } from './trace.js';
+import { useOf } from './uses.js';
+
+const ITERATORS = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;
+const RETRIES = /^(?:async-retry|p-retry|promise-retry)$/;
+/** Functions that run their callback at once, in a logging or tracing context, and return its result. */
+const CONTEXTS =
+  /^(?:(?:node:)?async_hooks:run|nestjs-pino(?:\/storage)?:run|newrelic:start(?:BackgroundTransaction|Segment)|@sentry\/\w+:(?:startSpan|withScope))$/;
+
+/** Returns how a function outside the project runs the callback at an argument position, or null if that is not known. */
+export function callbackKind(code: Code, node: ts.CallExpression, index: number): FrameKind | null {
+  const call = code.resolved(node);
+  const method = methodOf(node);
+  const module = call?.callee.kind === 'external' ? call.callee.module : null;
+  if (method === 'then') return index === 0 ? 'then' : 'catch';
+  if (method === 'catch' || method === 'finally') return 'catch';
+  if (continuesPromise(code, node)) return method === 'tapCatch' ? 'catch' : isIterationName(method) ? 'map' : 'then';
+  const staticName = module === 'bluebird' ? method : (findStaticName(node) ?? '');
+  if (code.isJoined && isIterationName(staticName)) return 'map';
+  if (code.isJoined && /^(?:try|attempt|join)$/.test(staticName)) return 'then';
+  if (module !== null && RETRIES.test(module)) return 'retry';
+  if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
+  // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call back later.
+  const isOnRows = module !== null && findOrmRewriter(module) !== undefined;
+  if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
+  if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
+  return ITERATORS.test(method) ? 'for-each' : null;
+}
+
+/** True for a link of Bluebird. On a query that nothing has awaited, `map` and `each` are such links too. */
+export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
+  // Only a joined pool keeps the async context through Bluebird.
+  if (!code.isJoined) return false;
+  if (isBluebirdLink(node)) return true;
+  const method = readMethodCall(node);
+  if (method === null || !isIterationName(method.name) || !ts.isCallExpression(method.receiver)) return false;
+  const chain = findChain(code, method.receiver);
+  if (chain === null || !/^(?:sequelize|knex)$/.test(chain.orm.id)) return false;
+  return chain.links.some(
+    ({ call, type }) => call?.effects.read === true || call?.effects.write === true || chain.orm.lazy?.test(type ?? ''),
+  );
+}
+
+/** True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait for its promise. */
+export function isIteration(site: ts.Expression): boolean {
+  return (
+    (ts.isCallExpression(site) && /^(?:forEach|filter|find|some|every|reduce)$/.test(methodOf(site))) ||
+    /^(?:_|lodash)\.each\(/.test(site.getText())
+  );
+}
+
+/** Whether a call returns the list of its callback's promises, as opposed to one promise for them all. */
+export function returnsList(site: ts.Expression): boolean {
+  if (!ts.isCallExpression(site) || isBluebirdLink(site)) return false;
+  const isArrayMap = /^(?:map|flatMap)$/.test(methodOf(site)) && site.arguments.length === 1;
+  return isArrayMap || /^(?:Array\.from|(?:_|lodash)\.(?:map|flatMap))$/.test(site.expression.getText());
+}
+
+/** Functions whose promise settles when those of their callbacks have. They share no queue or lock between calls. */
+const COMBINATORS =
+  /^(?:p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
+
+/**
+ * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has `joinPool`:
+ * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns null if the call is not awaited.
+ */
+export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | undefined): 'awaited' | 'unknown' | null {
+  if (!/^(?:awaited|returned)$/.test(useOf(node).kind)) return null;
+  const module = call?.callee.kind === 'external' ? call.callee.module : '';
+  return COMBINATORS.test(`${module}:${methodOf(node)}`) || isLocalLimiter(node) ? 'awaited' : 'unknown';
+}
+
+/** True for a local `const limit = pLimit(…)` or `new PQueue(…)`, which no other request shares. */
+function isLocalLimiter({ expression }: ts.CallExpression): boolean {
+  const callee = unwrap(expression);
+  const name = ts.isPropertyAccessExpression(callee) && callee.name.text === 'add' ? callee.expression : callee;
+  const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  const creation =
+    declaration !== null && !ts.isParameter(declaration) ? declaration.initializer?.getText() : undefined;
+  return (
+    /^(?:pLimit|limit|new PQueue)\(/i.test(creation ?? '') &&
+    declaration !== null &&
+    enclosingFunction(declaration) !== null
+  );
+}
+
+/** True for `list.push(x)` where `list = []` is declared in a function on the current call stack. */
+export function fillsLocalList(node: ts.CallExpression, frame: TraceFrame): boolean {
+  const name = /^([\w$]+)\.push$/.exec(node.expression.getText())?.[1];
+  const list = name === undefined || node.arguments.length !== 1 ? null : findVariable(node, name);
+  if (list === null || !ts.isVariableDeclaration(list) || list.initializer?.getText() !== '[]') return false;
+  return levelsOf({ node, frame }).some((level) => level.frame.fn === enclosingFunction(list));
+}

@@ -1,0 +1,212 @@
+/** Rebuilds the expression that creates a handler's broker client, for a route file: the generated code that says where to resend a message. */
+import { applyEdits } from '../../../../core/edit.js';
+import { getOrMake, oncePerPair } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorNames, findIn, isAssignment, isFunctionNode, unwrap, walk } from '../../../../editing/ast.js';
+import { isRequire } from '../../../../editing/requires.js';
+import { findVariable, isReference } from '../../../../editing/scope.js';
+import type { ClientSource, RouteImport } from '../../../../scaffold/node/route-file.js';
+import type { Code } from './code.js';
+import { injectionsOf } from './constants.js';
+import { fileOf } from './trace.js';
+
+const GLOBALS = /^(?:process|undefined|Number|String|Boolean|JSON|parseInt|URL)$/;
+export const NEST_CLASSES = /^(?:Injectable|Controller|Resolver|Processor|(?:Command|Query|Events)Handler)$/;
+const MAX_DEPTH = 6;
+
+/**
+ * Returns an expression that yields the same client in a route file, or null if there is none. It may use imports, exported
+ * constants, and `find(token)` for what Nest injects. The handler's file imports the route, so the route cannot import it.
+ */
+export function findClientSource(code: Code, client: ts.Expression, handlerFile: string): ClientSource | null {
+  const imports = new Map<string, RouteImport>();
+
+  const addImport = (name: string, at: ts.Node): boolean => {
+    const found = importOf(code, at.getSourceFile(), name);
+    if (found === null || ('file' in found && found.file === handlerFile)) return false;
+    imports.set(name, found);
+    return true;
+  };
+
+  // Each helper below returns source text for the route file, or null. `isWhole`: the member is the client itself, not a part of its options.
+  const renderInjected = (
+    member: ts.ParameterDeclaration | ts.PropertyDeclaration,
+    isWhole: boolean,
+  ): string | null => {
+    const token = tokenOf(member);
+    const owner = ts.findAncestor(member, ts.isClassLike);
+    if (token === null || owner === undefined || !decoratorNames(owner).some((name) => NEST_CLASSES.test(name)))
+      return null;
+    // Inside a larger expression the type matters, and `find` has one only if the token is the member's class.
+    if (!isWhole && token.getText() !== member.type?.getText()) return null;
+    const [name = ''] = token.getText().split('.');
+    return ts.isStringLiteralLike(token) || addImport(name, member) ? `find(${token.getText()})` : null;
+  };
+
+  const renderField = (node: ts.PropertyAccessExpression, depth: number): string | null => {
+    const member = memberOf(node);
+    if (member === undefined) return null;
+    const options = injectionsOf(node).find(({ expression }) => expression.getText() === 'Client')?.arguments[0];
+    if (options !== undefined) {
+      imports.set('ClientProxyFactory', { name: 'ClientProxyFactory', package: '@nestjs/microservices' });
+      const text = render(options, depth + 1);
+      return text === null ? null : `ClientProxyFactory.create(${text})`;
+    }
+    const values = [...(ts.isParameter(member) ? [] : [member.initializer]), ...assignmentsTo(node)].flatMap(
+      (each) => each ?? [],
+    );
+    const [value] = values;
+    if (value === undefined) return renderInjected(member, depth === 0 && node === unwrap(client));
+    const isSetOnce = values.length === 1 && !ts.isParameter(member) && runsAtStart(value);
+    return isSetOnce && needsNoSetup(node, value) ? render(value, depth + 1) : null;
+  };
+
+  const renderName = (node: ts.Identifier, depth: number): string | null => {
+    const declaration = findVariable(node, node.text);
+    if (declaration === null) return GLOBALS.test(node.text) || addImport(node.text, node) ? node.text : null;
+    if (ts.isParameter(declaration))
+      return ts.isConstructorDeclaration(declaration.parent) ? renderInjected(declaration, false) : null;
+    if (ts.findAncestor(declaration, isFunctionNode) === undefined && addImport(node.text, node)) return node.text;
+    const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
+    const value = isConstant ? declaration.initializer : undefined;
+    return value !== undefined && needsNoSetup(node, value) ? render(value, depth + 1) : null;
+  };
+
+  const render = (root: ts.Expression, depth: number): string | null => {
+    if (depth > MAX_DEPTH || findIn(root, (node) => isFunctionNode(node) || ts.isAwaitExpression(node))) return null;
+    const parts: [ts.Node, string | null][] = [];
+    const visit = (node: ts.Node): void => {
+      if (ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword)
+        parts.push([node, renderField(node, depth)]);
+      else if (ts.isIdentifier(node) && isReference(node)) parts.push([node, renderName(node, depth)]);
+      else if (node.kind === ts.SyntaxKind.ThisKeyword || node.kind === ts.SyntaxKind.SuperKeyword)
+        parts.push([node, null]);
+      else node.forEachChild(visit);
+    };
+    visit(root);
+    if (parts.some(([, text]) => text === null)) return null;
+    const edits = parts.map(([node, text]) => ({
+      file: '',
+      start: node.getStart() - root.getStart(),
+      end: node.end - root.getStart(),
+      text: inPlaceOf(node, text ?? ''),
+    }));
+    const text = applyEdits(root.getText(), edits);
+    return ts.isBinaryExpression(root) || ts.isConditionalExpression(root) ? `(${text})` : text;
+  };
+
+  const text = render(unwrap(client), 0);
+  return text === null ? null : { text, imports: [...imports.values()] };
+}
+
+/** Returns the replacement for a node, expanding a shorthand property: `{ url }` becomes `{ url: text }`. */
+function inPlaceOf(node: ts.Node, text: string): string {
+  return ts.isShorthandPropertyAssignment(node.parent) && text !== node.getText() ? `${node.getText()}: ${text}` : text;
+}
+
+/** True if evaluating `value` again gives an equivalent object, that is, the code does no further setup on `reference`. */
+function needsNoSetup(reference: ts.Expression, value: ts.Expression): boolean {
+  if (findIn(value, ts.isCallOrNewExpression) === undefined) return true;
+  const members = new Set<string>();
+  const declaration = ts.isIdentifier(reference) ? findVariable(reference, reference.text) : null;
+  walk(
+    ts.findAncestor(declaration ?? reference, (each) => (declaration ? ts.isBlock(each) : ts.isClassLike(each))) ??
+      reference.getSourceFile(),
+    (node) => {
+      const { parent } = node;
+      if (node.kind !== reference.kind || node.getText() !== reference.getText() || node === declaration?.name) return;
+      if (isAssignment(parent) && (parent as ts.BinaryExpression).left === node) return;
+      // '' stands for any use other than a member access, such as passing the object on.
+      members.add(ts.isPropertyAccessExpression(parent) && parent.expression === node ? parent.name.text : '');
+    },
+  );
+  // A single member in use is the publish itself. Nest's clients may use more, because they connect by themselves.
+  const isNest =
+    members.has('emit') &&
+    [...members].every((name) => /^(?:emit|send|connect|close|subscribeToResponseOf)$/.test(name));
+  return isNest || members.size === 1;
+}
+
+function runsAtStart(value: ts.Expression): boolean {
+  const fn = ts.findAncestor(value, isFunctionNode);
+  const isUnconditional = fn === undefined || value.parent.parent.parent === fn.body;
+  return (
+    isUnconditional && (fn === undefined || ts.isConstructorDeclaration(fn) || fn.name?.getText() === 'onModuleInit')
+  );
+}
+
+function memberOf(field: ts.PropertyAccessExpression): ts.ParameterDeclaration | ts.PropertyDeclaration | undefined {
+  const members = [...(ts.findAncestor(field, ts.isClassLike)?.members ?? [])];
+  return [
+    ...members.filter(ts.isPropertyDeclaration),
+    ...members.filter(ts.isConstructorDeclaration).flatMap(({ parameters }) => [...parameters]),
+  ].find(({ name }) => name.getText() === field.name.text);
+}
+
+function assignmentsTo(field: ts.PropertyAccessExpression): readonly ts.Expression[] {
+  const values: ts.Expression[] = [];
+  walk(ts.findAncestor(field, ts.isClassLike) ?? field, (node) => {
+    if (ts.isBinaryExpression(node) && isAssignment(node) && node.left.getText() === field.getText())
+      values.push(node.right);
+  });
+  return values;
+}
+
+/** Returns a member's Nest injection token: the argument of `@Inject`, or the type of an undecorated parameter. */
+export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.Node | null {
+  const [decorator, other] = (ts.getDecorators(member) ?? []).map(({ expression }) => expression);
+  if (decorator === undefined)
+    return ts.isParameter(member) && member.type !== undefined && ts.isTypeReferenceNode(member.type)
+      ? member.type.typeName
+      : null;
+  const isInject = other === undefined && ts.isCallExpression(decorator) && decorator.expression.getText() === 'Inject';
+  const token = isInject ? decorator.arguments[0] : undefined;
+  return token === undefined || ts.isCallExpression(token) ? null : token;
+}
+
+/** Returns the import that another file needs to use the top-level `name` of `source`, or null if it cannot be imported. */
+export function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
+  return getOrMake(knownImports(code.project, source), name, () => findImport(code, source, name));
+}
+
+const knownImports = oncePerPair(
+  (_project: Code['project'], _source: ts.SourceFile) => new Map<string, RouteImport | null>(),
+);
+
+function findImport(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
+  const from = (specifier: ts.Expression | undefined, exported: string): RouteImport | null => {
+    if (specifier === undefined || !ts.isStringLiteralLike(specifier)) return null;
+    const file = code.project.resolve(specifier.text, fileOf(source));
+    if (file === null) return specifier.text.startsWith('.') ? null : { name, exported, package: specifier.text };
+    return /^[./#~]|^src\//.test(specifier.text)
+      ? { name, exported, file }
+      : { name, exported, package: specifier.text };
+  };
+  for (const { importClause, moduleSpecifier } of source.statements.filter(ts.isImportDeclaration)) {
+    const bindings = importClause?.namedBindings;
+    if (importClause?.name?.text === name) return from(moduleSpecifier, 'default');
+    if (bindings !== undefined && ts.isNamespaceImport(bindings) && bindings.name.text === name)
+      return from(moduleSpecifier, '*');
+    const named = bindings !== undefined && ts.isNamedImports(bindings) ? bindings.elements : [];
+    const element = [...named].find((each) => each.name.text === name);
+    if (element !== undefined) return from(moduleSpecifier, element.propertyName?.text ?? name);
+  }
+  const declaration = findVariable(source, name);
+  const variable = declaration === null ? undefined : ts.findAncestor(declaration, ts.isVariableDeclaration);
+  if (declaration === null || variable === undefined) return null;
+  const value = variable.initializer;
+  if (value !== undefined && isRequire(value)) {
+    if (declaration === variable) return from(value.arguments[0], '*');
+    const isFlat = ts.isBindingElement(declaration) && declaration.parent === variable.name;
+    return isFlat ? from(value.arguments[0], declaration.propertyName?.getText() ?? name) : null;
+  }
+  const isConstant = (variable.parent.flags & ts.NodeFlags.Const) !== 0;
+  const isExported =
+    (ts.getCombinedModifierFlags(variable) & ts.ModifierFlags.Export) !== 0 ||
+    (isConstant &&
+      /^module\.exports = \{([^}]*)\}/m
+        .exec(source.text)?.[1]
+        ?.split(/\s*,\s*/)
+        .some((each) => each.trim() === name) === true);
+  return isExported ? { name, file: fileOf(source) } : null;
+}

@@ -1,0 +1,142 @@
+import type { Analysis } from '../../../../analysis/analysis.js';
+import type { ResolvedCall } from '../../../../core/finding.js';
+import { groupBy } from '../../../../core/group.js';
+import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import type { Span } from '../../../../core/place.js';
+import type { ts } from '../../../../core/typescript.js';
+import { findCall, findFunction, type FunctionNode } from '../../../../editing/ast.js';
+import { projectOf, type Project } from '../../../../editing/project.js';
+import { isJoined } from '../../../../workspace/joins.js';
+import { sharesRuntime } from '../../../../workspace/layout.js';
+import { libraryOutboxes } from '../../../../workspace/library-outboxes.js';
+import { outboxesOnSamePool } from '../../../../workspace/shared-pools.js';
+import type { CodemodContext } from '../../../engine/codemod.js';
+import { fileOf, rangeOf } from './trace.js';
+
+const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
+
+const callsByEnd = oncePerPair((analysis: Analysis, file: string) =>
+  groupBy(callsByFile(analysis).get(file) ?? [], ({ span }) => span.end),
+);
+
+const callersByCallee = oncePerObject((analysis: Analysis) => {
+  const edges = [...analysis.calls()].flatMap((call) =>
+    call.callee.kind === 'project' ? call.callee.functions.map(({ span }) => ({ call, callee: span })) : [],
+  );
+  return groupBy(edges, ({ callee }) => callee.file);
+});
+
+const resolverOf = oncePerObject((analysis: Analysis) =>
+  oncePerObject(
+    (node: ts.Node) =>
+      callsByEnd(analysis, fileOf(node))
+        .get(node.end)
+        ?.findLast(({ span }) => span.start === node.getStart()) ?? null,
+  ),
+);
+
+const functionsOf = oncePerObject((project: Project) =>
+  oncePerObject((span: Span) => {
+    const source = project.source(span.file);
+    return source === null ? null : findFunction(source, span);
+  }),
+);
+
+/** Returns one empty object per project, analysis and settings. Only its identity is used, as `Code.view`. */
+const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, _settings: string) => ({})));
+
+/** Memoizes `find` per `Code.view`, so for all rewrites planned in a service. It must not depend on a call frame, a user's answer or an option. */
+export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
+  const factsOf = oncePerObject((_: object) => new Map<Key, Fact>());
+  return (code, key) => {
+    const facts = factsOf(code.view);
+    let fact = facts.get(key);
+    if (fact === undefined) facts.set(key, (fact = find(code, key)));
+    return fact;
+  };
+}
+
+/** The project's syntax trees, joined with what the analysis knows about their calls. */
+export class Code {
+  readonly project: Project;
+
+  /** True if the service passes its pool to the generated `joinPool`, so that queries join the open transaction without an edit. */
+  readonly isJoined: boolean;
+
+  /** Cache key for `oncePerView`, shared by all instances with the same project, analysis and settings. */
+  readonly view: object;
+
+  /** Returns the innermost function around a span. */
+  readonly functionAt: (span: Span) => FunctionNode | null;
+
+  private readonly resolve: (node: ts.Node) => ResolvedCall | null;
+  private readonly generatedFolders: readonly string[];
+
+  /** `hasScope`: whether the rewrite wraps code in `withOutbox` or `withInbox`. Without such a scope, `joinPool` has no effect. */
+  constructor(
+    readonly context: CodemodContext,
+    hasScope = false,
+    /** Whether the service's sources include the files that they import from the rest of the repository. */
+    readonly hasLibraries = false,
+  ) {
+    const { workspace, service, analysis } = context;
+    this.isJoined = hasScope && isJoined(workspace, service);
+    this.project = projectOf(workspace);
+    this.functionAt = functionsOf(this.project);
+    this.resolve = resolverOf(analysis);
+    this.generatedFolders = [
+      service.outbox,
+      ...context.services.filter(sharesRuntime).flatMap(({ runtime }) => runtime ?? []),
+      ...libraryOutboxes(workspace),
+      ...outboxesOnSamePool(workspace, service),
+    ].map((folder) => `${folder}/`);
+    this.view = viewsOf(this.project)(
+      analysis,
+      JSON.stringify([
+        service,
+        this.isJoined,
+        hasLibraries,
+        this.generatedFolders,
+        context.services.map(({ outbox }) => outbox),
+      ]),
+    );
+  }
+
+  withLibraries(service = this.context.service): Code {
+    return new Code({ ...this.context, service }, this.isJoined, true);
+  }
+
+  /** Returns the callee and the effects that the analysis recorded for a call, if any. */
+  resolved(node: ts.Node): ResolvedCall | undefined {
+    return this.resolve(node) ?? undefined;
+  }
+
+  callAt(span: Span): ts.CallExpression | null {
+    const source = this.project.source(span.file);
+    return source === null ? null : findCall(source, span);
+  }
+
+  callersOf(fn: FunctionNode): readonly ts.CallExpression[] {
+    const { file, end } = rangeOf(fn);
+    const edges =
+      callersByCallee(this.context.analysis)
+        .get(file)
+        ?.filter(({ callee }) => callee.end === end) ?? [];
+    return edges.flatMap(({ call }) => this.callAt(call.span) ?? []);
+  }
+
+  /** If a call runs a function that outboxify generated, such as `withOutbox` or `enlist`, returns that function's name. Otherwise null. */
+  generatedName(node: ts.Node): string | null {
+    const callee = this.resolved(node)?.callee;
+    const [fn] = callee?.kind === 'project' ? callee.functions : [];
+    return fn !== undefined &&
+      this.isGenerated(fn.file) &&
+      /(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/.test(fn.file)
+      ? fn.name
+      : null;
+  }
+
+  isGenerated(file: string): boolean {
+    return this.generatedFolders.some((folder) => file.startsWith(folder));
+  }
+}

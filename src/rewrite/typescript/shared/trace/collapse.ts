@@ -1,0 +1,42 @@
+import type { ts } from '../../../../core/typescript.js';
+import { isAsync } from '../../../../editing/ast.js';
+import type { Code } from './code.js';
+import { isListValue } from './external-calls.js';
+import { isForEach } from './flow.js';
+import { effectsOf, isCallOnLocalValue, isReadEffect } from './outside-effects.js';
+import { isPublish, isQuery, type TraceFrame, type TraceStep } from './trace.js';
+import { useOf } from './uses.js';
+
+/** Returns a call's traced steps (`inner`), merged into one external step (a call that may leave the process) if none queries or publishes. */
+export function collapseSteps(
+  code: Code,
+  inner: readonly TraceStep[],
+  node: ts.CallExpression,
+  frame: TraceFrame,
+): readonly TraceStep[] {
+  if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return inner;
+  const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
+  if (roles.length === 0 || roles.includes('background')) return inner;
+  // A synchronous helper whose result is used at once, as in `const total = sum(rows)`, starts no work: its external steps are dropped.
+  const { kind, isStarted } = useOf(node);
+  const isPlainValue = (step: TraceStep): boolean =>
+    step.kind !== 'await' &&
+    (step.kind !== 'external' ||
+      (!isAsync(step.frame.fn) &&
+        (useOf(step.node).kind === 'returned' ? !isForEach(step.frame.site) : isCallOnLocalValue(code, step))));
+  const hasKnownEffect = (step: TraceStep): boolean =>
+    step.kind === 'external' && effectsOf(code, step).some((each) => each !== 'unknown');
+  const changesOutside = (step: TraceStep): boolean =>
+    step.kind === 'external' &&
+    (step.role === 'answer' || effectsOf(code, step).some((each) => each !== 'unknown' && !isReadEffect(each)));
+  const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(hasKnownEffect));
+  if (isValue && inner.every(isPlainValue) && !inner.some(changesOutside))
+    return inner.filter((step) => step.kind !== 'external');
+  // The merged role is 'broker' if the call only connects or disconnects, perhaps with timers. Otherwise it is the first of the list below.
+  const onlyConnects = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
+  const role = onlyConnects
+    ? 'broker'
+    : ((['queue', 'answer', 'loader'] as const).find((each) => roles.includes(each)) ?? 'other');
+  const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
+  return [{ kind: 'external', role, node, frame, parts }];
+}

@@ -1,0 +1,99 @@
+/** Constant propagation on syntax trees: resolves names and properties to the expressions that define them. */
+import { ts } from '../../../../core/typescript.js';
+import { unwrap } from '../../../../editing/ast.js';
+import { assignedNames, findVariable } from '../../../../editing/scope.js';
+import type { Code } from './code.js';
+import { resolveTopLevel } from './top-level.js';
+import { fileOf, type TraceFrame } from './trace.js';
+
+/** An expression, and the call frame that binds its parameters to arguments. The frame is null if no call is known. */
+export interface Bound {
+  readonly node: ts.Expression;
+  readonly frame: TraceFrame | null;
+}
+
+const MAX_DEPTH = 12;
+
+/** Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`. */
+export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
+  const value = bound === null || depth > MAX_DEPTH ? null : follow(code, bound);
+  if (value === null) return '*';
+  const { node, frame } = value;
+  if (ts.isStringLiteralLike(node)) return node.text;
+  if (!ts.isTemplateExpression(node)) return '*';
+  const parts = node.templateSpans.map(
+    ({ expression, literal }) => toPattern(code, { node: expression, frame }, depth + 1) + literal.text,
+  );
+  return [node.head.text, ...parts].join('').replace(/\*+/g, '*');
+}
+
+/** Follows constants, parameters, imports, enum members and properties of literals to the expression that gives the value. */
+export function follow(code: Code, { node: wrapped, frame }: Bound, depth = 0): Bound {
+  const node = unwrap(wrapped);
+  const next =
+    depth > MAX_DEPTH
+      ? null
+      : ts.isIdentifier(node)
+        ? variableOf(code, node, frame)
+        : ts.isPropertyAccessExpression(node)
+          ? propertyOf(code, { node: node.expression, frame }, node.name.text, depth + 1)
+          : null;
+  return next === null ? { node, frame } : follow(code, next, depth + 1);
+}
+
+/** Returns the value of a property of an object literal, or of an enum member. Null if unknown, or if a later spread may override it. */
+export function propertyOf(code: Code, object: Bound, name: string, depth = 0): Bound | null {
+  const { node, frame } = follow(code, object, depth);
+  // `new SendMessageCommand({ … })` of the AWS SDK: read the property from its input.
+  const literal = ts.isNewExpression(node) && /Command$/.test(node.expression.getText()) ? node.arguments?.[0] : node;
+  if (literal !== undefined && ts.isObjectLiteralExpression(literal)) {
+    const property = literal.properties.findLast((each) => ts.isSpreadAssignment(each) || each.name.getText() === name);
+    if (property !== undefined && ts.isShorthandPropertyAssignment(property)) return { node: property.name, frame };
+    return property !== undefined && ts.isPropertyAssignment(property) ? { node: property.initializer, frame } : null;
+  }
+  const declaration = ts.isIdentifier(node) ? resolveTopLevel(code, fileOf(node), node.text) : null;
+  const member =
+    declaration !== null && ts.isEnumDeclaration(declaration)
+      ? declaration.members.find((each) => each.name.getText() === name)
+      : undefined;
+  return member?.initializer === undefined ? null : { node: member.initializer, frame: null };
+}
+
+/** Returns the initializer of a `const`, or the argument passed for a parameter that is never reassigned. Otherwise null. */
+function variableOf(code: Code, name: ts.Identifier, frame: TraceFrame | null): Bound | null {
+  const declaration = findVariable(name, name.text) ?? resolveTopLevel(code, fileOf(name), name.text);
+  if (declaration === null) return null;
+  if (ts.isParameter(declaration)) {
+    let declaringFrame = frame;
+    while (declaringFrame !== null && declaringFrame.fn !== declaration.parent) declaringFrame = declaringFrame.parent;
+    if (
+      declaringFrame?.kind !== 'call' ||
+      declaringFrame.site === null ||
+      !ts.isCallExpression(declaringFrame.site) ||
+      assignedNames(declaringFrame.fn).has(name.text)
+    )
+      return null;
+    const leadingArgs = declaringFrame.site.arguments.slice(0, declaringFrame.fn.parameters.indexOf(declaration) + 1);
+    const argument = leadingArgs[declaringFrame.fn.parameters.indexOf(declaration)];
+    return argument === undefined || leadingArgs.some(ts.isSpreadElement) || declaration.dotDotDotToken
+      ? null
+      : { node: argument, frame: declaringFrame.parent };
+  }
+  const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
+  return isConstant && declaration.initializer !== undefined ? { node: declaration.initializer, frame } : null;
+}
+
+/** For `this.x`: the decorators of the constructor parameter or field, such as `@Inject(TOKEN)`. */
+export function injectionsOf(expression: ts.Expression): readonly ts.CallExpression[] {
+  const node = unwrap(expression);
+  const owner = ts.findAncestor(node, ts.isClassLike);
+  if (owner === undefined || !ts.isPropertyAccessExpression(node) || node.expression.getText() !== 'this') return [];
+  return owner.members
+    .flatMap((member): readonly ts.NamedDeclaration[] =>
+      ts.isConstructorDeclaration(member) ? member.parameters : [member],
+    )
+    .filter(({ name }) => name?.getText() === node.name.text)
+    .flatMap((member) => (ts.canHaveDecorators(member) ? (ts.getDecorators(member) ?? []) : []))
+    .map((decorator) => decorator.expression)
+    .filter(ts.isCallExpression);
+}

@@ -1,0 +1,94 @@
+/** Finds the branches of a helper that a call site's constant arguments rule out. They are not checked or edited for that call. */
+import { oncePerObject } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import { assignedNames } from '../../../../editing/scope.js';
+import { alwaysExits } from './exits.js';
+import { methodOf } from './external-calls.js';
+import { parameterOf } from './function-values.js';
+import type { TraceFrame } from './trace.js';
+
+/** A guard of a node: `test` must be truthy or falsy, as `holds` says, or equal one of `cases`. */
+type Condition = { readonly test: ts.Expression } & (
+  { readonly holds: boolean } | { readonly cases: readonly ts.Expression[] }
+);
+/** Null means unknown, whereas `{ value: undefined }` is known to be `undefined`, as an omitted argument is. */
+type Constant = { readonly value: string | boolean | undefined } | null;
+
+/** True if `node` cannot run in this frame, as `send()` in `if (notify) send()` when the caller passes `false` for `notify`. */
+export function isRuledOut(node: ts.Node, frame: TraceFrame): boolean {
+  if (frame.kind !== 'call') return false;
+  return conditionsOf(node).some((condition) => {
+    const known = constantOf(condition.test, frame);
+    if (known === null) return false;
+    if ('holds' in condition) return Boolean(known.value) !== condition.holds;
+    return condition.cases.every((each) => (constantOf(each, frame) ?? known).value !== known.value);
+  });
+}
+
+const conditionsOf: (node: ts.Node) => readonly Condition[] = oncePerObject((node: ts.Node) =>
+  isFunctionNode(node) || ts.isSourceFile(node) ? [] : [...directConditions(node), ...conditionsOf(node.parent)],
+);
+
+function directConditions(node: ts.Node): readonly Condition[] {
+  const { parent } = node;
+  if (ts.isIfStatement(parent) && node !== parent.expression)
+    return [{ test: parent.expression, holds: node === parent.thenStatement }];
+  if (!ts.isCaseClause(node)) return [];
+  // A `case` is also entered through the cases above it that fall through. If `default` is among them, any value may enter.
+  const upToHere = node.parent.clauses.filter(({ pos }) => pos <= node.pos);
+  const ends = ({ statements }: ts.CaseOrDefaultClause): boolean =>
+    statements.some((each) => ts.isBreakStatement(each) || alwaysExits(each));
+  const entries = upToHere.slice(upToHere.slice(0, -1).findLastIndex(ends) + 1);
+  return entries.every(ts.isCaseClause)
+    ? [{ test: node.parent.parent.expression, cases: entries.map(({ expression }) => expression) }]
+    : [];
+}
+
+function constantOf(wrapped: ts.Expression, frame: TraceFrame): Constant {
+  const node = unwrap(wrapped);
+  if (ts.isStringLiteralLike(node)) return { value: node.text };
+  if (node.kind === ts.SyntaxKind.TrueKeyword) return { value: true };
+  if (node.kind === ts.SyntaxKind.FalseKeyword) return { value: false };
+  if (ts.isPrefixUnaryExpression(node) && node.operator === ts.SyntaxKind.ExclamationToken) {
+    const operand = constantOf(node.operand, frame);
+    return operand && { value: !operand.value };
+  }
+  if (ts.isPropertyAccessChain(node)) {
+    // `options?.notify` is `undefined` if `options` is, and otherwise unknown.
+    const holder = constantOf(node.expression, frame);
+    return holder?.value === undefined ? holder : null;
+  }
+  if (!ts.isBinaryExpression(node)) return argumentFor(node, frame);
+  const operator = node.operatorToken.getText();
+  const left = constantOf(node.left, frame);
+  if (left === null) return null;
+  const right = constantOf(node.right, frame);
+  if (operator === '&&') return left.value ? right : left;
+  return right !== null && /^[=!]==$/.test(operator)
+    ? { value: (left.value === right.value) === (operator === '===') }
+    : null;
+}
+
+/** Returns the constant passed for a parameter. Only a direct call by name is certain to pass its arguments unchanged. */
+function argumentFor(name: ts.Expression, { fn, site, parent, kind }: TraceFrame): Constant {
+  const parameter = parameterOf(name);
+  if (parameter?.parent !== fn || kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site))
+    return null;
+  const isDirect =
+    methodOf(site) === ts.getNameOfDeclaration(fn)?.getText() &&
+    decoratorsOf(fn).length === 0 &&
+    fn.parameters[0]?.name.getText() !== 'this' &&
+    !site.arguments.some(ts.isSpreadElement);
+  if (
+    !isDirect ||
+    !ts.isIdentifier(parameter.name) ||
+    parameter.dotDotDotToken ||
+    assignedNames(fn).has(name.getText())
+  )
+    return null;
+  const argument = site.arguments[fn.parameters.indexOf(parameter)];
+  const passed = argument === undefined ? { value: undefined } : constantOf(argument, parent);
+  if (passed === null || passed.value !== undefined || parameter.initializer === undefined) return passed;
+  return constantOf(parameter.initializer, { fn, site: null, parent, kind });
+}

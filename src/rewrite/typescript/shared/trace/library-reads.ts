@@ -1,0 +1,71 @@
+/** Recognises a library that is only handed a query of the service, as one for paging is. */
+import { isOutsideClient } from '../../../../adapters/outside-effects.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { findOrmRewriter } from '../stacks/orms.js';
+import type { Code } from './code.js';
+import { methodOf } from './external-calls.js';
+import { valuesOf } from './origins.js';
+import { findPackage } from './outside-effects.js';
+import { findChain, isInvocation } from './queries.js';
+import { useOf } from './uses.js';
+
+/** A name that says that rows go somewhere, or change. */
+const PASSES_ROWS_ON =
+  /send|upload|export|sync|post|push|publish|stream|write|index|cache|mail|notify|dump|backup|save|insert|update|delete|remove/i;
+const QUERY_TYPE = /^(?:\w+\.)?(?:\w*QueryBuilder|\w*Repository)\b/;
+
+/** True for `await paginate(options, repository.createQueryBuilder())`. */
+export function isHandedQuery(code: Code, call: ts.CallExpression): boolean {
+  if (!code.isJoined || !/^(?:awaited|returned)$/.test(useOf(call).kind)) return false;
+  if (!call.arguments.some((argument) => isQueryObject(code, argument))) return false;
+  const library = findPackage(code, call);
+  if (library === undefined || isOutsideClient(library)) return false;
+  if (PASSES_ROWS_ON.test(`${library} ${methodOf(call)}`)) return false;
+  return call.arguments.every((argument) => isQueryObject(code, argument) || isData(code, argument, library));
+}
+
+/** True for a query builder, a repository or a model, as opposed to the rows that one has returned. */
+function isQueryObject(code: Code, written: ts.Node, depth = 0): boolean {
+  const node = ts.isExpression(written) ? unwrap(written) : written;
+  if (depth > 3 || ts.isAwaitExpression(node)) return false;
+  if (isInvocation(node)) {
+    const links = findChain(code, node)?.links ?? [];
+    return links.length > 0 && links.every(({ call }) => call?.effects.write !== true);
+  }
+  if (QUERY_TYPE.test(findDeclaredType(node))) return true;
+  if (isPrismaModel(code, node)) return true;
+  const values = valuesOf(code, node);
+  return values.length > 0 && values.every((value) => isQueryObject(code, value, depth + 1));
+}
+
+function isPrismaModel({ context }: Code, node: ts.Node): boolean {
+  return context.service.orm === 'prisma' && /^(?:this\.)?(?:prisma\w*|db)\.\w+$/.test(node.getText());
+}
+
+/** Returns the type that a variable, a parameter or a field of `this` is declared with, or ''. */
+function findDeclaredType(node: ts.Node): string {
+  if (ts.isIdentifier(node)) {
+    const declaration = findVariable(node, node.text);
+    return declaration === null || ts.isBindingElement(declaration) ? '' : (declaration.type?.getText() ?? '');
+  }
+  if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return '';
+  const members = ts.findAncestor(node, ts.isClassLike)?.members ?? [];
+  const fields = members.flatMap((member): readonly (ts.ParameterDeclaration | ts.PropertyDeclaration)[] => {
+    if (ts.isConstructorDeclaration(member)) return member.parameters;
+    return ts.isPropertyDeclaration(member) ? [member] : [];
+  });
+  return fields.find(({ name }) => name.getText() === node.name.text)?.type?.getText() ?? '';
+}
+
+/** False for a callback, and for the client of another package, through which the library could reach outside. */
+function isData(code: Code, argument: ts.Expression, library: string): boolean {
+  const reachesOut = (node: ts.Node): boolean => {
+    if (isFunctionNode(node)) return true;
+    const isValue = ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node.parent);
+    const origin = isValue || node === argument ? findPackage(code, node) : undefined;
+    return origin !== undefined && origin !== library && findOrmRewriter(origin) === undefined;
+  };
+  return !reachesOut(argument) && findIn(argument, reachesOut) === undefined;
+}

@@ -1,0 +1,39 @@
+/** Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings does not matter. */
+import { oncePerObject } from '../../../../core/memo.js';
+import { refuse } from '../../../engine/refusal.js';
+import { describe, type TraceFrame } from './trace.js';
+
+/** Calls, `await`s and `throw`s, each counted once per call path. */
+const MAX_ACTIONS = 50_000;
+/** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
+const MAX_COMPARISONS = 500_000;
+
+const countersOf = oncePerObject((_root: TraceFrame) => ({ comparisons: 0 }));
+
+export function checkActionCount(count: number, frame: TraceFrame): void {
+  if (count > MAX_ACTIONS) refuseSpan(rootOf(frame), 'runs too many statements');
+}
+
+export function countComparison(frame: TraceFrame): void {
+  const root = rootOf(frame);
+  if ((countersOf(root).comparisons += 1) > MAX_COMPARISONS)
+    refuseSpan(root, 'has too many branches with queries and calls');
+}
+
+/** Gives another plan on the same trace the whole limit. */
+export function resetComparisons(frame: TraceFrame): void {
+  countersOf(rootOf(frame)).comparisons = 0;
+}
+
+function rootOf(frame: TraceFrame): TraceFrame {
+  let root = frame;
+  while (root.parent !== null) root = root.parent;
+  return root;
+}
+
+function refuseSpan({ statements, fn }: TraceFrame, fault: string): never {
+  refuse(
+    'span-too-large',
+    `The work that starts at ${describe(statements?.[0] ?? fn)} ${fault} to check it. Split it into smaller handlers, or move each write next to its publish.`,
+  );
+}

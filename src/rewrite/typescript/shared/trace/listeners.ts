@@ -1,0 +1,68 @@
+/** Decides whether a transaction can wait for the listeners of an in-process event, such as Nest's `@OnEvent` methods. */
+import { ts } from '../../../../core/typescript.js';
+import { isAsync, isInside, type FunctionNode } from '../../../../editing/ast.js';
+import type { Code } from './code.js';
+import { methodOf } from './external-calls.js';
+import { otherDecoratorsOf } from './scope-decorator.js';
+import { levelsOf, type TraceFrame, type FrameKind, type Level } from './trace.js';
+import { useOf } from './uses.js';
+
+/** Whether a node is an `emit` of EventEmitter2 that stands alone, so that `emitAsync` can replace it. */
+export function isEmitStatement(code: Code, node: ts.Node): node is ts.CallExpression {
+  return callsEventEmitter2(code, node, 'emit') && ts.isExpressionStatement(node.parent);
+}
+
+/** Returns 'call' if the listeners' promises reach the emit call or can be made to, 'awaited-listener' if it also awaits them, else 'listener'. */
+export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
+  if (isEmitStatement(code, node)) return 'call';
+  if (!callsEventEmitter2(code, node, 'emitAsync')) return 'listener';
+  return /^(?:awaited|returned)$/.test(useOf(node).kind) ? 'awaited-listener' : 'call';
+}
+
+/**
+ * Returns the `async: true` of `@OnEvent(name, { async: true })` on the frame's listener, or null. EventEmitter2 starts such a listener in the
+ * next turn of the event loop, and with `promisify` gives its promise to `emitAsync`.
+ */
+export function asyncOptionOf(code: Code, { fn, site, kind }: TraceFrame): ts.Node | null {
+  if (
+    (kind !== 'call' && kind !== 'awaited-listener') ||
+    site === null ||
+    !['emit', 'emitAsync'].some((method) => callsEventEmitter2(code, site, method))
+  )
+    return null;
+  const [only, other] = otherDecoratorsOf(fn).map(({ expression }) => expression);
+  if (
+    only === undefined ||
+    other !== undefined ||
+    !ts.isCallExpression(only) ||
+    only.expression.getText() !== 'OnEvent'
+  )
+    return null;
+  const [, options] = only.arguments;
+  const all = options !== undefined && ts.isObjectLiteralExpression(options) ? [...options.properties] : [];
+  const isPlain = all.every((each) => /^(?:(?:async|promisify):\s*true$|suppressErrors\b)/.test(each.getText()));
+  return isPlain ? (all.find((each) => each.name?.getText() === 'async') ?? null) : null;
+}
+
+function callsEventEmitter2(code: Code, node: ts.Node, method: string): boolean {
+  if (!ts.isCallExpression(node) || methodOf(node) !== method) return false;
+  const callee = code.resolved(node)?.callee;
+  return callee?.kind === 'external' && /^(?:eventemitter2|@nestjs\/event-emitter)$/.test(callee.module);
+}
+
+/** True if the level's listener can pass its own promise, which the emitter would drop, to `waitFor`, so that the transaction waits for it. */
+export function isTrackableListener(level: Level): boolean {
+  const { kind, fn } = level.frame;
+  return (
+    kind === 'listener' &&
+    (isAsync(fn) || !ts.isBlock(fn.body ?? fn)) &&
+    !levelsOf(level)
+      .slice(1)
+      .some(({ frame }) => isInside(fn, frame.fn))
+  );
+}
+
+/** True if a function's body is just `waitFor(…)` or `{ return waitFor(…) }`, as an earlier rewrite leaves it. */
+export function isWrappedInWaitFor({ body }: FunctionNode): boolean {
+  return /^(?:\{\s*(?:\/\/.*\s*)*return )?waitFor\(/.test(body?.getText() ?? '');
+}

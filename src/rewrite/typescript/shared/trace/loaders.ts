@@ -1,0 +1,35 @@
+import { ts } from '../../../../core/typescript.js';
+import { isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import type { Code } from './code.js';
+import { methodOf } from './external-calls.js';
+import { endsOf } from './origins.js';
+import { rangeOf } from './trace.js';
+
+/** True for a call on a library's loader, cache or batcher that runs the project's queries, as `users.load(id)` of `new DataLoader(findUsers)`. */
+export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
+  const callee = unwrap(call.expression);
+  const method = methodOf(call);
+  const { service } = code.context;
+  // Such a loader often comes with the request, so its type is not known.
+  if (/^load(?:Many)?$/.test(method) && code.project.dependency(service.root, 'dataloader') !== null) return true;
+  if (/^(?:clear\w*|prime|del(?:ete)?|set|has|on)$/.test(method)) return false;
+  const object = ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
+  // From the receiver to the call that created it, then to the functions among that call's arguments and options.
+  return endsOf(code, object)
+    .filter(ts.isCallOrNewExpression)
+    .filter(keepsCallback)
+    .flatMap((creation) => [...(creation.arguments ?? [])])
+    .flatMap((argument) => endsOf(code, argument))
+    .flatMap((value): readonly ts.Node[] => (ts.isObjectLiteralExpression(value) ? value.properties : [value]))
+    .map((each) => (ts.isPropertyAssignment(each) ? each.initializer : each))
+    .some((each) => isFunctionNode(each) && usesDatabase(code, each));
+}
+
+/** True if the created object may run the callback later for its caller. An awaited call has run it already; a worker or server runs it per message. */
+function keepsCallback(creation: ts.CallExpression | ts.NewExpression): boolean {
+  return !ts.isAwaitExpression(creation.parent) && !/Worker|Consumer|Server|\.map$/.test(creation.expression.getText());
+}
+
+function usesDatabase({ context }: Code, fn: ts.Node): boolean {
+  return context.analysis.callsIn(rangeOf(fn)).some(({ effects }) => effects.read || effects.write);
+}

@@ -1,0 +1,128 @@
+/** Finds lookups: reads outside the database that decide if an external call runs or which keys it clears, as in `if (await cache.has(k)) …`. */
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, isInside, isStatementList, callsIn } from '../../../../editing/ast.js';
+import { assignedTo } from '../../../../editing/outline.js';
+import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import type { Code } from './code.js';
+import { findExits } from './exits.js';
+import { methodOf } from './external-calls.js';
+import { calleeFunctions } from './origins.js';
+import { findChain } from './queries.js';
+import { indexOf } from './step-index.js';
+import { ancestorsOf, isUnder, levelsOf, type ExternalStep, type Level, type TraceStep } from './trace.js';
+
+const READ =
+  /\b(?:[hm]?get(?:all)?|has|is|h?exists?|contains|h?keys|[hsz]?scan|smembers|sismember|[lz]range|p?ttl|peek|find|list|read|load|lookup|search|head|check)\b/;
+const DROP = /\b(?:[hm]?del|delete|unlink|remove|[szl]rem|clear|evict|invalidate|purge|expire|forget|bust)\b/;
+const CACHE = /cache|redis|keyv|\blru/i;
+
+/** Returns the name of a called function as words: `cache get` for `cacheGet`. */
+function wordsOf(call: ts.CallExpression): string {
+  return methodOf(call)
+    .replace(/_|(?<=[a-z])(?=[A-Z])/g, ' ')
+    .toLowerCase();
+}
+
+/** Returns a step's call and, if that is a project helper, the external calls that the helper makes (`parts`). */
+function callsOf({ node, parts = [] }: ExternalStep): readonly ts.CallExpression[] {
+  return [node, ...parts].filter(ts.isCallExpression);
+}
+
+function isOnCache(code: Code, call: ts.CallExpression): boolean {
+  const callee = code.resolved(call)?.callee;
+  return CACHE.test(call.expression.getText()) || (callee?.kind === 'external' && CACHE.test(callee.module));
+}
+
+export function usesCache(code: Code, step: ExternalStep): boolean {
+  return callsOf(step).some((call) => isOnCache(code, call));
+}
+
+/** True if an external step only reads. A read may be stale after the commit, unlike the result of an effect such as a payment. */
+function isRead(code: Code, step: ExternalStep): boolean {
+  const reads = (node: ts.Node): boolean =>
+    ts.isCallExpression(node) &&
+    (READ.test(wordsOf(node)) ||
+      (methodOf(node) === 'fetch' && node.arguments.length === 1) ||
+      (isOnCache(code, node) && !/set|add|incr/.test(wordsOf(node))));
+  return step.role === 'other' && (reads(step.node) || step.parts?.every(reads) === true);
+}
+
+/** True if `call` reads a cache in memory, or an object that `step` also uses. Such reads are synchronous, so the trace has no steps for them. */
+function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): boolean {
+  const receiverOf = ({ expression }: ts.CallExpression): string | null =>
+    ts.isPropertyAccessExpression(expression) ? expression.expression.getText() : null;
+  const receivers = callsOf(step)
+    .flatMap((each) => receiverOf(each) ?? [])
+    .filter((each) => each !== 'this');
+  const functions = calleeFunctions(code, call);
+  return (functions.length === 0 ? [call] : functions.flatMap(callsIn)).some(
+    (each) =>
+      READ.test(wordsOf(each)) &&
+      (isOnCache(code, each) || receivers.includes(receiverOf(each) ?? '')) &&
+      findChain(code, each) === null,
+  );
+}
+
+/** Returns the reads that an external call depends on, in its own function and in its callers, innermost first. */
+export function findLookups(code: Code, steps: readonly TraceStep[], step: ExternalStep): readonly Level[] {
+  const { externals } = indexOf(steps);
+  const mayEvict = callsOf(step).some((call) => DROP.test(wordsOf(call)) || isOnCache(code, call));
+  return levelsOf(step).flatMap((level, depth, levels) => {
+    const { frame, node } = level;
+    // Whether a callback runs depends on the receiver: the list or promise that it is passed to.
+    const hasCallback = depth > 0 && levels[depth - 1]?.frame.kind !== 'call';
+    const inputs = !ts.isCallExpression(node) ? [] : hasCallback ? [node.expression] : mayEvict ? node.arguments : [];
+    return [...withDependencies([...conditionsOf(level), ...inputs], level)]
+      .flatMap(callsIn)
+      .filter((call) => {
+        if (isInside(node, call) || frame.statements?.some((each) => isInside(call, each)) === false) return false;
+        const inner = externals.all.filter((each) => isUnder(each, { frame, node: call }));
+        return inner.length === 0
+          ? mayEvict && readsMemory(code, call, step)
+          : inner.some((each) => isRead(code, each));
+      })
+      .map((call) => ({ frame, node: call }));
+  });
+}
+
+/** Returns the conditions of the branches and loops around a node, and of the earlier exits that skip it. */
+function conditionsOf(level: Level): readonly ts.Node[] {
+  const { frame } = level;
+  const earlier = [level.node, ...ancestorsOf(level)].flatMap(({ parent, pos }) =>
+    isStatementList(parent) ? parent.statements.filter(({ end }) => end <= pos) : [],
+  );
+  return [level.node, ...findExits(frame.fn, earlier)].flatMap((node) =>
+    ancestorsOf({ frame, node })
+      .flatMap((each) => conditionOf(each) ?? [])
+      .filter((each) => !isInside(node, each)),
+  );
+}
+
+function conditionOf(node: ts.Node): ts.Node | undefined {
+  if (ts.isConditionalExpression(node) || ts.isForStatement(node)) return node.condition;
+  if (ts.isBinaryExpression(node))
+    return /^(?:&&|\|\||\?\?)/.test(node.operatorToken.getText()) ? node.left : undefined;
+  const isLoop =
+    ts.isForOfStatement(node) || ts.isForInStatement(node) || ts.isWhileStatement(node) || ts.isDoStatement(node);
+  return isLoop || ts.isIfStatement(node) || ts.isSwitchStatement(node) ? node.expression : undefined;
+}
+
+/** Returns `start`, and transitively the values assigned to its local variables and the conditions of those assignments. */
+function withDependencies(start: readonly ts.Node[], { frame }: Level): ReadonlySet<ts.Node> {
+  const found = new Set(start);
+  const seen = new Set<ts.Node>();
+  for (const node of found)
+    for (const name of identifiersIn(node)) {
+      const variable = findVariable(name, name.text);
+      if (variable === null || seen.has(variable) || enclosingFunction(variable) === null) continue;
+      seen.add(variable);
+      const declaration = ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;
+      if (declaration.initializer !== undefined) found.add(declaration.initializer);
+      const added = identifiersIn(frame.fn)
+        .filter(({ text, parent }) => text === name.text && /^[\w$]+\.(?:push|add)$/.test(parent.getText()))
+        .map(({ parent }) => parent.parent);
+      const values = [...assignedTo(frame.fn, name.text), ...added];
+      for (const each of values.flatMap((value) => [value, ...conditionsOf({ frame, node: value })])) found.add(each);
+    }
+  return found;
+}

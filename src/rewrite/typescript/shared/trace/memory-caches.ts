@@ -1,0 +1,74 @@
+/** Finds the code that changes a cache in memory: a field, or a variable of a module. */
+import { oncePerObject } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, findIn, isAssignment, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { oncePerView } from './code.js';
+import { methodOf } from './external-calls.js';
+import { rangeOf } from './trace.js';
+
+const EMPTY = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
+
+/** For `cache.delete(id)`, `delete cache[id]` or `cache = null` on state that requests share, returns `cache`. Otherwise null. */
+export const clearedObjectOf = oncePerObject((node: ts.Node): string | null => {
+  const target = ts.isCallExpression(node)
+    ? /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]
+    : ts.isDeleteExpression(node)
+      ? node.expression.getText()
+      : ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText())
+        ? node.left.getText()
+        : undefined;
+  return findSharedHolder(node, target);
+});
+
+/** Like `clearedObjectOf`, for `cache.set(id, row)` and `cache[id] = row`. */
+export const filledObjectOf = oncePerObject((node: ts.Node): string | null => {
+  if (ts.isCallExpression(node)) return findSharedHolder(node, /^(.*?)\??\.set$/.exec(node.expression.getText())?.[1]);
+  const isStore = ts.isBinaryExpression(node) && isAssignment(node) && ts.isElementAccessExpression(node.left);
+  return isStore ? findSharedHolder(node, node.left.getText()) : null;
+});
+
+function findSharedHolder(node: ts.Node, target: string | undefined): string | null {
+  // For `this.cache[id]`, `holder` is `this.cache` and `name` is `this`.
+  const [, holder, name] = /^(([\w$]+)[\w$#.?]*)(?:\[|$)/.exec(target ?? '') ?? [];
+  if (holder === undefined || name === undefined) return null;
+  const variable = findVariable(node, name);
+  const isShared = variable === null ? name === 'this' || /^[A-Z]/.test(name) : enclosingFunction(variable) === null;
+  return isShared ? holder : null;
+}
+
+/** Returns the functions that fill the object that `eviction` clears, and read the database without writing. If any exist, it caches rows. */
+export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
+  const holder = clearedObjectOf(eviction) ?? filledObjectOf(eviction) ?? '';
+  const fills = (node: ts.Node): boolean =>
+    ts.isCallExpression(node)
+      ? methodOf(node) === 'set' && node.expression.getText() === `${holder}.set`
+      : ts.isBinaryExpression(node) &&
+        isAssignment(node) &&
+        node.left.getText().replace(/\[[^]*/, '') === holder &&
+        clearedObjectOf(node) === null;
+  const found: FunctionNode[] = [];
+  walk(eviction.getSourceFile(), (node) => {
+    const fn = fills(node) ? enclosingFunction(node) : null;
+    const effects = fn === null ? [] : code.context.analysis.callsIn(rangeOf(fn)).map((call) => call.effects);
+    if (
+      fn !== null &&
+      effects.some(({ read }) => read) &&
+      !effects.some(({ write, transaction }) => write || transaction)
+    )
+      found.push(fn);
+  });
+  return found;
+});
+
+/** True if the object that `change` clears or fills is read by key, as in `users.get(id)`, or is named like a cache. */
+export const looksLikeCache = oncePerObject((change: ts.Node): boolean => {
+  const holder = clearedObjectOf(change) ?? filledObjectOf(change) ?? '';
+  const isLookup = (node: ts.Node): boolean =>
+    ts.isCallExpression(node)
+      ? node.expression.getText() === `${holder}.get`
+      : ts.isElementAccessExpression(node) &&
+        node.expression.getText() === holder &&
+        (ts.isReturnStatement(node.parent) || ts.isArrowFunction(node.parent));
+  return /cache|memo/i.test(holder) || findIn(change.getSourceFile(), isLookup) !== undefined;
+});

@@ -1,0 +1,27 @@
+import type { ResolvedCall } from '../../../../core/finding.js';
+import type { ts } from '../../../../core/typescript.js';
+import { isFunctionNode } from '../../../../editing/ast.js';
+import { callbackKind } from './callbacks.js';
+import type { Code } from './code.js';
+import { isQuery, type TraceStep } from './trace.js';
+import { useOf } from './uses.js';
+
+/** Cross-checks the tracer: returns the kind of effect that the scan found in a library call but its traced `steps` lack, or null. */
+export function findMissedEffect(
+  code: Code,
+  call: ResolvedCall,
+  node: ts.CallExpression,
+  steps: readonly TraceStep[],
+): 'query' | 'publish' | null {
+  const { read, write, publish } = call.effects;
+  if (!read && !write && !publish) return null;
+  // `Boolean(callback)` does not call its argument.
+  if (node.expression.getText() === 'Boolean') return null;
+  // The calls in a traced callback were checked already.
+  if (node.arguments.some(isFunctionNode) && callbackKind(code, node, 0) !== null) return null;
+  // With `joinPool`, an untraced read joins the transaction anyway, and the user is asked about the external call that makes it.
+  const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
+  const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
+  const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
+  return lacksQuery ? 'query' : lacksPublish ? 'publish' : null;
+}

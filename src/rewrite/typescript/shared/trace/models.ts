@@ -1,0 +1,86 @@
+/** Tells an ORM's models from their rows. An `end` is an expression that a value resolves to after following its variables (`endsOf`). */
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import type { Code } from './code.js';
+import { injectionsOf } from './constants.js';
+import { methodOf } from './external-calls.js';
+import { endsOf } from './origins.js';
+import { findChain } from './queries.js';
+import { findInSources, oncePerService } from './sources.js';
+
+const MAX_DEPTH = 6;
+
+/** True if a value is a model or the connection, rather than a row. False when unsure. */
+export function isModel(code: Code, value: ts.Node, depth = 0): boolean {
+  const ends = depth > MAX_DEPTH ? [] : endsOf(code, value);
+  return ends.length > 0 && ends.every((end) => isDefinition(code, end, depth + 1));
+}
+
+/** True for an expression that defines or imports a model or a connection, such as `sequelize.define(…)` or an `@InjectModel` field. */
+function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
+  if (ts.isClassLike(end)) return true;
+  if (ts.isNewExpression(end)) return end.expression.getText().endsWith('Sequelize');
+  if (ts.isCallExpression(end))
+    return (
+      /^(?:define|model|discriminator|init|scope|unscoped|getModelForClass)$/.test(methodOf(end)) ||
+      end.getText().startsWith('require(')
+    );
+  // As in `mongoose.models.Order || mongoose.model('Order', schema)`.
+  if (ts.isBinaryExpression(end)) return [end.left, end.right].every((each) => isModel(code, each, depth));
+  if (ts.isPropertyAccessExpression(end) && end.expression.kind === ts.SyntaxKind.ThisKeyword)
+    return injectionsOf(end).some(({ expression }) => /^Inject(?:Model|Connection)$/.test(expression.getText()));
+  let base = end;
+  while (ts.isPropertyAccessExpression(base)) base = base.expression;
+  if (!ts.isIdentifier(base)) return false;
+  // An import or a top-level variable exists before any request has loaded a row, so it is no row.
+  const variable = findVariable(base, base.text);
+  if (variable === null || enclosingFunction(variable) === null) return true;
+  return (
+    base === end &&
+    ts.isParameter(variable) &&
+    /^(?:typeof |ModelStatic<|Sequelize$)/.test(variable.type?.getText() ?? '')
+  );
+}
+
+/** Whether a value is a row that a model has loaded, or is declared as an instance of a model. */
+export function isRow(code: Code, value: ts.Node): boolean {
+  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  const type =
+    variable !== null && (ts.isVariableDeclaration(variable) || ts.isParameter(variable))
+      ? variable.type?.getText()
+      : undefined;
+  if (type !== undefined && findModelClasses(code, null).has(type)) return true;
+  const isLoad = (end: ts.Node): boolean =>
+    ts.isCallExpression(end) &&
+    /^(?:find(?:All|One|ByPk|ById)?|exec)$/.test(methodOf(end)) &&
+    findChain(code, end) !== null;
+  const ends = endsOf(code, ts.isElementAccessExpression(value) ? value.expression : (iteratedBy(value) ?? value));
+  return ends.length > 0 && ends.every(isLoad);
+}
+
+const findModelClasses = oncePerService(
+  (code, _: null): ReadonlySet<string> =>
+    new Set(
+      findInSources(code, /['"]sequelize(?:-typescript)?['"]/, ts.isClassDeclaration)
+        .filter(
+          (each) =>
+            /^@Table\b/.test(each.getText()) || /^extends Model\b/.test(each.heritageClauses?.[0]?.getText() ?? ''),
+        )
+        .flatMap(({ name }) => name?.text ?? []),
+    ),
+);
+
+/** Returns the list whose elements a name stands for, in `for…of` or in the callback of `map`. */
+export function iteratedBy(name: ts.Node): ts.Expression | null {
+  const variable = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  if (variable === null || !(ts.isVariableDeclaration(variable) || ts.isParameter(variable))) return null;
+  const host = variable.parent.parent;
+  if (ts.isForOfStatement(host)) return host.expression;
+  if (!ts.isParameter(variable) || variable.parent.parameters[0] !== variable || !ts.isCallExpression(host))
+    return null;
+  const callee = host.expression;
+  return ts.isPropertyAccessExpression(callee) && /^(?:map|flatMap|forEach)$/.test(callee.name.text)
+    ? callee.expression
+    : null;
+}

@@ -1,0 +1,129 @@
+/** Finds where moving code into a callback would lose a TypeScript narrowing, as after `if (!order.user) return`. A path is `order.user`. */
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, isStatementList, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
+import { assignedNames, bindingNames, declaredNames, isReference } from '../../../../editing/scope.js';
+import { directoriesUp } from '../../../../editing/style.js';
+import type { Code } from './code.js';
+import { alwaysExits } from './exits.js';
+import type { StatementSpan } from './span.js';
+import { fileOf } from './trace.js';
+
+/**
+ * Returns the nodes that must move into the callback along with the span's statements, because TypeScript keeps no narrowing across the edge
+ * of a callback: earlier guards and assignments that the span relies on, and later code that relies on the span's narrowings.
+ */
+export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Node[] {
+  return hasStrictNullChecks(code, fileOf(span.fn)) ? [...narrowingsBefore(code, span), ...usesAfter(span)] : [];
+}
+
+/** True if a node uses a property whose type an earlier check has narrowed, which it would lose in a callback. */
+export function losesNarrowing(code: Code, node: ts.Node): boolean {
+  const fn = enclosingFunction(node);
+  if (fn === null || !/\.[cm]?tsx?$/.test(fileOf(node)) || !hasStrictNullChecks(code, fileOf(node))) return false;
+  const isOperand = ts.findAncestor(node, (each) =>
+    ts.isStatement(each) ? 'quit' : ts.isBinaryExpression(each) || ts.isConditionalExpression(each),
+  );
+  return isOperand !== undefined || narrowingsBefore(code, { fn, statements: [node] }).length > 0;
+}
+
+/** Whether a variable can have a narrower type than its declared one. */
+export function isNarrowable(declaration: ts.Node): boolean {
+  if (!ts.isVariableDeclaration(declaration) || declaration.initializer === undefined) return true;
+  const { type, initializer } = declaration;
+  if (type !== undefined) return !/^(?:number|string|bigint|[\w.]+\[\])$/.test(type.getText());
+  return !ts.isNumericLiteral(initializer) && !ts.isStringLiteralLike(initializer);
+}
+
+function narrowingsBefore(
+  code: Code,
+  { fn, statements }: { readonly fn: FunctionNode; readonly statements: readonly [ts.Node, ...ts.Node[]] },
+): readonly ts.Node[] {
+  const earlier: ts.Node[] = [];
+  for (let node: ts.Node = statements[0]; node !== fn; node = node.parent) {
+    const { parent, pos } = node;
+    if (ts.isIfStatement(parent)) earlier.push(parent);
+    if (isStatementList(parent)) earlier.push(...parent.statements.filter(({ end }) => end <= pos));
+  }
+  const isUsed = (path: string): boolean => findUses(statements, path).length > 0;
+  const needsValue = (path: string): boolean =>
+    findUses(statements, path).some(isDereferenced) || (isUsed(path) && mayBeAbsent(code, path));
+  const losesType = (path: string): boolean => path.includes('.') || isReassignedParameter(fn, path);
+  return earlier.filter(
+    (node) =>
+      guardedPaths(node).filter(losesType).some(isUsed) || assignedPaths(node).filter(losesType).some(needsValue),
+  );
+}
+
+/** Returns the later uses of paths that the span narrows. Its own variables are returned with their narrowed types, but their properties are not. */
+function usesAfter({ list, statements }: StatementSpan): readonly ts.Node[] {
+  const later = list.statements.filter(({ pos }) => pos >= (statements.at(-1) ?? list).end);
+  const declared = statements.flatMap(declaredNames);
+  const isGuard = (node: ts.Node): boolean => !ts.isIfStatement(node) || alwaysExits(node.thenStatement);
+  return statements
+    .flatMap((node) => [...(isGuard(node) ? guardedPaths(node) : []), ...assignedPaths(node)])
+    .filter((path) => !declared.includes(path))
+    .flatMap((path) => findUses(later, path).filter(isDereferenced));
+}
+
+function findUses(statements: readonly ts.Node[], path: string): readonly ts.Node[] {
+  const uses: ts.Node[] = [];
+  for (const statement of statements)
+    walk(statement, (node) => {
+      const isPath = ts.isPropertyAccessExpression(node) || (ts.isIdentifier(node) && isReference(node));
+      if (isPath && node.getText() === path) uses.push(node);
+    });
+  return uses;
+}
+
+function isDereferenced(node: ts.Node): boolean {
+  const { parent } = node;
+  const isAccess = ts.isPropertyAccessExpression(parent) || ts.isElementAccessExpression(parent);
+  return isAccess && parent.expression === node && parent.questionDotToken === undefined;
+}
+
+/** Whether the service declares a property or parameter of this name as optional, or with a union type. */
+function mayBeAbsent({ project, context }: Code, path: string): boolean {
+  const name = /[\w$]*$/.exec(path)?.[0] ?? '';
+  const declaration = new RegExp(String.raw`\b${name.replaceAll('$', '\\$')}(?:\?:|!?:[\w .<>[\]]+\|(?!\|))`);
+  return project
+    .filesMentioning(name, context.service.root)
+    .some((file) => declaration.test(context.workspace.read(file) ?? ''));
+}
+
+function isReassignedParameter(fn: FunctionNode, name: string): boolean {
+  return fn.parameters.some((each) => bindingNames(each.name).includes(name)) && assignedNames(fn).has(name);
+}
+
+/** The paths that an `if` or an assertion tests. */
+function guardedPaths(node: ts.Node): readonly string[] {
+  if (ts.isIfStatement(node)) return narrowedPaths(node.expression);
+  const call = ts.isExpressionStatement(node) && ts.isCallExpression(node.expression) ? node.expression : null;
+  const isAssertion = call !== null && /^(?:assert|invariant)/.test(call.expression.getText());
+  return isAssertion ? call.arguments.slice(0, 1).flatMap(narrowedPaths) : [];
+}
+
+function assignedPaths(node: ts.Node): readonly string[] {
+  const assignment = ts.isExpressionStatement(node) ? node.expression : null;
+  if (assignment === null || !ts.isBinaryExpression(assignment)) return [];
+  return /^(?:\?\?|\|\|)?=$/.test(assignment.operatorToken.getText()) ? [assignment.left.getText()] : [];
+}
+
+function narrowedPaths(condition: ts.Expression): readonly string[] {
+  const node = unwrap(condition);
+  if (ts.isPrefixUnaryExpression(node)) return narrowedPaths(node.operand);
+  if (ts.isTypeOfExpression(node)) return narrowedPaths(node.expression);
+  if (ts.isPropertyAccessExpression(node) || ts.isIdentifier(node)) return [node.getText().replaceAll('?.', '.')];
+  if (!ts.isBinaryExpression(node)) return [];
+  const operator = node.operatorToken.getText();
+  if (operator === '&&' || operator === '||') return [...narrowedPaths(node.left), ...narrowedPaths(node.right)];
+  const narrows =
+    operator === 'instanceof' || ts.isTypeOfExpression(node.left) || /^(?:null|undefined)$/.test(node.right.getText());
+  return narrows ? narrowedPaths(node.left) : [];
+}
+
+/** True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file. */
+function hasStrictNullChecks({ context: { workspace } }: Code, file: string): boolean {
+  const [text = ''] = directoriesUp(file).flatMap((directory) => workspace.read(`${directory}tsconfig.json`) ?? []);
+  if (/^\s*"strictNullChecks"\s*:\s*false/m.test(text)) return false;
+  return /"(?:strict|strictNullChecks)"\s*:\s*true|"extends"/.test(text);
+}

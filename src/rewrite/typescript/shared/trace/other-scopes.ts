@@ -1,0 +1,30 @@
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction } from '../../../../editing/ast.js';
+import { serviceOf } from '../../../../workspace/services.js';
+import type { Code } from './code.js';
+import { findDecoratorOptions } from './scope-decorator.js';
+import { findInSources } from './sources.js';
+import { fileOf } from './trace.js';
+
+/** Returns the scopes (transaction blocks) already in a service's code: calls of `withOutbox` and `withInbox`, and bodies under `@WithOutbox`. */
+export function findScopes(code: Code): readonly ts.Node[] {
+  const { service, services } = code.context;
+  const calls = findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter((call) =>
+    /^with(?:Out|In)box$/.test(call.expression.getText()),
+  );
+  const bodies = findInSources(code, /@WithOutbox\(/, ts.isBlock).filter(
+    ({ parent }) => findDecoratorOptions(parent) !== null,
+  );
+  return [...calls, ...bodies].filter((node) => (serviceOf(services, fileOf(node)) ?? service).root === service.root);
+}
+
+/** Returns a node, the functions around it, and every call that leads to one of those. */
+export function pathsTo(code: Code, node: ts.Node): ReadonlySet<ts.Node> {
+  const found = new Set([node]);
+  // The loop also visits the nodes that it adds.
+  for (const each of found) {
+    const fn = enclosingFunction(each);
+    if (fn !== null && !found.has(fn)) for (const next of [fn, ...code.callersOf(fn)]) found.add(next);
+  }
+  return found;
+}

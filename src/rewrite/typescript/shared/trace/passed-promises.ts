@@ -1,0 +1,44 @@
+/** Follows a promise through a wrapper of the project that awaits it, as in `await timed('load', db.query(…))`. */
+import { oncePerObject } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { isStatementList, unwrap } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import type { Code } from './code.js';
+import { calleeFunctions } from './origins.js';
+import { findChain, isInvocation } from './queries.js';
+import { ancestorsOf, type TraceFrame, type Level } from './trace.js';
+import { alwaysFails, hasExit, useOf, type Use } from './uses.js';
+
+/** Per frame, maps a promise argument to the wrapper call that awaits it. */
+const wrappersIn = oncePerObject((_: TraceFrame) => new Map<ts.Node, ts.CallExpression>());
+
+/** For an `await promise` in the wrapper: if it always runs, and the caller passes a query for `promise`, records the wrapper and returns true. */
+export function followArgument(code: Code, node: ts.AwaitExpression, frame: TraceFrame): boolean {
+  const { fn, site, parent, kind } = frame;
+  const name = unwrap(node.expression);
+  if (kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site) || !ts.isIdentifier(name))
+    return false;
+  const argument = site.arguments[fn.parameters.findIndex((each) => each === findVariable(name, name.text))];
+  const passed = argument === undefined ? undefined : unwrap(argument);
+  if (argument === undefined || passed === undefined || !isInvocation(passed)) return false;
+  const effects = calleeFunctions(code, passed).length > 0 ? code.resolved(passed)?.effects : undefined;
+  const isQuery = findChain(code, passed) !== null || effects?.read === true || effects?.write === true;
+  const isOnEveryPath = ancestorsOf({ frame, node }).every((each) => {
+    if (isStatementList(each)) return !each.statements.some((earlier) => earlier.end <= node.pos && hasExit(earlier));
+    if (ts.isTryStatement(each)) return each.catchClause === undefined || alwaysFails(each.catchClause.block);
+    return (
+      !ts.isIfStatement(each) && !ts.isConditionalExpression(each) && !ts.isCatchClause(each) && !ts.isCaseBlock(each)
+    );
+  });
+  if (isQuery && isOnEveryPath) wrappersIn(parent).set(argument, site);
+  return isQuery && isOnEveryPath;
+}
+
+/** Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded wrappers. */
+export function useIn({ frame, node }: Level): Use {
+  const use = useOf(node);
+  const wrapper = use.kind === 'value' ? wrappersIn(frame).get(use.node) : undefined;
+  if (wrapper === undefined) return use;
+  const outer = useIn({ frame, node: wrapper });
+  return { ...outer, swallowers: [...use.swallowers, ...outer.swallowers], isStarted: true };
+}

@@ -1,0 +1,202 @@
+/** Finds the places where a service creates its ORM's connection pools, such as `new Pool()` or `TypeOrmModule.forRoot(…)`. */
+import { posix } from 'node:path';
+import type { OrmId } from '../../../../core/config.js';
+import { oncePerObject } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { isRequire } from '../../../../editing/requires.js';
+import type { Code } from './code.js';
+import { toPattern } from './constants.js';
+import { keyOf, packageExportOf } from './origins.js';
+import { baseOf, isRedundantDataSource } from './pools.js';
+import { findInSources, isImported } from './sources.js';
+import { fileOf } from './trace.js';
+
+/** The injection token under which Nest provides a pool. */
+export interface Token {
+  readonly text: string;
+  /** Null if the project names the token itself. */
+  readonly package: string | null;
+}
+
+/** How an ORM creates pools. `value` and `promise` match a callee's `package:export`; `mention` preselects files. */
+interface PoolPatterns {
+  readonly mention: RegExp;
+  readonly value: RegExp;
+  /** Callees that return a promise of the pool. */
+  readonly promise?: RegExp;
+  readonly modules?: readonly NestModule[];
+}
+
+interface NestModule {
+  readonly name: string;
+  readonly package: string;
+  /** Null if the module takes its token from its option `tag`. */
+  readonly token: string | null;
+}
+
+const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
+const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
+const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
+const DEFAULT_NAME = /^@nestjs\/(?:typeorm|sequelize)\b.*:DEFAULT_(?:DATA_SOURCE|CONNECTION)_NAME$/;
+const ofNest = (name: string, token: string | null, from: string): NestModule => ({ name, token, package: from });
+
+const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
+  typeorm: {
+    mention: /DataSource|TypeOrmModule|createConnection/,
+    promise: /^typeorm:createConnection$/,
+    value: /^typeorm:DataSource$/,
+    modules: [ofNest('TypeOrmModule', 'getDataSourceToken()', '@nestjs/typeorm')],
+  },
+  sequelize: {
+    mention: /Sequelize/,
+    value: /^sequelize(?:-typescript)?:(?:Sequelize|default)$/,
+    modules: [ofNest('SequelizeModule', 'getConnectionToken()', '@nestjs/sequelize')],
+  },
+  knex: {
+    mention: /knex|nestjs-objection/,
+    value: /^knex:(?:[kK]nex|default)$/,
+    modules: [
+      ofNest('KnexModule', 'getConnectionToken()', 'nest-knexjs'),
+      ofNest('KnexModule', "getKnexConnectionToken('')", 'nestjs-knex'),
+      ofNest('ObjectionModule', 'KNEX_CONNECTION', '@willsoto/nestjs-objection'),
+    ],
+  },
+  'mikro-orm': {
+    mention: /MikroO/,
+    value: /^@mikro-orm\/\w+:initSync$/,
+    promise: /^@mikro-orm\/\w+:init$/,
+    modules: [ofNest('MikroOrmModule', 'MikroORM', '@mikro-orm/core')],
+  },
+  mongoose: {
+    mention: /[mM]ongoose/,
+    value: /^mongoose:(?:createConnection|connect)$/,
+    modules: [ofNest('MongooseModule', 'getConnectionToken()', '@nestjs/mongoose')],
+  },
+  mongodb: { mention: /mongodb/, value: /^mongodb:MongoClient$/, promise: /^mongodb:connect$/ },
+  prisma: {
+    mention: /PrismaClient|nestjs-prisma/,
+    value: /:PrismaClient$/,
+    modules: ['PrismaModule', 'PrismaService'].map((name) => ofNest(name, 'PrismaService', 'nestjs-prisma')),
+  },
+  drizzle: {
+    mention: /drizzle-orm\/|nestjs-drizzle/,
+    value: /^drizzle-orm\/(?:node-postgres|postgres-js|mysql2):drizzle$/,
+    modules: [
+      ofNest('DrizzlePGModule', null, '@knaadh/nestjs-drizzle-pg'),
+      ofNest('DrizzlePostgresModule', null, '@knaadh/nestjs-drizzle-postgres'),
+      ofNest('DrizzleMySqlModule', null, '@knaadh/nestjs-drizzle-mysql2'),
+    ],
+  },
+  kysely: drivers,
+  pg: drivers,
+  mysql2: drivers,
+};
+
+/** A place that makes a pool. An identifier is a Nest module or provider that is listed without options. */
+export type Maker = ts.CallExpression | ts.NewExpression | ts.ClassLikeDeclaration | ts.Identifier;
+
+/** Paths that no running service loads. Tests and scripts are not listed, because `findInSources` already leaves them out. */
+const NOT_RUN =
+  /(?:^|[/.-])(?:testing|test-?(?:utils?|helpers?|setup)|fixtures?|mocks?|examples?|bench\w*|e2e|cypress|playwright|jest|vitest)[/.-]/i;
+
+export function isProductionCode({ context: { service } }: Code, node: ts.Node): boolean {
+  return !NOT_RUN.test(posix.relative(service.root, fileOf(node)));
+}
+
+function patternsOf({ context: { service } }: Code): PoolPatterns | undefined {
+  return service.orm === null ? undefined : makersByOrm[service.orm];
+}
+
+export function findMakers(code: Code): readonly Maker[] {
+  const makers = patternsOf(code);
+  if (makers === undefined) return [];
+  const isCandidate = (node: ts.Node): node is Maker =>
+    ts.isCallOrNewExpression(node) ||
+    ts.isClassLike(node) ||
+    (ts.isIdentifier(node) &&
+      /^Prisma(?:Module|Service)$/.test(node.text) &&
+      ts.isArrayLiteralExpression(node.parent) &&
+      /^(?:imports|providers)\b/.test(node.parent.parent.getText()));
+  return findInSources(code, makers.mention, isCandidate)
+    .filter((node) => {
+      const name = nameOf(code, node);
+      return tokenOf(code, node) !== null || makers.value.test(name) || makers.promise?.test(name) === true;
+    })
+    .filter(
+      (node) => isProductionCode(code, node) && !isForTool(code, fileOf(node)) && !isRedundantDataSource(code, node),
+    );
+}
+
+export function returnsPromise(code: Code, node: Maker): boolean {
+  return patternsOf(code)?.promise?.test(nameOf(code, node)) === true;
+}
+
+/** True for a tool's config file that nothing imports. Other unimported files may be entry points, whose pools must be found too. */
+function isForTool(code: Code, file: string): boolean {
+  return /(?:data-?source|config)[^/]*$/i.test(file) && !isImported(code, file);
+}
+
+/** Returns `package:export` of the callee or base class, such as `pg:Pool`, or '' if it is not a package's export. */
+export function nameOf(code: Code, node: Maker): string {
+  if (ts.isIdentifier(node)) return '';
+  const callee = ts.isClassLike(node) ? baseOf(node) : node.expression;
+  // Prisma's client can be generated into any folder, and is often not committed, so its package is left empty.
+  if (callee === undefined || /(?:^|\.)PrismaClient$/.test(callee.getText()))
+    return callee === undefined ? '' : ':PrismaClient';
+  if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
+  const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
+  const isMethodOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
+  const found = isMethodOfResult ? null : packageExportOf(code, callee);
+  return found === null || isRequire(node) ? '' : `${found.module}:${found.name}`;
+}
+
+/** Returns the pool's injection token if the node sets up the ORM's Nest module, as `TypeOrmModule.forRoot(…)` does. Otherwise null. */
+export function tokenOf(code: Code, node: ts.Node): Token | null {
+  const callee = ts.isCallExpression(node) ? node.expression : node;
+  const isSetUp = ts.isPropertyAccessExpression(callee) && /^(?:forRoot|register)(?:Async)?$/.test(callee.name.text);
+  const module = isSetUp ? callee.expression : node;
+  if (!ts.isIdentifier(module)) return null;
+  const found = patternsOf(code)?.modules?.find(
+    ({ name, package: from }) =>
+      name === module.text && (name === 'MikroOrmModule' || packageExportOf(code, module)?.module.startsWith(from)),
+  );
+  if (found === undefined) return null;
+  return found.token === null ? findTag(node) : { text: found.token, package: found.package };
+}
+
+/** Returns the token of a Drizzle module: its `tag`. Null if the tag is out of sight, or the module opens one connection and no pool. */
+function findTag(setUp: ts.Node): Token | null {
+  const [options] = ts.isCallExpression(setUp) ? setUp.arguments : [];
+  if (options === undefined || !ts.isObjectLiteralExpression(options)) return null;
+  if (options.properties.some(ts.isSpreadAssignment)) return null;
+  if (/\bconnection:\s*['"]client['"]/.test(options.getText())) return null;
+  return { text: findOption(setUp, /^tag$/)?.getText() ?? "'default'", package: null };
+}
+
+function findOption(call: ts.Node, key: RegExp): ts.Expression | undefined {
+  const option = (ts.isCallExpression(call) ? call.arguments.filter(ts.isObjectLiteralExpression) : [])
+    .flatMap(({ properties }) => [...properties])
+    .find((each) => key.test(keyOf(each)));
+  if (option !== undefined && ts.isShorthandPropertyAssignment(option)) return option.name;
+  return option !== undefined && ts.isPropertyAssignment(option) ? option.initializer : undefined;
+}
+
+/** True for a named Nest connection, which has a different injection token from the default one. */
+export function isNamedConnection(code: Code, node: ts.Node): boolean {
+  if (ts.isCallExpression(node) && node.getText().startsWith('KnexModule') && node.arguments.length > 1) return true;
+  return !isDefaultConnection(code, findOption(node, /^(?:connection|context)?[nN]ame$/));
+}
+
+/** True if a connection's name is left out, or is the default one's. To Mongoose and MikroORM, 'default' is a name like any other. */
+export function isDefaultConnection(code: Code, name: ts.Expression | undefined): boolean {
+  if (name === undefined || name.getText() === 'undefined') return true;
+  const { orm } = code.context.service;
+  if (orm !== 'typeorm' && orm !== 'sequelize') return false;
+  if (toPattern(code, { node: name, frame: null }) === 'default') return true;
+  const imported = packageExportOf(code, name);
+  return imported !== null && DEFAULT_NAME.test(`${imported.module}:${imported.name}`);
+}
+
+const prismaAliasesIn = oncePerObject(({ text }: ts.SourceFile) =>
+  [...text.matchAll(PRISMA_ALIAS)].map(([, alias]) => alias),
+);

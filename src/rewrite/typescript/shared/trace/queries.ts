@@ -1,0 +1,357 @@
+/** Recognises a chain of calls on an ORM as a query, and decides how it joins the transaction (its `enlistment`, see `QueryStep`). */
+import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
+import type { ResolvedCall } from '../../../../core/finding.js';
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, findIn, findNode, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
+import { findVariable, isReference } from '../../../../editing/scope.js';
+import { supports } from '../../../../scaffold/api-level.js';
+import type { Verdict } from '../../../engine/verdict.js';
+import { findOrmRewriter } from '../stacks/orms.js';
+import type { OrmRewriter } from '../stacks/seams.js';
+import { oncePerView, type Code } from './code.js';
+import { methodOf } from './external-calls.js';
+import { functionsOf } from './function-values.js';
+import { endsOf, propertiesOf } from './origins.js';
+import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
+import { describe, type TraceFrame, type QueryStep } from './trace.js';
+import { hasTransactionOptions } from './transaction-options.js';
+import { isContinuation, useOf } from './uses.js';
+
+type Invocation = ts.CallExpression | ts.TaggedTemplateExpression;
+
+/** One call of a chain. `method` is '' if the object itself is called, as in `knex('orders')`. */
+interface Link {
+  readonly node: Invocation;
+  readonly method: string;
+  /** The ORM's type that the method is called on. Null if the analysis does not know it. */
+  readonly type: string | null;
+  readonly call: ResolvedCall | undefined;
+}
+
+/** Calls on one object of an ORM and on what they return: `db.insert(orders).values(order)`. */
+export interface Chain {
+  readonly node: Invocation;
+  readonly orm: OrmRewriter;
+  /** What the first call is made on. */
+  readonly receiver: ts.Expression;
+  readonly links: readonly [Link, ...Link[]];
+}
+
+export function isInvocation(node: ts.Node): node is Invocation {
+  return ts.isCallExpression(node) || ts.isTaggedTemplateExpression(node);
+}
+
+function calleeOf(node: Invocation): ts.Expression {
+  return unwrap(ts.isCallExpression(node) ? node.expression : node.tag);
+}
+
+export function argumentsOf(node: Invocation): readonly ts.Expression[] {
+  return ts.isCallExpression(node) ? node.arguments : [node.template];
+}
+
+/** Returns the chain that ends at a call, or null if none of its calls is made on an object of an ORM. */
+export const findChain = oncePerView((code: Code, node: Invocation): Chain | null => {
+  const calls: Invocation[] = [];
+  for (let each: ts.Expression = node; ;) {
+    if (isInvocation(each)) {
+      const callee = code.resolved(each)?.callee;
+      if (callee?.kind === 'project') break;
+      calls.unshift(each);
+      each = calleeOf(each);
+    } else if (ts.isPropertyAccessExpression(each) || ts.isElementAccessExpression(each))
+      each = unwrap(each.expression);
+    else break;
+  }
+  const links = calls.map((each) => toLink(code, each));
+  const index = links.findIndex(({ type }) => type !== null);
+  const [first, ...rest] = index < 0 ? [] : links.slice(index);
+  const orm = first?.call?.callee.kind === 'external' ? findOrmRewriter(first.call.callee.module) : undefined;
+  if (first === undefined || orm === undefined || searchesRows(first) || iteratesRows(orm, first)) return null;
+  const callee = calleeOf(first.node);
+  // `this.knex('orders')` calls the client itself.
+  const isMethod = first.call?.receiver != null && first.call.receiver.span.end < callee.end;
+  const receiver = isMethod && ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
+  return { node, orm, receiver, links: [{ ...first, method: isMethod ? first.method : '' }, ...rest] };
+});
+
+/** The analysis gives a list of rows the type of its model, but `rows.find((row) => …)` is no query. */
+function searchesRows({ node, method }: Link): boolean {
+  const [test, other] = argumentsOf(node);
+  const isPredicate = test !== undefined && isFunctionNode(test) && test.parameters.length === 1;
+  return method === 'find' && isPredicate && other === undefined && useOf(node).kind === 'value';
+}
+
+/** True for `rows.forEach(…)`, which is not a query. On a cursor or a builder, the same method does run the query. */
+function iteratesRows(orm: OrmRewriter, { method, type }: Link): boolean {
+  return (
+    /^(?:forEach|map|flatMap|filter)$/.test(method) && orm.lazy?.test(type ?? '') !== true && !/Cursor/.test(type ?? '')
+  );
+}
+
+function toLink(code: Code, node: Invocation): Link {
+  const call = code.resolved(node);
+  const callee = calleeOf(node);
+  const isOrmCall = call?.callee.kind === 'external' && findOrmRewriter(call.callee.module) !== undefined;
+  return {
+    node,
+    call,
+    method: ts.isPropertyAccessExpression(callee) ? callee.name.text : '',
+    type: isOrmCall && call.callee.kind === 'external' ? (call.callee.type ?? typeOfOpener(call)) : null,
+  };
+}
+
+/** Objection's `transaction(Model, work)` is a function of the package. No ORM lists this type as a root, so it needs a joined pool. */
+function typeOfOpener({ callee, effects }: ResolvedCall): string | null {
+  const isOfObjection = callee.kind === 'external' && callee.module === 'objection';
+  return isOfObjection && callee.member === 'transaction' && effects.transaction ? 'Objection' : null;
+}
+
+/** Statements that cannot run in a scope: PostgreSQL refuses them in a transaction, they make MySQL commit, or they change the transaction. */
+const NOT_IN_TRANSACTION =
+  /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
+/** Statements that are harmless if the service's pool is joined (passed to `joinPool`): the run time restores a local setting, and the commit releases a transaction's advisory lock. */
+const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
+const SESSION_SETTING = /\bSET\s(?!.*\b(?:TRANSACTION|CONSTRAINTS|autocommit|GLOBAL)\b)|\bset_config\s*\(\s*'[\w.]+'/gi;
+const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
+
+/** Returns the query step for a chain, or null if it only builds something. Refuses the rewrite if the query cannot run in the transaction. */
+export function readQuery(
+  code: Code,
+  chain: Chain,
+  frame: TraceFrame,
+  verdict: Verdict,
+): Omit<QueryStep, 'frame'> | null {
+  const { node, orm, links, receiver } = chain;
+  const type = links[0].type ?? '';
+  const isSession = orm.sessions?.test(type) === true;
+  const isLazy =
+    links.some((link) => link.type !== null && orm.lazy?.test(link.type)) &&
+    !/^exec|^toArray$|transaction$/i.test(links.at(-1)?.method ?? '');
+  const unsupported = links.find(
+    (link) =>
+      link.type !== null &&
+      orm.unsupported.test(link.method) &&
+      !(code.isJoined && orm.joinable?.test(link.method) === true),
+  );
+  const action = isRawFragment(code, chain) ? null : actionOf(chain, isSession, isLazy);
+  if (
+    unsupported !== undefined ||
+    (action !== null &&
+      (links.some((link) => (hasUnsupportedSql(code, link) && !locksTable(code, link)) || truncates(code, link)) ||
+        changesSchema(code, chain)))
+  ) {
+    verdict.refuse(
+      'query-unsupported',
+      /^(?:withTransaction|transaction|startSession)$/.test(unsupported?.method ?? '')
+        ? {
+            cause: `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one.`,
+            advice:
+              "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
+          }
+        : {
+            cause: `${describe(node)} cannot run inside the transaction.`,
+            advice: 'Move it before the write or after the publish.',
+          },
+    );
+    return null;
+  }
+  if (action === null) return null;
+  const hasOptions = ({ method, type, node: call }: Link): boolean =>
+    /transaction/i.test(method) &&
+    type !== 'Objection' &&
+    hasTransactionOptions(code, method, argumentsOf(call), frame);
+  const namesCallback = ({ node: call }: Link): boolean =>
+    argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
+  if (action === 'transaction' && links.some(hasOptions))
+    verdict.refuse(
+      'transaction-shape',
+      !code.isJoined && links.some(namesCallback)
+        ? {
+            cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
+            advice: "Run 'outboxify update --join --write', or write the function in place.",
+          }
+        : {
+            cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
+            advice: "Call 'store' inside this transaction by hand.",
+          },
+    );
+  const args = argumentsOf(links.at(-1)?.node ?? node);
+  const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
+  const hasCallback =
+    !isLazy && args.some(isFunctionNode) && (action === 'session' || useOf(node).kind === 'discarded');
+  const callback = callbackOfQuery(code, chain);
+  const isWaitedFor = callback !== null && (frame.chain === node || settlesPromise(callback, frame));
+  if (action !== 'transaction' && (passesCallback || hasCallback) && !isWaitedFor)
+    verdict.refuse('write-in-closure', {
+      cause: `${describe(node)} reports its result to a callback.`,
+      advice: 'Await its promise instead.',
+    });
+  const root = rootOf(chain) ?? receiver;
+  const step = {
+    kind: 'query',
+    node,
+    orm,
+    action,
+    root,
+    isLazy,
+    locksTable: links.some((link) => locksTable(code, link)),
+  } as const;
+  if (isSession) return { ...step, enlistment: 'session' };
+  if (code.generatedName(unwrap(root)) === 'enlist') return { ...step, enlistment: 'present' };
+  if (isHandle(code, root)) return { ...step, enlistment: 'handle' };
+  if (rootOf(chain) === null && code.isJoined) return { ...step, enlistment: 'pool' };
+  if (rootOf(chain) === null)
+    verdict.refuse('receiver-unknown', {
+      cause: `${describe(node)} does not start from an object that can join a transaction.`,
+      advice: 'Write the whole query in one expression, starting from the client, repository or model.',
+    });
+  return { ...step, enlistment: 'needed' };
+}
+
+/** `db.raw(…)` among the arguments of another query is a part of that query's SQL. */
+function isRawFragment(code: Code, { node, orm, links }: Chain): boolean {
+  if (orm.id !== 'knex' || links[0].method !== 'raw' || !/^(?:raw|wrap)$/.test(links.at(-1)?.method ?? ''))
+    return false;
+  const isArgument = (value: ts.Node): boolean => {
+    const holder = ts.findAncestor(value.parent, (each) => !isContainer(each));
+    if (holder === undefined) return false;
+    if (ts.isCallExpression(holder))
+      return (
+        !isInside(value, holder.expression) && !isContinuation(methodOf(holder)) && findChain(code, holder) !== null
+      );
+    const fn = enclosingFunction(holder);
+    if (!ts.isVariableDeclaration(holder) || !ts.isIdentifier(holder.name) || fn === null) return false;
+    const name = holder.name.text;
+    const isUse = (each: ts.Node): boolean =>
+      ts.isIdentifier(each) && each.text === name && each.pos >= holder.end && isReference(each);
+    return findIn(fn, (each) => isUse(each) && !isArgument(each)) === undefined;
+  };
+  return isArgument(node);
+}
+
+function isContainer(node: ts.Node): boolean {
+  return (
+    ts.isObjectLiteralExpression(node) ||
+    ts.isPropertyAssignment(node) ||
+    ts.isShorthandPropertyAssignment(node) ||
+    ts.isSpreadAssignment(node) ||
+    ts.isArrayLiteralExpression(node) ||
+    ts.isConditionalExpression(node) ||
+    (ts.isExpression(node) && unwrap(node) !== node)
+  );
+}
+
+/** `isSession`: the receiver is a dedicated connection, such as a query runner. `isLazy`: the chain is a builder that runs only when awaited. */
+function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boolean): QueryStep['action'] | null {
+  const method = links.at(-1)?.method ?? '';
+  const control = (isSession ? TRANSACTION_CONTROL.exec(argumentsOf(node)[0]?.getText() ?? '')?.[1] : null) ?? method;
+  if (isSession && /^commit/i.test(control)) return 'commit';
+  if (isSession && /^(?:rollback|release)/i.test(control)) return 'rollback';
+  if (isSession && /^connect$/.test(method)) return null;
+  if (orm.opensSession?.test(method) === true) return 'session';
+  if (links.some(({ call, type }) => type !== null && call?.effects.transaction === true)) return 'transaction';
+  if (links.some(({ call }) => call?.effects.write === true)) return 'write';
+  const { kind, isStarted } = useOf(node);
+  const isRun = kind === 'awaited' || kind === 'returned' || isStarted;
+  if (orm.local.test(method) || (isLazy && !isRun)) return null;
+  const isRead = links.some((link) => link.call?.effects.read === true || orm.reads?.test(link.method) === true);
+  return isRead || kind === 'awaited' || (isLazy && isRun) ? 'read' : null;
+}
+
+const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): boolean => {
+  const [statement] = argumentsOf(node);
+  const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);
+  const texts = isSql && statement !== undefined ? sqlOf(code, statement) : [];
+  const unsupported = texts
+    .map((text) => (code.isJoined ? text.replace(RESTORED, '') : text))
+    .filter((text) => NOT_IN_TRANSACTION.test(text));
+  return unsupported.some(
+    (text) => !isolatesSessionSettings(code) || NOT_IN_TRANSACTION.test(text.replace(SESSION_SETTING, '')),
+  );
+});
+
+/** True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose connections. */
+function isolatesSessionSettings({ isJoined, context: { workspace, service } }: Code): boolean {
+  return isJoined && service.orm !== 'prisma' && supports(workspace, service, 'sessionSettings');
+}
+
+/** True for `LOCK TABLE` or a materialized view's refresh on PostgreSQL, which locks until the commit. MySQL would commit first. */
+const locksTable = oncePerView((code: Code, { node }: Link): boolean => {
+  const [statement] = argumentsOf(node);
+  const isLock = /^(?:sql)?[\s`'"]*(?:LOCK\s+TABLE|REFRESH\s+MATERIALIZED\s+VIEW)\s[^;]*[\s;`'"]*$/i.test(
+    statement?.getText() ?? '',
+  );
+  return isLock && code.isJoined && code.context.service.database === 'postgresql';
+});
+
+/** Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options. */
+export function sqlOf(code: Code, statement: ts.Node, depth = 0): readonly string[] {
+  const inner = (depth > 3 ? [] : endsOf(code, statement)).flatMap((end): readonly string[] => {
+    if (ts.isTaggedTemplateExpression(end)) return [end.template.getText()];
+    const parts = ts.isCallExpression(end)
+      ? end.arguments.slice(0, 1)
+      : ['text', 'sql'].flatMap((name) => propertiesOf(code, end, name));
+    return ts.isStringLiteralLike(end) || ts.isTemplateExpression(end)
+      ? [end.getText()]
+      : parts.flatMap((each) => sqlOf(code, each, depth + 1));
+  });
+  return [statement.getText(), ...inner];
+}
+
+/** MySQL commits before a TRUNCATE, which Sequelize sends for `destroy({ truncate: true })`. */
+function truncates(code: Code, { node, method }: Link): boolean {
+  if (!isOnMysql(code) || !/^(?:destroy|bulkDelete)$/.test(method)) return false;
+  return argumentsOf(node)
+    .flatMap((each) => propertiesOf(code, each, 'truncate'))
+    .some((value) => value.kind !== ts.SyntaxKind.FalseKeyword);
+}
+
+/** True for a schema builder call on MySQL, which commits implicitly before each such statement. */
+function changesSchema(code: Code, { links }: Chain): boolean {
+  return (
+    isOnMysql(code) &&
+    links.some(({ method }) =>
+      /^(?:(?:create|drop|alter|rename)(?:Table|Index|View)\w*|(?:add|remove|change|rename)(?:Column|Index))$/.test(
+        method,
+      ),
+    )
+  );
+}
+
+export function isOnMysql({ context }: Code): boolean {
+  return context.service.database === 'mysql' || context.service.database === 'mariadb';
+}
+
+/** Returns the expression to wrap in `enlist(…)` so that the query joins the transaction: `prisma` in `prisma.order.create(…)`. Null if none. */
+function rootOf({ orm, receiver, links: [first] }: Chain): ts.Expression | null {
+  const owner = first.call?.receiver?.owner;
+  const root = owner === undefined ? receiver : findNode(receiver.getSourceFile(), owner);
+  if (root === null || (owner === undefined && !orm.roots.test(first.type ?? ''))) return null;
+  const cannotWrap = root.kind === ts.SyntaxKind.SuperKeyword || findIn(root, ts.isOptionalChain) !== undefined;
+  return cannotWrap ? null : (root as ts.Expression);
+}
+
+/** Whether an expression starts at the parameter of a transaction's callback, or at a variable that holds a session. */
+function isHandle(code: Code, root: ts.Expression): boolean {
+  let base = unwrap(root);
+  while (ts.isPropertyAccessExpression(base)) base = unwrap(base.expression);
+  const declaration = ts.isIdentifier(base) ? findVariable(base, base.text) : null;
+  if (declaration === null) return false;
+  if (ts.isParameter(declaration)) {
+    const host = declaration.parent.parent;
+    return (
+      ts.isCallExpression(host) && findChain(code, host) !== null && code.resolved(host)?.effects.transaction === true
+    );
+  }
+  return sessionOf(code, declaration) !== null;
+}
+
+/** Returns the call that gives a variable its session or transaction, or null. */
+export function sessionOf(code: Code, declaration: ts.Node): ts.CallExpression | null {
+  const initializer = ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
+  const value = initializer && unwrap(ts.isAwaitExpression(initializer) ? initializer.expression : initializer);
+  const chain = value !== undefined && ts.isCallExpression(value) ? findChain(code, value) : null;
+  if (chain === null || value === undefined || !ts.isCallExpression(value)) return null;
+  const opens = value.arguments.length === 0 && code.resolved(value)?.effects.transaction === true;
+  return opens || chain.orm.opensSession?.test(chain.links.at(-1)?.method ?? '') === true ? value : null;
+}

@@ -1,0 +1,67 @@
+import { ts } from '../../../../core/typescript.js';
+import { enclosingFunction, findIn, isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
+import { referencedNames } from '../../../../editing/scope.js';
+import { isNewPromise, readMethodCall } from './bluebird.js';
+import type { Code } from './code.js';
+import { findChain, type Chain } from './queries.js';
+import type { TraceFrame } from './trace.js';
+import { alwaysFails, isRejection, isTail } from './uses.js';
+
+const QUERY_METHOD = /^(?:query|execute)$/;
+
+/** Returns the callback of `pool.query(sql, callback)` if it runs in its caller's transaction: on a pg or mysql2 pool passed to `joinPool`. */
+export function callbackOfQuery(code: Code, { node, orm, links }: Chain): FunctionNode | null {
+  const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
+  const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
+  const keepsTransaction = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
+  return keepsTransaction && last !== undefined && isFunctionNode(last) ? last : null;
+}
+
+/** True for `new Promise((resolve, reject) => pool.query(sql, (error, rows) => error ? reject(error) : resolve(rows)))`, or the same with `if`. */
+export function settlesPromise(callback: FunctionNode, frame: TraceFrame): boolean {
+  const executor = findExecutor(frame);
+  return executor !== null && settles(callback, executor);
+}
+
+/** Returns the executor of the promise that a frame settles: its own function, or the one around the callbacks of queries. */
+export function findExecutor({ kind, fn, site, parent }: TraceFrame): FunctionNode | null {
+  if (kind === 'executor') return fn;
+  const isOfQuery = kind === 'then' && site !== null && QUERY_METHOD.test(readMethodCall(site)?.name ?? '');
+  return isOfQuery && parent !== null ? findExecutor(parent) : null;
+}
+
+/** Returns the `new Promise` that waits for a function: its executor, or a callback of a query in that. Otherwise null. */
+export function findWaitingPromise(code: Code, fn: FunctionNode): ts.NewExpression | null {
+  const { parent } = fn;
+  if (isNewPromise(parent)) return parent;
+  const chain = ts.isCallExpression(parent) ? findChain(code, parent) : null;
+  const outer = enclosingFunction(fn);
+  if (chain === null || outer === null || callbackOfQuery(code, chain) !== fn) return null;
+  const promise = findWaitingPromise(code, outer);
+  const executor = promise?.arguments?.find(isFunctionNode);
+  return executor !== undefined && isFunctionNode(executor) && settles(fn, executor) ? promise : null;
+}
+
+function settles(callback: FunctionNode, executor: FunctionNode): boolean {
+  const error = callback.parameters[0]?.name.getText() ?? '';
+  const rejects = (node: ts.Node): boolean => {
+    const failure = findFailureBranch(node, error);
+    return failure !== undefined && (ts.isStatement(failure) ? alwaysFails(failure) : isRejection(failure));
+  };
+  return (
+    isTail(callback.parent, enclosingFunction(callback) ?? executor) &&
+    referencedNames(callback).has(executor.parameters[0]?.name.getText() ?? '') &&
+    findIn(callback, rejects) !== undefined
+  );
+}
+
+/** Returns the branch that runs if a variable holds an error. */
+function findFailureBranch(node: ts.Node, error: string): ts.Node | undefined {
+  const [test, whenTrue, whenFalse] = ts.isIfStatement(node)
+    ? [node.expression, node.thenStatement, node.elseStatement]
+    : ts.isConditionalExpression(node)
+      ? [node.condition, node.whenTrue, node.whenFalse]
+      : [];
+  if (test?.getText() === error) return whenTrue;
+  return test?.getText() === `!${error}` ? whenFalse : undefined;
+}

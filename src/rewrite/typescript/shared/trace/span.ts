@@ -1,0 +1,257 @@
+/** Chooses the span: the consecutive statements that move into the callback of a scope, as in `await withOutbox(…, async () => { … })`. */
+import { transactionsOf, type Finding, type ResolvedCall } from '../../../../core/finding.js';
+import { isWithin, type Span } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import {
+  enclosingFunction,
+  findIn,
+  findNode,
+  isAsync,
+  isFunctionNode,
+  isInTry,
+  isInside,
+  isStatementList,
+  statementIndex,
+  walk,
+  type FunctionNode,
+  type StatementList,
+} from '../../../../editing/ast.js';
+import { assignedNames, findVariable, identifiersIn, isReference } from '../../../../editing/scope.js';
+import { oncePerView, type Code } from './code.js';
+import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
+import { findNarrowings, isNarrowable } from './narrowing.js';
+import { findChain, isInvocation, sessionOf } from './queries.js';
+import type { CallbackWork } from './sync-span.js';
+import { fileOf, rangeOf } from './trace.js';
+import { isTail, useOf } from './uses.js';
+
+/** The code that becomes a scope's callback: statements, or the expression that is an arrow function's body. */
+export interface Region {
+  readonly fn: FunctionNode;
+  readonly statements: readonly ts.Node[];
+  /** True if the region can exit early. Unless it has `exits`, the function returns the region's result. */
+  readonly isReturned: boolean;
+  /** True if the region lies inside a transaction that the handler opens, which then stores the events too. */
+  readonly isInTransaction?: boolean;
+}
+
+export interface StatementSpan extends Region {
+  readonly list: StatementList;
+  readonly statements: readonly [ts.Statement, ...ts.Statement[]];
+  /** The `return`, `break` and `continue` statements that must be repeated after the scope, because other code follows it. */
+  readonly exits?: readonly Exit[];
+  /** The `return` statements whose value may be a promise that they do not await. */
+  readonly promises?: readonly Exit[];
+  /** In a function that is not async: the part of a chain of promises that moves into the callback. */
+  readonly chain?: ts.Expression;
+  /** In a function that reports to a callback parameter: the code that moves, up to each call of that parameter. */
+  readonly callbacks?: CallbackWork;
+}
+
+/** Returns the smallest span around some nodes of a function that can move into a callback. */
+export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
+  const small = growSpan(code, handler, nodes, () => []);
+  if (small?.isReturned !== true) return small;
+  // The span can exit early. Prefer extending it to the end of its block, so that the function can just `return withOutbox(…)`.
+  const whole = growSpan(code, handler, nodes, ({ list }) => lastStatementsOf(list)) ?? small;
+  if (!isAsync(whole.fn) || (endsFunction(whole) && !prefersSmallSpan(small, whole))) return whole;
+  return { ...small, exits: findExits(small.fn, small.statements) };
+}
+
+/** Returns the last statement that runs, as a list. Functions that are declared below it stay where they are. */
+function lastStatementsOf({ statements }: StatementList): readonly ts.Statement[] {
+  return statements.filter((each) => !ts.isFunctionDeclaration(each)).slice(-1);
+}
+
+/** Like `findSpan`, but inside the transaction that holds all writes and publishes. Returns null if there is none. */
+export function findSpanInTransaction(
+  code: Code,
+  handler: FunctionNode,
+  findings: readonly Finding[],
+): StatementSpan | null {
+  const isInsideTransaction = ({ kind, writes }: Finding): boolean =>
+    kind === 'phantom-event' && !writes.flatMap(transactionsOf).includes(null);
+  if (!code.isJoined || !findings.every(isInsideTransaction)) return null;
+  const bodyRange = rangeOf(handler.body ?? handler);
+  const anchors = findings
+    .flatMap(({ publish, writes }) => [publish, ...writes])
+    .flatMap((effect) => {
+      const calls = [...effect.path, effect].map(({ span }) => span).filter((span) => isWithin(span, bodyRange));
+      // The first of them may be the call that is passed the transaction's callback.
+      const innermost = calls.findLast((span) => isWithin(span, calls[0] ?? bodyRange));
+      return (innermost && findNode(handler.getSourceFile(), innermost)) ?? [];
+    });
+  const span = growSpan(code, handler, anchors, () => [], true);
+  if (span === null || !isAsync(span.fn)) return null;
+  return !span.isReturned || endsFunction(span) ? span : { ...span, exits: findExits(span.fn, span.statements) };
+}
+
+/** Like `findSpan`, for a callback that may be skipped and then has no result. The span grows to cover the code that its exits skip. */
+export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
+  return growSpan(code, handler, nodes, (span) => {
+    const { fn, list, statements } = span;
+    const targets = findExits(fn, statements).flatMap((exit) => (ts.isReturnStatement(exit) ? [] : targetOf(exit)));
+    if (targets.length > 0) return targets;
+    if (statements.at(-1) !== list.statements.at(-1)) return list.statements.slice(-1);
+    return endsFunction(span) ? [] : [list];
+  });
+}
+
+/** True if nothing of the function runs after the span, so that it can return the callback's result. */
+export function endsFunction({ fn, statements }: StatementSpan): boolean {
+  const last = statements.at(-1) ?? statements[0];
+  return findExits(fn, statements).every(ts.isReturnStatement) && (alwaysExits(last) || isTail(last, fn));
+}
+
+/** True if extending `small` to the block's end would hold the transaction across another `await`, or await a returned promise in a `try`. */
+function prefersSmallSpan(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
+  if (isInTry(statements[0]) && promises.some((exit) => !covers(small, exit))) return true;
+  const waits = (node: ts.Node): boolean =>
+    ts.isAwaitExpression(node) && enclosingFunction(node) === fn && !covers(small, node);
+  return small.promises?.length === 0 && !hasNext(fn) && statements.some((each) => findIn(each, waits) !== undefined);
+}
+
+/** Whether a function passes errors to `next`, as a middleware does. */
+export function hasNext({ parameters }: FunctionNode): boolean {
+  return parameters.some(({ name }) => name.getText() === 'next');
+}
+
+/** Grows a span around `nodes` to a fixed point. `withExits` returns the extra nodes needed if the span can exit early. */
+function growSpan(
+  code: Code,
+  handler: FunctionNode,
+  nodes: readonly ts.Node[],
+  withExits: (span: StatementSpan) => readonly ts.Node[],
+  isInTransaction = false,
+): StatementSpan | null {
+  const anchors = new Set(nodes);
+  for (;;) {
+    const found = spanAround(code, [...anchors], handler);
+    if (found === null) return null;
+    const span = { ...found, isInTransaction };
+    const more = [
+      ...(span.isReturned ? withExits(span) : []),
+      ...requiredWith(code, span),
+      ...nodes.flatMap((node) => laterAwaitsOf(node, span)),
+    ].filter((node) => !covers(span, node) && !anchors.has(node));
+    if (more.length === 0) return span;
+    for (const node of more) anchors.add(node);
+  }
+}
+
+/** Returns where the promise of a call, or a list with it, is awaited after it has been kept in a variable. */
+function laterAwaitsOf(anchor: ts.Node, { fn }: StatementSpan): readonly ts.Node[] {
+  const call = ts.findAncestor(anchor, (each) => ts.isCallExpression(each) && enclosingFunction(each) === fn);
+  const use = call === undefined ? null : useOf(call);
+  return use?.kind === 'awaited' || (use?.kind === 'returned' && use.isStarted) ? [use.node] : [];
+}
+
+export function covers({ statements }: Region, node: ts.Node): boolean {
+  return statements.some((statement) => isInside(node, statement));
+}
+
+/** Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's transaction. */
+export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
+  // A decorator that opens the transaction stays outside.
+  const bodyRange = rangeOf(handler.body ?? handler);
+  const isInBody = (span: Span | undefined): span is Span => span !== undefined && isWithin(span, bodyRange);
+  const spans = findings.flatMap(({ publish, writes }) => [
+    ...[publish, ...writes].map((effect) => [...effect.path, effect].map(({ span }) => span).find(isInBody)),
+    ...writes.map(({ transaction }) => transaction?.span),
+  ]);
+  return spans.filter(isInBody).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
+}
+
+/** For an anchor in a named closure, `const announce = () => …`, returns the one place that is passed it: `.tap(announce)`. Otherwise the anchor. */
+export function findPassingOf(handler: FunctionNode, anchor: ts.Node, others: readonly ts.Node[]): ts.Node {
+  const closure = ts.findAncestor(anchor, (node) => isFunctionNode(node) && enclosingFunction(node) === handler);
+  if (closure === undefined || others.every((each) => isInside(each, closure))) return anchor;
+  const declaration = ts.isFunctionDeclaration(closure) ? closure : closure.parent;
+  if (!ts.isFunctionDeclaration(declaration) && !ts.isVariableDeclaration(declaration)) return anchor;
+  const [only, other] = identifiersIn(handler).filter(
+    (node) => node.text === declaration.name?.getText() && node !== declaration.name && isReference(node),
+  );
+  if (only === undefined || other !== undefined || !ts.isCallExpression(only.parent)) return anchor;
+  return only.parent.expression === only ? anchor : only;
+}
+
+/** The calls in the handler by which a unit of work begins the writes' transactions, as in `await work.begin()`. */
+export function openersOf(code: Code, handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
+  const { analysis } = code.context;
+  const opens = ({ callee, effects }: ResolvedCall, opening: Span, depth = 0): boolean =>
+    callee.kind === 'project' &&
+    effects.transaction &&
+    depth < MAX_OPENER_DEPTH &&
+    callee.functions.some(
+      ({ span }) => isWithin(opening, span) || analysis.callsIn(span).some((call) => opens(call, opening, depth + 1)),
+    );
+  return findings
+    .flatMap(({ writes }) => writes)
+    .flatMap(({ transaction, path, span }) => {
+      if (transaction?.style !== 'query-runner') return [];
+      const [latest] = analysis
+        .callsIn(rangeOf(handler))
+        .filter((call) => call.span.start <= (path[0]?.span ?? span).start && opens(call, transaction.span))
+        .sort((a, b) => b.span.start - a.span.start);
+      return (latest && code.callAt(latest.span)) ?? [];
+    });
+}
+
+const MAX_OPENER_DEPTH = 4;
+
+function spanAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNode): StatementSpan | null {
+  const holdsAll = (node: ts.Node): node is StatementList =>
+    isStatementList(node) && anchors.every((anchor) => anchor !== node && isInside(anchor, node));
+  const list = anchors[0] === undefined ? undefined : ts.findAncestor(anchors[0], holdsAll);
+  const fn = list === undefined ? null : enclosingFunction(list);
+  if (list === undefined || fn === null || !isInside(list, handler)) return null;
+  const indexes = anchors.map((anchor) => statementIndex(list, anchor));
+  const [first, ...rest] = list.statements.slice(Math.min(...indexes), Math.max(...indexes) + 1);
+  if (first === undefined) return null;
+  const exits = findExits(fn, [first, ...rest]);
+  const promises = exits.filter((exit) => returnsPromise(code, exit));
+  return { fn, list, statements: [first, ...rest], isReturned: exits.length > 0, promises };
+}
+
+/** Returns the nodes that have to be in the callback together with a span. */
+function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
+  const { fn, list, statements } = span;
+  const required: ts.Node[] = [];
+  const loop = ts.findAncestor(list, (node) => (node === fn ? 'quit' : ts.isIterationStatement(node, false)));
+  // A counter declared before the loop need not move into the span. Moving it would put all iterations into one transaction.
+  const isCounter = (node: ts.Node): boolean => loop !== undefined && !isInside(node, loop) && !isNarrowable(node);
+  const isTyped = /\.[cm]?tsx?$/.test(fileOf(fn));
+  const reassigned = assignedNames(fn);
+  for (const name of statements.flatMap(identifiersIn)) {
+    const declaration = findVariable(name, name.text);
+    if (declaration === null || enclosingFunction(declaration) !== fn || ts.isParameter(declaration)) continue;
+    if (span.isInTransaction === true && holdsSession(code, declaration)) continue;
+    // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a callback.
+    if (holdsSession(code, declaration))
+      required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));
+    else if (
+      isTyped &&
+      reassigned.has(name.text) &&
+      ts.isVariableStatement(declaration.parent.parent) &&
+      !isCounter(declaration)
+    )
+      required.push(declaration);
+  }
+  return [...required, ...(isTyped ? findNarrowings(code, span) : [])];
+}
+
+/** True if a variable holds a session: a dedicated connection or transaction object, as in `const client = await pool.connect()`. */
+export function holdsSession(code: Code, declaration: ts.Node): boolean {
+  if (sessionOf(code, declaration) !== null) return true;
+  const name = ts.isVariableDeclaration(declaration) ? declaration.name.getText() : null;
+  return name !== null && sessionNamesIn(code, enclosingFunction(declaration) ?? declaration).has(name);
+}
+
+const sessionNamesIn = oncePerView((code, root: ts.Node): ReadonlySet<string> => {
+  const names = new Set<string>();
+  walk(root, (node) => {
+    const chain = isInvocation(node) ? findChain(code, node) : null;
+    if (chain?.orm.sessions?.test(chain.links[0].type ?? '') === true) names.add(chain.receiver.getText());
+  });
+  return names;
+});

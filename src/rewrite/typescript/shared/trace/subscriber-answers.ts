@@ -1,0 +1,32 @@
+import { ts } from '../../../../core/typescript.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { methodOf } from './external-calls.js';
+import { levelsOf, type ExternalStep, type TraceFrame } from './trace.js';
+
+type Role = ExternalStep['role'] | null;
+
+/** Corrects a guessed role of 'answer' (acknowledges the message) in a subscriber, to 'other' (any external call) or null (no effect). */
+export function resolveSubscriberRole(role: Role, node: ts.CallExpression, frame: TraceFrame): Role {
+  if (role !== 'answer') return role;
+  const { expression } = node;
+  // The `reject` or `done` of a `new Promise` only settles that promise.
+  const owner = ts.isIdentifier(expression) ? findVariable(expression, expression.text)?.parent.parent : undefined;
+  if (owner !== undefined && ts.isNewExpression(owner) && owner.expression.getText() === 'Promise') return null;
+  const receiver = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
+  const receiverValue = ts.isIdentifier(receiver) ? findVariable(receiver, receiver.text)?.initializer : receiver;
+  // The `done()` of an S3 upload runs that upload.
+  if (
+    receiverValue !== undefined &&
+    ts.isNewExpression(receiverValue) &&
+    receiverValue.expression.getText().endsWith('Upload')
+  )
+    return 'other';
+  const { parameters } = (levelsOf({ node, frame }).at(-1) ?? { frame }).frame.fn;
+  const takesOnlyMessage = parameters.length <= 1 && parameters.every(({ name }) => ts.isIdentifier(name));
+  const isResponse = /^(?:res|response)\.(?!n?ac?k|reject|term)/.test(expression.getText());
+  const isCallback = ts.isIdentifier(expression)
+    ? /^(?:done|next|callback|cb)$/.test(expression.text)
+    : methodOf(node) === 'next';
+  // In a helper, `response.buffer()` acknowledges nothing. Nor does `done()`, if the subscriber takes no callback that it could pass on.
+  return frame.parent !== null && (isResponse || (isCallback && takesOnlyMessage)) ? 'other' : role;
+}

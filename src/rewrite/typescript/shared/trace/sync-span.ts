@@ -1,0 +1,210 @@
+/**
+ * Finds and traces the span (the code to wrap in a transaction) of a function that uses a promise chain or Node-style callbacks.
+ * `anchors` are the writes and publishes that the span must contain.
+ */
+import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
+import { ts } from '../../../../core/typescript.js';
+import { hasEffect, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable, referencedNames } from '../../../../editing/scope.js';
+import { isBluebirdLink, isPromise } from './bluebird.js';
+import type { Code } from './code.js';
+import { findExits } from './exits.js';
+import { methodOf } from './external-calls.js';
+import { findChain } from './queries.js';
+import { callbackOfQuery } from './query-callbacks.js';
+import { hasNext, type Region, type StatementSpan } from './span.js';
+import type { TraceFrame, TraceStep } from './trace.js';
+import type { Tracer } from './tracer.js';
+
+/** Code that reports its result to a callback, once on every path. */
+export interface CallbackWork {
+  /** The name of that callback. */
+  readonly name: string;
+  /** The pieces of code to trace, in execution order. A `failure` is a deliberate call of the callback with an error. */
+  readonly parts: readonly (TraceFrame | { readonly failure: ts.Node; readonly frame: TraceFrame })[];
+  /** Where the callback is called with an error, or passed to a `catch`. */
+  readonly failures: readonly ts.Expression[];
+  /** The calls of the callback without an error, such as `callback(null, order)`. */
+  readonly successes: readonly ts.CallExpression[];
+}
+
+/** Adds `chain` or `callbacks` to the span of a non-async function that uses a promise chain or callback style. */
+export function toSyncSpan(code: Code, span: StatementSpan, anchors: readonly ts.Node[]): StatementSpan {
+  if (isAsync(span.fn)) return span;
+  const chain = findDiscardedChain(span, anchors);
+  if (chain !== null) return { ...span, chain };
+  const [first] = span.statements;
+  const statements = [first, ...span.list.statements.filter(({ pos }) => pos >= first.end)] as const;
+  // Code that throws in a callback never calls back. Only with `joinPool` does its transaction still end.
+  const canWait = code.isJoined && span.list === span.fn.body && !hasNext(span.fn);
+  const callbacks = canWait ? readCallbackWork(code, span.fn, statements) : null;
+  return callbacks === null ? span : { ...span, statements, isReturned: true, callbacks };
+}
+
+/** The body of an arrow function without braces. */
+export interface ExpressionSpan extends Region {
+  readonly chain: ts.Expression;
+  readonly callbacks?: undefined;
+}
+
+/** In `(order) => save(order).then(publish).catch(report)`, returns the calls up to the last write or publish. */
+export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionSpan | null {
+  if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
+  const chain = linksAround(fn.body, anchors).at(-1) ?? (isAsync(fn) || isPromise(fn.body) ? fn.body : null);
+  return chain === null ? null : { fn, statements: [chain], isReturned: true, chain };
+}
+
+/** Returns the steps of a span, such as its queries and publishes, in execution order. */
+export function traceSpan(
+  newTracer: () => Tracer,
+  { fn, statements, chain, callbacks, isInTransaction = false }: StatementSpan | ExpressionSpan,
+): readonly TraceStep[] {
+  if (chain !== undefined) return newTracer().trace({ ...rootFrame(fn, [chain]), chain });
+  return (callbacks?.parts ?? [{ ...rootFrame(fn, statements), isInTransaction }]).flatMap(
+    (part): readonly TraceStep[] =>
+      'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
+  );
+}
+
+function rootFrame(fn: FunctionNode, statements: readonly ts.Node[]): TraceFrame {
+  return { parent: null, site: null, kind: 'root', fn, statements };
+}
+
+/** In `save().then(publish).then(answer).catch(next);`, returns the calls up to the last write or publish. */
+function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.Node[]): ts.Expression | null {
+  const [statement] = statements;
+  if (statements.length > 1 || !ts.isExpressionStatement(statement)) return null;
+  const { expression } = statement;
+  const links = linksAround(ts.isVoidExpression(expression) ? expression.expression : expression, anchors);
+  const found = links.pop();
+  // A failed commit must not become an unhandled rejection.
+  const isHandled = links.some((link) => methodOf(link) === 'catch' || link.arguments.length === 2);
+  return found !== undefined && (methodOf(found) === 'then' || isBluebirdLink(found)) && isHandled ? found : null;
+}
+
+/** Returns the links of a chain that contain all anchors, outermost first. Only native ones may follow the last. */
+function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.CallExpression[] {
+  const links: ts.CallExpression[] = [];
+  let node = chain;
+  while (ts.isCallExpression(node) && ts.isPropertyAccessExpression(node.expression)) {
+    const link = node;
+    const method = methodOf(link);
+    // The scope's promise has none of the additions of Bluebird, such as a `catch` for one type of error.
+    const isNative = /^(?:then|catch|finally)$/.test(method) && (method === 'then' || link.arguments.length === 1);
+    if (!isPromise(link) || !anchors.every((anchor) => isInside(anchor, link))) break;
+    links.push(link);
+    if (!isNative) break;
+    node = node.expression.expression;
+  }
+  return links;
+}
+
+/** Parses the body of `function (…, callback)`, or returns null. Each `read…` helper records its parts and returns whether it matched. */
+function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {
+  const name = fn.parameters.at(-1)?.name.getText() ?? '';
+  const parts: CallbackWork['parts'][number][] = [];
+  const [failures, successes]: [ts.Expression[], ts.CallExpression[]] = [[], []];
+  const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
+    !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
+
+  /** Reads a call of the callback. `passed` names the previous step's error, which is only forwarded. */
+  const readCallbackCall = (host: FunctionNode, call: ts.CallExpression, passed: string | null): boolean => {
+    const [error, ...results] = call.arguments;
+    if (call.expression.getText() !== name || findVariable(call, name)?.parent !== fn) return false;
+    if (error === undefined || /^(?:null|undefined)$/.test(error.getText()))
+      return !results.some(hasEffect) && successes.push(call) > 0;
+    const isPassed = error.getText() === passed;
+    if (results.length > 0 || !(isPassed || ts.isNewExpression(error))) return false;
+    if (!isPassed) parts.push({ failure: call, frame: rootFrame(host, [call]) });
+    return failures.push(call.expression) > 0;
+  };
+
+  /** Reads `save(order, (error) => { if (error) return callback(error); … })`, for a query or a callbackified function. */
+  const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
+    const [work, next, leadingArgs] = [
+      findCallbackified(code, call),
+      call.arguments.at(-1),
+      call.arguments.slice(0, -1),
+    ];
+    const query = findChain(code, call);
+    const frames =
+      query !== null && callbackOfQuery(code, query) !== null
+        ? [{ ...rootFrame(host, [call]), chain: call }]
+        : work?.body && [rootFrame(host, leadingArgs), rootFrame(work, [work.body])];
+    if (frames === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
+    if (!ts.isBlock(next.body) || !leadingArgs.every((each) => isPlain(host, each))) return false;
+    const error = next.parameters[0]?.name.getText() ?? null;
+    const [guard] = next.body.statements;
+    if (guard === undefined || !ts.isIfStatement(guard) || guard.expression.getText() !== error) return false;
+    const errorCall = findGuardedCall(guard);
+    parts.push(...frames);
+    return (
+      errorCall?.arguments[0]?.getText() === error &&
+      readCallbackCall(next, errorCall, error) &&
+      readBlock(next, next.body.statements.slice(1))
+    );
+  };
+
+  /** Reads `publish().then(() => callback(null)).catch(callback)`, or the same with a second argument of `then`. */
+  const readPromise = (host: FunctionNode, call: ts.CallExpression): boolean => {
+    const then = methodOf(call) === 'catch' ? receiverOf(call) : call;
+    if (then === null || !ts.isCallExpression(then) || methodOf(then) !== 'then') return false;
+    const [next, onError, other] = [...then.arguments, ...(then === call ? [] : call.arguments)];
+    const promise = receiverOf(then);
+    if (next === undefined || !isFunctionNode(next) || isAsync(next) || next.parameters.length > 0) return false;
+    if (promise === null || !isPlain(host, promise) || onError?.getText() !== name || other !== undefined) return false;
+    parts.push({ ...rootFrame(host, [promise]), chain: promise });
+    failures.push(onError);
+    return ts.isBlock(next.body)
+      ? readBlock(next, next.body.statements)
+      : ts.isCallExpression(next.body) && readCallbackCall(next, next.body, null);
+  };
+
+  const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
+    const isRead = block.slice(0, -1).every((statement) => {
+      if (isPlain(host, statement)) return parts.push(rootFrame(host, [statement])) > 0;
+      if (!ts.isIfStatement(statement) || !isPlain(host, statement.expression)) return false;
+      parts.push(rootFrame(host, [statement.expression]));
+      const call = findGuardedCall(statement);
+      return call !== null && readCallbackCall(host, call, null);
+    });
+    const last = callOf(block.at(-1));
+    return (
+      isRead && last !== null && (readCallbackCall(host, last, null) || readPromise(host, last) || readStep(host, last))
+    );
+  };
+
+  const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
+  return isWork ? { name, parts, failures, successes } : null;
+}
+
+function receiverOf({ expression }: ts.CallExpression): ts.Expression | null {
+  return ts.isPropertyAccessExpression(expression) ? expression.expression : null;
+}
+
+function callOf(statement: ts.Statement | undefined): ts.CallExpression | null {
+  const hasValue = statement !== undefined && (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement));
+  const value = hasValue ? statement.expression : undefined;
+  return value !== undefined && ts.isCallExpression(value) ? value : null;
+}
+
+/** Returns the call of `if (…) return call();` or `if (…) { call(); return; }`. */
+function findGuardedCall({ thenStatement, elseStatement }: ts.IfStatement): ts.CallExpression | null {
+  const [first, ...rest] = ts.isBlock(thenStatement) ? thenStatement.statements : [thenStatement];
+  if (first === undefined || elseStatement !== undefined) return null;
+  const end = rest.map((each) => each.getText().replace(/;$/, '')).join();
+  return end === (ts.isReturnStatement(first) ? '' : 'return') ? callOf(first) : null;
+}
+
+/** Returns the async function behind `const save = callbackify(saveAsync)`. It calls back once, when its work is done. */
+function findCallbackified(code: Code, call: ts.CallExpression): FunctionNode | null {
+  const callee = code.resolved(call)?.callee;
+  const [only, ...others] = callee?.kind === 'project' ? callee.functions : [];
+  const fn = only === undefined || others.length > 0 ? null : code.functionAt(only.span);
+  const name = unwrap(call.expression);
+  const definition = ts.isIdentifier(name) ? findVariable(name, name.text)?.initializer : undefined;
+  const isCallbackified =
+    definition !== undefined && ts.isCallExpression(definition) && methodOf(definition) === 'callbackify';
+  const isSimple = fn?.parameters.every(({ initializer }) => initializer === undefined || !hasEffect(initializer));
+  return fn !== null && isAsync(fn) && isCallbackified && isSimple === true ? fn : null;
+}

@@ -1,0 +1,236 @@
+/** A trace lists the steps (queries, publishes, external calls) of a span, the statements that the rewrite wraps in a transaction. */
+import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
+import type { Span } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { isInside, lineOf, statementOf, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import type { Repeated } from '../stacks/repeated-clients.js';
+import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
+
+/** One call frame on the stack from the span down to a step. */
+export interface TraceFrame {
+  readonly parent: TraceFrame | null;
+  /** The function that runs. For the root, the one that contains the span. */
+  readonly fn: FunctionNode;
+  /** The call in the parent frame that runs `fn`. Null for the root. */
+  readonly site: ts.Expression | null;
+  readonly kind: FrameKind;
+  /** For a callback: the argument of `site` that stands for `fn`. */
+  readonly argument?: ts.Expression;
+  /** Set when `fn` turns out to call itself, so that its steps repeat as in a loop. */
+  isRecursive?: boolean;
+  /** For the root: the statements of the span. */
+  readonly statements?: readonly ts.Node[];
+  /** For the root: the start of a promise chain, such as `save().then(publish)`, which the transaction's callback returns. */
+  readonly chain?: ts.Node;
+  /** For the root: the span lies inside a transaction of the handler's own. */
+  readonly isInTransaction?: boolean;
+}
+
+export type FrameKind =
+  | 'root'
+  | 'call'
+  /** A callback whose promise the call returns: `then`, `map`, an executor of `new Promise`. */
+  | 'then'
+  | 'map'
+  | 'executor'
+  /** A callback whose promise is dropped. */
+  | 'for-each'
+  | 'catch'
+  | 'retry'
+  | 'transaction'
+  /** The callback of a nested `withOutbox`. */
+  | 'scope'
+  /** A listener of an in-process event. */
+  | 'listener'
+  /** A listener that its emitter awaits. Nest logs its error and continues. */
+  | 'awaited-listener';
+
+/** A syntax node in one call frame. The same node is a different level for each call path that reaches it. */
+export interface Level {
+  readonly frame: TraceFrame;
+  readonly node: ts.Node;
+}
+
+export interface QueryStep extends Level {
+  readonly kind: 'query';
+  /** The whole call chain, without `then` or `catch`. */
+  readonly node: ts.Expression;
+  readonly orm: OrmRewriter;
+  /** `transaction` begins one. `session` takes a dedicated connection or session, as `pool.connect()` does. */
+  readonly action: 'read' | 'write' | 'transaction' | 'session' | 'commit' | 'rollback';
+  /** The expression that the chain starts from. */
+  readonly root: ts.Expression;
+  /**
+   * How the query enters the transaction. `needed`: `root` must be wrapped in `enlist`; `present`: it already is. `handle`: it uses a
+   * transaction of the span. `session`: it uses a dedicated connection. `pool`: it has no root, and takes part only through `joinPool`.
+   */
+  readonly enlistment: 'needed' | 'present' | 'handle' | 'session' | 'pool';
+  /** True for a query builder that runs only when it is awaited. */
+  readonly isLazy: boolean;
+  /** True if it was recognised as a query only by its method name. */
+  readonly isInferred?: boolean;
+  /** For a query of a batch that is named by a variable, which `node` then is: the call that makes it. */
+  readonly madeAt?: ts.Expression;
+  /** It is PostgreSQL's `LOCK TABLE` or `REFRESH MATERIALIZED VIEW`. */
+  readonly locksTable?: boolean;
+}
+
+export interface PublishStep extends Level {
+  readonly kind: 'publish';
+  /** The broker client's `call`, or the `captureCall` wrapper that an earlier rewrite put around it (`isCaptured`). */
+  readonly node: ts.CallExpression;
+  readonly call: ts.CallExpression;
+  readonly client: ts.Expression;
+  readonly method: string;
+  readonly bus: BusRewriter;
+  readonly isCaptured: boolean;
+  /** How the relay can replay this call from the outbox. Missing for a package that no adapter knows. */
+  readonly repeated?: Repeated;
+}
+
+/** A call that reaches outside the process, or of which that cannot be ruled out. */
+export interface ExternalStep extends Level {
+  readonly kind: 'external';
+  readonly node: ts.Expression;
+  /**
+   * `broker` connects or disconnects. `queue` removes messages. `answer` acknowledges a message or answers a request. `loader`
+   * has a package run queries of the project, on a connection of their own. `background` starts queries that nothing waits for.
+   */
+  readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'background' | 'timer' | 'other';
+  /** For a call of the project's own function: the external calls that it makes. */
+  readonly parts?: readonly ts.Expression[];
+}
+
+/** A `throw` or an `await`, recorded for its position among the other steps. */
+export interface ControlStep extends Level {
+  readonly kind: 'throw' | 'await';
+}
+
+/** Something that the span does, in the order in which it runs. */
+export type TraceStep = QueryStep | PublishStep | ExternalStep | ControlStep;
+
+export function isQuery(step: TraceStep): step is QueryStep {
+  return step.kind === 'query';
+}
+
+export function isWrite(step: TraceStep): step is QueryStep {
+  return step.kind === 'query' && step.action === 'write';
+}
+
+export function isPublish(step: TraceStep): step is PublishStep {
+  return step.kind === 'publish';
+}
+
+/** Returns the step and the calls that lead to it, innermost first. */
+export function levelsOf(step: Level): readonly Level[] {
+  const levels = [step];
+  for (let { frame } = step; frame.parent !== null && frame.site !== null; frame = frame.parent)
+    levels.push({ frame: frame.parent, node: frame.site });
+  return levels;
+}
+
+/** Returns the nodes around a level's node, innermost first, up to its function or the span. */
+export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonly ts.Node[] {
+  return statements === undefined
+    ? ancestorsInFunction(fn, node)
+    : getOrMake(ancestorsInSpan(statements), node, () => listAncestors(fn, node, statements));
+}
+
+const ancestorsInFunction = oncePerPair((fn: ts.Node, node: ts.Node) => listAncestors(fn, node, []));
+const ancestorsInSpan = oncePerObject((_: readonly ts.Node[]) => new Map<ts.Node, readonly ts.Node[]>());
+
+function listAncestors(fn: ts.Node, node: ts.Node, spanStatements: readonly ts.Node[]): readonly ts.Node[] {
+  const ancestors: ts.Node[] = [];
+  for (let each = node; each !== fn && !spanStatements.includes(each) && each.parent !== fn; each = each.parent)
+    ancestors.push(each.parent);
+  return ancestors;
+}
+
+/** Returns the node of a frame that is the step, or that leads to it. Null if the step runs elsewhere. */
+export function nodeIn(step: Level, frame: TraceFrame): ts.Node | null {
+  if (step.frame === frame) return step.node;
+  for (let each = step.frame; each.parent !== null; each = each.parent) if (each.parent === frame) return each.site;
+  return null;
+}
+
+/** Builds a search that returns the outermost non-null result of `find` on a step's call stack, memoized per frame. */
+function outermost<Found>(find: (level: Level) => Found | null): (step: Level) => Found | null {
+  const above = oncePerObject(({ parent, site }: TraceFrame): Found | null =>
+    parent === null || site === null ? null : search({ frame: parent, node: site }),
+  );
+  const search = (step: Level): Found | null => above(step.frame) ?? find(step);
+  return search;
+}
+
+/** Whether a step runs inside a node of a frame, directly or through calls. */
+export function isUnder(step: Level, { frame, node }: Level): boolean {
+  const own = nodeIn(step, frame);
+  return own !== null && isInside(own, node);
+}
+
+export function isInFrame(step: Level, frame: TraceFrame): boolean {
+  return nodeIn(step, frame) !== null;
+}
+
+/** Whether a `throw` follows a node in its block. */
+export function isBeforeThrow({ node, frame }: Level): boolean {
+  const place = statementOf(node);
+  const isInSpan =
+    frame.statements === undefined || frame.statements.some((top) => place !== null && top.pos <= place.list.pos);
+  return (
+    place !== null &&
+    isInSpan &&
+    place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each))
+  );
+}
+
+/** Whether a step runs only after a failure, or in a `finally`. */
+export function isInFailurePath(step: Level): boolean {
+  return findFailurePath(step) !== null;
+}
+
+const findFailurePath = outermost((level) =>
+  level.frame.kind === 'catch' || hasFailureBlock(ancestorsOf(level)) ? level : null,
+);
+
+const hasFailureBlock = oncePerObject((nodes: readonly ts.Node[]) =>
+  nodes.some((node) => ts.isCatchClause(node) || (ts.isTryStatement(node.parent) && node.parent.finallyBlock === node)),
+);
+
+/** Whether one loop repeats both steps. */
+export function sharesLoop(one: Level, other: Level): boolean {
+  const loop = findOutermostLoop(one);
+  return loop !== null && (loop.node === loop.frame.fn ? isInFrame(other, loop.frame) : isUnder(other, loop));
+}
+
+/** Only for a finished trace, because `isRecursive` is set late. */
+const findOutermostLoop = oncePerObject(
+  outermost((level): Level | null => {
+    const { frame } = level;
+    const isRepeated = ['map', 'for-each', 'retry'].includes(frame.kind) || frame.isRecursive === true;
+    const node = isRepeated ? frame.fn : ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
+    return node === undefined ? null : { frame, node };
+  }),
+);
+
+/** Returns the receiver of a publish as written, including wrappers added by earlier rewrites. */
+export function receiverOf({ call, client }: PublishStep): ts.Expression {
+  const callee = unwrap(call.expression);
+  return ts.isPropertyAccessExpression(callee) ? callee.expression : client;
+}
+
+export function fileOf(node: ts.Node): string {
+  return node.getSourceFile().fileName;
+}
+
+export const rangeOf = oncePerObject((node: ts.Node): Span => ({
+  file: fileOf(node),
+  start: node.getStart(),
+  end: node.getEnd(),
+}));
+
+/** Formats a node for a message: its text on one line, with file and line number. */
+export const describe = oncePerObject((node: ts.Node): string => {
+  const text = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.');
+  return `'${text.length > 60 ? `${text.slice(0, 59)}…` : text}' (${fileOf(node)}:${lineOf(node)})`;
+});

@@ -1,0 +1,560 @@
+import type { Finding, FunctionRef, ResolvedCall } from '../../../../core/finding.js';
+import { isSameSpan, isWithin } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable } from '../../../../editing/scope.js';
+import { callbackQuestion } from '../../../engine/questions/calls.js';
+import { questionId, Verdict } from '../../../engine/verdict.js';
+import { ormRewriters } from '../stacks/orms.js';
+import { actionsBelow, actionsIn, onlyLogs, readCall, readDecorators, readForeignCall } from './actions.js';
+import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
+import { isNewPromise } from './bluebird.js';
+import { findBridgeListeners } from './bridges.js';
+import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
+import { findClientPublish } from './client-publish.js';
+import { Code } from './code.js';
+import { collapseSteps } from './collapse.js';
+import { isRuledOut } from './dead-branches.js';
+import { resolvesCallerPromise, isSetUp, methodOf } from './external-calls.js';
+import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
+import { inferQuery } from './inferred-queries.js';
+import { isHandedQuery } from './library-reads.js';
+import { checkActionCount } from './limits.js';
+import { asyncOptionOf, listenerKind } from './listeners.js';
+import { isLoaderCall } from './loaders.js';
+import { findMissedEffect } from './missed-effects.js';
+import { calleeFunctions } from './origins.js';
+import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
+import { findPackagePublish } from './package-publish.js';
+import { followArgument } from './passed-promises.js';
+import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
+import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
+import { resolveSubscriberRole } from './subscriber-answers.js';
+import {
+  describe,
+  fileOf,
+  isPublish,
+  isQuery,
+  isWrite,
+  levelsOf,
+  rangeOf,
+  type Level,
+  type TraceFrame,
+  type FrameKind,
+  type TraceStep,
+} from './trace.js';
+import { isRejection, useOf } from './uses.js';
+import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from './waits.js';
+
+/** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
+const MAX_UNBOUNDED_CALLS = 50_000;
+
+type FindingsTest = (findings: readonly Finding[]) => boolean;
+
+/**
+ * Lists the steps (queries, publishes, external calls, awaits, throws) of a span, through every project function that it calls.
+ * The span is the statements that a rewrite will wrap in an outbox scope, which is one transaction. Obstacles go to `verdict`.
+ * `code.isJoined` means that the service's pool is wrapped, so that every query joins that transaction without an edit.
+ */
+export class Tracer {
+  /** A subscriber's writes to a database other than the service's. They are recorded as `external` steps. */
+  readonly otherWrites: ts.Node[] = [];
+  private steps: TraceStep[] = [];
+  private calls = 0;
+  private actions = 0;
+  private isBounded = true;
+  /** Counts context-sensitive calls, whose steps depend on the call stack. */
+  private contextual = 0;
+  /** Cache of functions that produced no steps. */
+  private readonly withoutSteps = new Set<FunctionNode>();
+  private awaited: readonly ts.Node[] = [];
+  /** The nodes that were skipped because their branch cannot run. Null if skipping is turned off. */
+  private skipped: Level[] | null = [];
+  /** Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is refused. */
+  private readonly listed = new Map<FunctionNode, ts.CallExpression>();
+  private readonly answers: { readonly test: FindingsTest; readonly answer: boolean }[] = [];
+
+  constructor(
+    private readonly code: Code,
+    private readonly findings: readonly Finding[],
+    private readonly verdict: Verdict,
+    private readonly isSubscriber = false,
+  ) {}
+
+  /** Makes the trace follow these calls, which would otherwise be background work. */
+  waitingFor(calls: readonly ts.Node[]): this {
+    this.awaited = calls;
+    return this;
+  }
+
+  /** Returns the steps of `root`. Refuses a span with too many statements, unless `isBounded` is false. */
+  trace(root: TraceFrame, { isBounded = true } = {}): readonly TraceStep[] {
+    this.isBounded = isBounded;
+    for (const statement of root.statements ?? []) this.visit(statement, root);
+    // A recursive function is traced once, but other arguments may reach a skipped branch. So trace again without skipping.
+    if (this.skipped?.flatMap(levelsOf).some(({ frame }) => frame.isRecursive) === true) {
+      [this.skipped, this.steps, this.actions] = [null, [], 0];
+      return this.trace(root, { isBounded });
+    }
+    for (const [fn, push] of this.listed)
+      if (!this.steps.some((step) => levelsOf(step).some(({ frame }) => frame.fn === fn))) this.refuseCallback(push);
+    return this.steps;
+  }
+
+  /** True if the trace would be the same for these findings, which differ from its own only in their writes. */
+  holdsFor(findings: readonly Finding[]): boolean {
+    return this.answers.every(({ test, answer }) => test(findings) === answer);
+  }
+
+  /** Every test that looks at the findings' writes goes through here, so that `holdsFor` can repeat it. */
+  private ask(test: FindingsTest): boolean {
+    const answer = test(this.findings);
+    this.answers.push({ test, answer });
+    return answer;
+  }
+
+  /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
+  private skips(node: ts.Node, frame: TraceFrame): boolean {
+    if (
+      this.skipped === null ||
+      !this.code.isJoined ||
+      this.isSubscriber ||
+      this.findings.length === 0 ||
+      !isRuledOut(node, frame)
+    )
+      return false;
+    const leadsToEffect = ({ publish, writes }: Finding): boolean =>
+      [publish, ...writes].some((each) => leadsTo(node, each));
+    if (this.ask((findings) => findings.some(leadsToEffect))) return false;
+    this.contextual += 1;
+    this.skipped.push({ node, frame });
+    return true;
+  }
+
+  private visit(node: ts.Node, frame: TraceFrame): void {
+    for (const each of actionsIn(node)) this.visitAction(each, frame);
+  }
+
+  private visitAction(node: ts.Node, frame: TraceFrame): void {
+    if (this.isBounded) checkActionCount((this.actions += 1), frame);
+    if (this.skips(node, frame)) return;
+    if (isInvocation(node)) return this.visitMaybeBackground(node, frame);
+    if (isNewPromise(node)) {
+      for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
+      return;
+    }
+    for (const each of actionsBelow(node)) this.visitAction(each, frame);
+    if (ts.isThrowStatement(node)) this.steps.push({ kind: 'throw', node, frame });
+    if (ts.isAwaitExpression(node)) this.visitAwait(node, frame);
+    if (ts.isYieldExpression(node) && frame.parent === null)
+      this.verdict.refuseHiddenWork('generator', `${describe(node)} would pause the transaction.`);
+    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && this.waitsForOthers(node.expression, frame))
+      this.steps.push({ kind: 'external', role: 'other', node: node.expression, frame });
+  }
+
+  /** True if `for await` may take its values from outside the process, as from a stream. */
+  private waitsForOthers(source: ts.Expression, frame: TraceFrame): boolean {
+    return !this.isOwnGenerator(source) && !isPlainList(this.code, source, frame);
+  }
+
+  private isOwnGenerator(node: ts.Node): boolean {
+    const functions = calleeFunctions(this.code, node).filter(isFunctionNode);
+    return functions.length > 0 && functions.every(({ asteriskToken }) => asteriskToken !== undefined);
+  }
+
+  /** Traces a call. If it starts background work, which runs outside the scope, replaces its steps with one and drops its refusals. */
+  private visitMaybeBackground(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
+    const { reasons, questions } = this.verdict;
+    const before = {
+      steps: this.steps.length,
+      reasons: reasons.length,
+      questions: questions.length,
+      listed: this.listed.size,
+    };
+    this.visitCall(node, frame);
+    if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
+    const inner = this.steps.slice(before.steps);
+    if (
+      !this.code.isJoined ||
+      this.awaited.includes(node) ||
+      inner.some((step) => step.frame === frame && isQuery(step))
+    )
+      return;
+    if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
+    const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
+    const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
+    if ((isFirstWrite && !isTimer) || !this.ask((findings) => isIndependentOfEvents(node, findings))) return;
+    reasons.splice(before.reasons);
+    questions.splice(before.questions);
+    for (const fn of [...this.listed.keys()].slice(before.listed)) this.listed.delete(fn);
+    this.steps.splice(before.steps, inner.length, { kind: 'external', role: 'background', node, frame });
+  }
+
+  /** Records an `await`. A promise that was not created in this frame counts as an unknown external call. */
+  private visitAwait(node: ts.AwaitExpression, frame: TraceFrame): void {
+    const operand = unwrap(node.expression);
+    const declaration = ts.isIdentifier(operand) ? findVariable(operand, operand.text) : null;
+    const origin = declaration?.initializer;
+    const builder = origin === undefined ? null : this.builderOf(unwrap(origin));
+    if (builder !== null && this.code.isJoined) return this.visitBuilder(builder, node, frame);
+    if (builder !== null)
+      this.verdict.refuse('query-builder-outside', {
+        cause: `${describe(node)} runs a query that is kept in a variable.`,
+        advice: 'Build and await it in one expression.',
+      });
+    const isFromThisFrame =
+      origin !== undefined && (frame.statements ?? [frame.fn]).some((each) => isInside(origin, each));
+    if (
+      !isFromThisFrame &&
+      !followArgument(this.code, node, frame) &&
+      (ts.isIdentifier(operand) || ts.isPropertyAccessExpression(operand))
+    )
+      this.visitAwaitedName(operand, frame);
+    this.steps.push({ kind: 'await', node, frame });
+  }
+
+  private visitAwaitedName(node: ts.Expression, frame: TraceFrame): void {
+    const { code } = this;
+    const getters = code.isJoined ? findGetters(code, node) : [];
+    if (getters.length > 0) return getters.forEach((getter) => this.enter(getter, node, frame, 'call'));
+    if (code.isJoined && isLazyRelation(code, node)) return this.addRead(node, frame);
+    this.steps.push({ kind: 'external', role: isKeptConnect(code, node) ? 'broker' : 'other', node, frame });
+  }
+
+  /** Records a read that the ORM or a library makes by itself, through the joined pool. */
+  private addRead(node: ts.Expression, frame: TraceFrame): void {
+    const orm = ormRewriters.find(({ id }) => id === this.code.context.service.orm);
+    if (orm === undefined) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
+    this.steps.push({ kind: 'query', node, frame, orm, action: 'read', root: node, enlistment: 'pool', isLazy: false });
+  }
+
+  /** Returns the call chain of a lazy query builder, such as `knex('orders').where(…)`, or null. */
+  private builderOf(node: ts.Node): Chain | null {
+    const chain = isInvocation(node) ? findChain(this.code, node) : null;
+    return chain?.links.some(({ type }) => chain.orm.lazy?.test(type ?? '')) === true ? chain : null;
+  }
+
+  /** Records a query builder in a variable at the `await` that runs it. Calls added since its creation may have made it a write. */
+  private visitBuilder({ orm, receiver, links }: Chain, node: ts.AwaitExpression, frame: TraceFrame): void {
+    const action = links.some(({ call }) => call?.effects.write === true) ? 'write' : 'read';
+    const query = { orm, action, root: receiver, enlistment: 'pool', isLazy: true } as const;
+    this.steps.push({ kind: 'query', node: node.expression, frame, ...query }, { kind: 'await', node, frame });
+  }
+
+  private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
+    if (!this.isBounded && (this.calls += 1) >= MAX_UNBOUNDED_CALLS) return;
+    const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
+    if (chain !== null && !(this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service)))
+      return this.visitQuery(chain, frame);
+    if (chain !== null) return this.visitOtherDatabase(chain, frame);
+    if (!ts.isCallExpression(node)) return void node.forEachChild((child) => this.visit(child, frame));
+    if (generated !== null) return this.visitGenerated(generated, node, frame);
+    const [before, othersBefore] = [this.steps.length, this.otherWrites.length];
+    for (const operand of operands) this.visitAction(operand, frame);
+    if (isRejected) this.steps.push({ kind: 'throw', node, frame });
+    if (call?.effects.publish === true && call.deliveries === undefined && this.visitPublish(node, node, frame)) return;
+    if (this.isSubscriber && call !== undefined && writesToDynamoDb(call)) return this.addOtherWrite(node, frame);
+    const inferred = call?.callee.kind === 'project' ? null : inferQuery(this.code, node, this.verdict);
+    if (inferred !== null) return void this.steps.push({ ...inferred, frame });
+    if (call?.callee.kind === 'project') this.visitFunctions(call.callee.functions, node, frame);
+    else if (call?.deliveries !== undefined) return this.visitListeners(call, node, frame);
+    else this.visitForeign(node, call, frame);
+    if (this.otherWrites.length === othersBefore) this.checkComplete(node, call, before);
+  }
+
+  /** Traces an ORM call chain with its arguments and callbacks. The arguments of a transaction (`isBatch`) run inside it. */
+  private visitQuery(chain: Chain, frame: TraceFrame): void {
+    const given = chain.links.flatMap(({ node }) => argumentsOf(node));
+    // The generated runtime defers Sequelize's hook until the real commit.
+    if (
+      this.code.isJoined &&
+      chain.links[0].method === 'afterCommit' &&
+      this.ask((findings) => isIndependentOfEvents(chain.node, findings))
+    )
+      return;
+    const query = readQuery(this.code, chain, frame, this.verdict);
+    const isBatch = query?.action === 'transaction';
+    this.visit(chain.receiver, frame);
+    if (!isBatch) for (const argument of given) this.visit(argument, frame);
+    if (query !== null) this.steps.push({ ...query, frame });
+    if (isBatch) for (const argument of given) this.visit(argument, frame);
+    const before = this.steps.length;
+    const queryCallback = callbackOfQuery(this.code, chain);
+    // If the span starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced separately.
+    if (queryCallback !== null && frame.chain === chain.node) return;
+    if (queryCallback !== null && settlesPromise(queryCallback, frame))
+      return this.visitSettling(queryCallback, chain.node, frame);
+    for (const callback of isBatch
+      ? given.flatMap((each) => this.callbacksOf(each, frame))
+      : given.map(unwrap).filter(isCallback))
+      this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
+    // A project may add methods to its client that keep a callback for later.
+    const isHook = /commit|hook|^(?:on|add|after)/i.test(chain.links.at(-1)?.method ?? '') && queryCallback === null;
+    if (isHook && !isBatch && ts.isCallExpression(chain.node) && this.steps.slice(before).some(isPublish))
+      this.refuseCallback(chain.node);
+    // MikroORM flushes at the end of a transaction's callback.
+    const flushes = isBatch && chain.orm.id === 'mikro-orm' && this.code.resolved(chain.node)?.effects.write === true;
+    if (flushes && !this.steps.slice(before).some(isWrite)) this.steps.push({ ...query, action: 'write', frame });
+    // Any other callback of a query only builds a part of it, unless it is async.
+    const isEffect = (step: TraceStep): boolean =>
+      isPublish(step) || isWrite(step) || (step.kind === 'external' && isAsync(step.frame.fn));
+    if (!isBatch) this.steps.push(...this.steps.splice(before).filter(isEffect));
+  }
+
+  /** Traces a query callback that settles a promise. Rejecting with the query's own error does not count as a `throw` step. */
+  private visitSettling(callback: FunctionNode, query: ts.Expression, frame: TraceFrame): void {
+    const before = this.steps.length;
+    this.enter(callback, query, frame, 'then');
+    const passed = `(${callback.parameters[0]?.name.getText() ?? ''})`;
+    const isPassedOn = ({ node }: TraceStep): boolean => isRejection(node) && node.getText().endsWith(passed);
+    this.steps.push(...this.steps.splice(before).filter((step) => !isPassedOn(step)));
+  }
+
+  /** Returns the functions that an argument refers to. Without a joined pool, only inline ones: a named function's queries could be outside the transaction. */
+  private callbacksOf(argument: ts.Expression, frame: TraceFrame): readonly FunctionNode[] {
+    if (parameterOf(argument) !== null) this.contextual += 1;
+    return this.code.isJoined ? functionsOf(this.code, argument, frame) : [unwrap(argument)].filter(isCallback);
+  }
+
+  private visitOtherDatabase({ node, receiver, links }: Chain, frame: TraceFrame): void {
+    this.visit(receiver, frame);
+    for (const argument of links.flatMap((link) => argumentsOf(link.node)).map(unwrap)) {
+      if (isCallback(argument)) this.enter(argument, node, frame, 'for-each');
+      else this.visit(argument, frame);
+    }
+    if (links.some(({ call }) => call?.effects.write === true)) this.addOtherWrite(node, frame);
+  }
+
+  private addOtherWrite(node: ts.Expression, frame: TraceFrame): void {
+    this.otherWrites.push(node);
+    this.steps.push({ kind: 'external', role: 'other', node, frame });
+  }
+
+  /** Traces a call of the generated outbox API, which an earlier rewrite has left. */
+  private visitGenerated(name: string, node: ts.CallExpression, frame: TraceFrame): void {
+    const callback = node.arguments.find(isCallback);
+    if (name === 'afterCommit' || name === 'commitSoFar') return;
+    for (const argument of node.arguments) this.visit(argument, frame);
+    if (name === 'withOutbox' && callback !== undefined) this.enter(callback, node, frame, 'scope');
+    if (name === 'sendAs' && callback !== undefined) this.enter(callback, node, frame, 'call');
+    if (name === 'captureCall' && callback !== undefined)
+      findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
+    // A subscriber's scope can hold a transaction in which a handler calls `store`.
+    if (/^(?:isFirstDelivery|withInbox)$/.test(name) || (/^store(?:All)?$/.test(name) && !this.isSubscriber))
+      this.verdict.refuse('mixed-transactions', {
+        cause: `${describe(node)} uses the outbox or inbox in a transaction of its own.`,
+        advice: "Store this handler's event there by hand.",
+      });
+  }
+
+  /** Adds a publish step and returns true if `call` can be captured for the outbox. `node` is `call` or the `captureCall` around it. */
+  private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: TraceFrame): boolean {
+    // The new `Code` has no joined pool, so a wrapper's flush by a timer is traced instead of being set aside as background work.
+    const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
+      new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
+    );
+    const step =
+      ofPackage === null
+        ? findClientPublish(this.code, call, node, frame)
+        : { ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured };
+    if (step !== null) this.steps.push(step);
+    return step !== null;
+  }
+
+  private visitFunctions(refs: readonly FunctionRef[], node: ts.CallExpression, frame: TraceFrame): void {
+    const before = this.steps.length;
+    const functions = refs.map(({ span }) => this.code.functionAt(span)).filter((fn) => fn !== null);
+    const callees = calleesOf(this.code, node, frame, functions);
+    const callsParameter = parameterOf(node.expression) !== null;
+    if (callsParameter || callees.length < functions.length) this.contextual += 1;
+    for (const fn of callees) this.enter(fn, node, frame, 'call');
+    this.collapse(before, node, frame);
+  }
+
+  private collapse(before: number, node: ts.CallExpression, frame: TraceFrame): void {
+    for (const step of collapseSteps(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
+  }
+
+  /** Traces the body of `fn` in a new frame. `site` is the call that runs it; `kind` says how, such as `then` or `for-each`. */
+  private enter(
+    fn: FunctionNode,
+    site: ts.Expression,
+    parent: TraceFrame,
+    kind: FrameKind,
+    argument?: ts.Expression,
+  ): void {
+    if (fn.body === undefined || this.withoutSteps.has(fn)) return;
+    const takesCallback = ts.isCallExpression(site) && site.arguments.some(isFunctionNode);
+    for (let each: TraceFrame | null = parent; each !== null; each = each.parent) {
+      // A wrapper that runs again with another callback is no recursion.
+      if (each.fn !== fn || (takesCallback && each.site !== site)) continue;
+      each.isRecursive = true;
+      this.contextual += 1;
+      return;
+    }
+    const [before, contextual] = [this.steps.length, this.contextual];
+    const { isTransactional, decorator } = readDecorators(fn);
+    // With a joined pool, a `@Transactional()` without options becomes a savepoint in the scope's transaction.
+    const isAmbient = this.code.isJoined && isTransactional;
+    const frame = { parent, fn, site, kind: isAmbient ? 'transaction' : kind, ...(argument && { argument }) };
+    const startsLater = this.code.isJoined && asyncOptionOf(this.code, frame) !== null;
+    if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
+    for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
+    this.visit(fn.body, frame);
+    if (this.steps.length === before && this.contextual === contextual) this.withoutSteps.add(fn);
+    if (fn.asteriskToken === undefined && decorator === undefined) return;
+    const inner = this.steps.slice(before);
+    if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
+      this.verdict.refuseHiddenWork('generator', {
+        cause: `${describe(site)} runs a generator that yields its promises.`,
+        advice: 'Make it async, and await them.',
+      });
+    if (decorator !== undefined && !isAmbient && !startsLater && inner.some((step) => isQuery(step) || isPublish(step)))
+      this.verdict.refuse('helper-decorated', {
+        cause: `${describe(decorator)} changes when, or in which transaction, its function runs.`,
+        advice: 'Store the event in that function by hand.',
+      });
+  }
+
+  /** Listeners run inside the transaction only if one of them passes the event on to a broker. */
+  private visitListeners(call: ResolvedCall, node: ts.CallExpression, frame: TraceFrame): void {
+    const { deliveries = [] } = call;
+    // A command bus awaits the one handler of a command, like a call.
+    if (
+      methodOf(node) === 'execute' &&
+      deliveries.length > 0 &&
+      deliveries.every(({ listeners }) => listeners.length > 0)
+    )
+      return this.visitFunctions(
+        deliveries.flatMap(({ listeners }) => listeners),
+        node,
+        frame,
+      );
+    const listeners = findBridgeListeners(this.code, this.findings, { ...call, node }, this.verdict);
+    if (listeners === null && this.isUnobserved(call)) return;
+    if (listeners === null) return void this.steps.push({ kind: 'external', role: 'other', node, frame });
+    const kind = listenerKind(this.code, node);
+    for (const fn of listeners) this.enter(fn, node, frame, isAsync(fn) ? kind : 'listener');
+  }
+
+  /** True if each listener of an event is known, and only logs or computes. */
+  private isUnobserved({ deliveries = [] }: ResolvedCall): boolean {
+    const isIdle = ({ span }: FunctionRef): boolean => {
+      const fn = this.code.functionAt(span);
+      return fn !== null && onlyLogs(fn);
+    };
+    const isKnown = deliveries.every(({ destination, listeners }) => destination !== null && listeners.length > 0);
+    return deliveries.length > 0 && isKnown && deliveries.flatMap(({ listeners }) => listeners).every(isIdle);
+  }
+
+  /** True if the callback itself opens a transaction. The outer call's effects cannot tell, as they include the callback's. */
+  private opensTransaction(callback: FunctionNode): boolean {
+    const range = rangeOf(callback);
+    return this.code.context.analysis
+      .callsIn(range)
+      .some(({ span, effects }) => effects.transaction && isWithin(span, range));
+  }
+
+  /** Traces a call of library or unknown code: first the callbacks that it may run, then the call itself as an external step. */
+  private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: TraceFrame): void {
+    const { asserts, usual, hasEffects, runnable } = readForeignCall(this.code, node);
+    if (asserts) return void this.steps.push({ kind: 'throw', node, frame });
+    const role = this.isSubscriber
+      ? resolveSubscriberRole(usual, node, frame)
+      : resolvesCallerPromise(node, frame)
+        ? 'answer'
+        : usual;
+    const before = this.steps.length;
+    const callbacks = runnable.flatMap(({ index, written }) =>
+      this.callbacksOf(written, frame).map((argument) => ({ index, written, argument })),
+    );
+    if (call !== undefined && hasEffects && callbacks.length === 0 && this.visitWrapped(node, call, frame)) return;
+    for (const { index, written, argument } of callbacks) {
+      const known = callbackKind(this.code, node, index);
+      // The effects of `db.transaction(work).then(callback)` include those of its receiver.
+      const isAmbient =
+        this.code.isJoined &&
+        known !== 'then' &&
+        known !== 'catch' &&
+        !continuesPromise(this.code, node) &&
+        call?.effects.transaction === true &&
+        node.arguments.length === 1 &&
+        !this.opensTransaction(argument);
+      const kind = isAmbient ? 'transaction' : known;
+      const awaited = kind === null && this.code.isJoined ? awaitedCallback(node, call) : null;
+      this.enter(argument, node, frame, kind ?? (awaited === null ? 'for-each' : 'map'), written);
+      const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
+      if (isAmbient || (hasWork && awaited === 'awaited')) return;
+      if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
+      // `tasks.push(() => save())`: the callback is traced where the list is run.
+      if (hasWork && this.code.isJoined && fillsLocalList(node, frame)) {
+        this.listed.set(argument, node);
+        this.contextual += 1;
+        return void this.steps.splice(before);
+      }
+      const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
+      // The function that `memoize(() => read())` returns is traced where it is called.
+      if (
+        kind === null &&
+        this.code.isJoined &&
+        onlyReads &&
+        /memo|once|cache|lazy/i.test(methodOf(node)) &&
+        role === null
+      )
+        this.steps.splice(before);
+      else if (kind === null && hasWork) this.refuseCallback(node);
+    }
+    // A client's listeners run later, and not as a part of this work.
+    if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter((step) => isQuery(step) || isPublish(step)));
+    if (role === null || (callbacks.length > 0 && callbackKind(this.code, node, 0) !== null)) return;
+    if (role === 'other' && isHandedQuery(this.code, node)) return this.addRead(node, frame);
+    const isLoader = role === 'other' && isLoaderCall(this.code, node);
+    this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
+    this.collapse(before, node, frame);
+  }
+
+  /** Follows an awaited call of a function that a package has wrapped. One that only reads is a `loader` step. False for other calls. */
+  private visitWrapped(node: ts.CallExpression, { effects }: ResolvedCall, frame: TraceFrame): boolean {
+    const isAwaited = this.code.isJoined && /^(?:awaited|returned)$/.test(useOf(node).kind);
+    const functions = isAwaited ? wrappedFunctionsOf(this.code, node) : [];
+    if (functions.length === 0) return false;
+    if (effects.write || effects.publish) {
+      for (const fn of functions) this.enter(fn, node, frame, 'map');
+      this.askAboutCallback(node);
+    } else this.steps.push({ kind: 'external', role: 'loader', node, frame });
+    return true;
+  }
+
+  private refuseCallback(node: ts.CallExpression): void {
+    this.verdict.refuseHiddenWork('write-in-closure', {
+      cause: `${describe(node)} is passed a callback that queries or publishes, and may run it after the transaction ends.`,
+      advice: 'Move that work out of the callback.',
+    });
+  }
+
+  private askAboutCallback(node: ts.CallExpression): void {
+    this.verdict.decide({
+      id: questionId('callback', fileOf(node), node.expression.getText()),
+      ...callbackQuestion(describe(node)),
+    });
+  }
+
+  /** Refuses a call in which the analysis found an effect that the tracer missed, for example through `apply`. */
+  private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
+    // A function that is already being traced, or a callback of another caller, has no steps here.
+    if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
+    const missed = findMissedEffect(this.code, call, node, this.steps.slice(before));
+    if (missed === null || [...this.listed.values()].includes(node)) return;
+    const isAtCall = ({ publish, writes }: Finding): boolean =>
+      [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
+    if (this.ask((findings) => findings.some(isAtCall))) return;
+    this.verdict.refuse('unknown-call', {
+      cause: `${describe(node)} ${missed === 'query' ? 'uses the database' : 'publishes'} in a way that cannot be followed.`,
+      advice: 'Call the function directly.',
+    });
+  }
+}
+
+function isCallback(node: ts.Expression): node is ts.ArrowFunction | ts.FunctionExpression {
+  return isFunctionNode(node);
+}

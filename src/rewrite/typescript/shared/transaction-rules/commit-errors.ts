@@ -1,0 +1,50 @@
+/** Rules for a `catch` that would get the error of a query or a commit, now that the work shares one transaction. */
+import { ts } from '../../../../core/typescript.js';
+import { isInTry } from '../../../../editing/ast.js';
+import { commitQuestion } from '../../../engine/questions/errors.js';
+import { handlerQuestionId, type PlanState, canCommitSoFar } from '../rules/plan-state.js';
+import { flowOf } from '../trace/flow.js';
+import {
+  describe,
+  isInFailurePath,
+  isWrite,
+  type TraceStep,
+  isBeforeThrow,
+  levelsOf,
+  type PublishStep,
+  type Level,
+} from '../trace/trace.js';
+import { isTail } from '../trace/uses.js';
+
+/** If `catch` blocks in the span cover all writes, they miss a failed commit. Returns 'next' if that callback can take the error, or asks. */
+export function checkCommitError(state: PlanState): string | null {
+  const { steps, span, verdict, kind } = state;
+  const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
+  const isGuarded = (write: TraceStep): boolean => catchesOf(write, true).some(({ frame }) => frame.parent === null);
+  const [first] = span.statements;
+  const [write] = writes;
+  if (write === undefined || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
+  const hasNext = span.fn.parameters.some(({ name }) => name.getText() === 'next');
+  if (hasNext && kind !== 'subscriber' && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
+  verdict.decide({ id: handlerQuestionId(state, 'commit'), ...commitQuestion(describe(write.node)) });
+  return null;
+}
+
+/** Refuses a publish that reports a failure, unless the scope can commit after an error. */
+export function checkAnnouncedFailure(state: PlanState, step: PublishStep): void {
+  if ((isInFailurePath(step) || levelsOf(step).some(isBeforeThrow)) && !canCommitSoFar(state))
+    state.verdict.refuse(
+      'publish-in-catch',
+      `${describe(step.call)} announces a failure, and a rollback would discard it. Publish it after the transaction, in a 'catch' around the write and the other publishes.`,
+    );
+}
+
+/** Returns the `try` statements that swallow a step's error, innermost first. `isPromise`: the step fails by rejecting. */
+export function catchesOf(
+  step: TraceStep,
+  isPromise: boolean,
+): readonly (Level & { readonly node: ts.TryStatement })[] {
+  return flowOf(step, isPromise).swallowers.flatMap(({ frame, node }) =>
+    ts.isTryStatement(node) ? { frame, node } : [],
+  );
+}

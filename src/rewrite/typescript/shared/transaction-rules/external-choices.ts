@@ -1,0 +1,122 @@
+/** Builds the choices and the recommendation for the question of where an external call, such as an HTTP request, runs after the rewrite. */
+import type { Choice, Question } from '../../../../core/outcome.js';
+import { ts } from '../../../../core/typescript.js';
+import { identifiersIn } from '../../../../editing/scope.js';
+import { AFTER_COMMIT, INSIDE } from '../../../engine/questions/calls.js';
+import { seesOtherValues } from '../rules/changed-values.js';
+import type { PlanState } from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import { flowOf } from '../trace/flow.js';
+import { usesCache } from '../trace/lookups.js';
+import { mainEffectOf, type Effect } from '../trace/outside-effects.js';
+import { indexOf } from '../trace/step-index.js';
+import { describe, type ExternalStep, type TraceStep } from '../trace/trace.js';
+import { useOf } from '../trace/uses.js';
+import { isErrorCaught } from './default-places.js';
+
+/** Builds the choice "inside the transaction". `losesEvent`: a caught failure skips the publish. `isNewWait`: it is not awaited today. */
+export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
+  const poolWarning = code.isJoined
+    ? 'If it takes more than a minute, the scope commits early.'
+    : 'If it queries the database, enough calls at once wait for ever for a second connection.';
+  const caught = losesEvent
+    ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
+    : '';
+  const wait = isNewWait ? ' The handler does not wait for it today, and now answers only when it is done.' : '';
+  const cache = usesCache(code, step)
+    ? ' Another request can cache the old row between this call and the commit, and that entry stays stale.'
+    : '';
+  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${poolWarning}` };
+}
+
+/** Builds the choice "after the commit". It warns about object arguments, since the call may mutate them unseen. */
+export function afterChoice(state: PlanState, step: ExternalStep): Choice {
+  const { node, frame } = step;
+  const argumentNames = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
+  const shared = identifiersIn(frame.fn).find(
+    ({ text, pos, parent }) => pos >= node.end && argumentNames.includes(text) && ts.isPropertyAccessExpression(parent),
+  );
+  const argumentWarning =
+    shared === undefined
+      ? ''
+      : ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
+  const isOvertaken = useOf(node).kind === 'awaited' && flowOf({ node, frame }, true).isUnawaited;
+  const order = isOvertaken ? ' Its function no longer waits for it, so a later send can overtake it.' : '';
+  return {
+    ...AFTER_COMMIT,
+    text: AFTER_COMMIT.text + argumentWarning + order + describeDifferences(state, step, argumentWarning !== ''),
+  };
+}
+
+/** Describes how behaviour changes if a call is deferred. `hasWarned`: the text already warns about one of its arguments. */
+function describeDifferences(state: PlanState, step: ExternalStep, hasWarned: boolean): string {
+  const { externals, publishes } = indexOf(state.steps);
+  const follows = (other: TraceStep): boolean => !cannotFollow(step, other);
+  const overtaking = externals.after(step).find(follows);
+  const stopsSends = !flowOf(step, true).isUnawaited && !isErrorCaught(step) && publishes.after(step).some(follows);
+  return [
+    !hasWarned && seesOtherValues(state, step) ? ' It reads its arguments only then, and they may have changed.' : '',
+    isErrorCaught(step) ? " The 'catch' around it no longer gets its error." : '',
+    overtaking === undefined ? '' : ` ${describe(overtaking.node)} runs before it, unless that moves too.`,
+    stopsSends ? ' If it fails, the messages after it are still sent.' : '',
+  ].join('');
+}
+
+/** Like `afterChoice`, but warns about a later write, which may record the call's success or delete what the call has saved elsewhere. */
+export function afterWriteChoice(state: PlanState, call: ExternalStep, { node }: TraceStep): Choice {
+  return {
+    ...AFTER_COMMIT,
+    text: `${afterChoice(state, call).text} Today ${describe(node)} runs only if the call has succeeded, and would then commit before it.`,
+  };
+}
+
+/** The wording of each choice in the question's text. */
+export const PLACES: Readonly<Record<string, string>> = {
+  after: 'after the commit',
+  inside: 'inside the transaction',
+  'commit-before': 'after a commit of the writes before it',
+};
+
+/** For each kind of effect, the phrase that tells the user why the call's position matters. */
+const EFFECTS: Readonly<Record<Effect, string>> = {
+  payment: 'calls a payment provider',
+  storage: 'changes stored files',
+  index: 'changes a search index',
+  http: 'sends an HTTP request that may change something',
+  'http-get': 'may ask another service for the row that is not committed yet',
+  event: 'runs listeners in the process',
+  notice: 'sends a notice that other code counts on',
+  'cache-write': 'writes to a cache',
+  'cache-clear': 'clears a cache',
+  'cache-read': 'reads a cache that may not show the change yet',
+  read: 'reads something that may not show the change yet',
+  unknown: 'may reach outside the process',
+};
+
+export function describeEffect({ code }: PlanState, calls: readonly ExternalStep[]): string {
+  return EFFECTS[mainEffectOf(code, ...calls)];
+}
+
+/** Returns the recommended choice, if there are several. `hasLaterWrite`: a later write runs only if the calls succeed. */
+export function recommend(
+  { code }: PlanState,
+  calls: readonly ExternalStep[],
+  choices: readonly Choice[],
+  hasLaterWrite: boolean,
+): Pick<Question, 'recommended'> {
+  const effect = mainEffectOf(code, ...calls);
+  const isNeededFirst = effect === 'storage' || effect === 'index' || effect === 'cache-write';
+  const inside = isNeededFirst
+    ? 'A subscriber may need what it stores, and the event is sent only if that has succeeded.'
+    : `The ${hasLaterWrite ? 'later write commits' : 'event is sent'} only if it has succeeded, as today.${effect === 'payment' ? ' Give it an idempotency key.' : ''}`;
+  const ranked = [
+    { value: 'commit-before', reason: 'It keeps the order of today, and the call holds no locks.' },
+    ...(isNeededFirst || hasLaterWrite || effect === 'payment' ? [{ value: 'inside', reason: inside }] : []),
+    {
+      value: 'after',
+      reason: 'It finds the write committed, as today. That is right unless a subscriber needs its effect.',
+    },
+  ];
+  const recommended = ranked.find(({ value }) => choices.some((each) => each.value === value));
+  return recommended === undefined || choices.length === 1 ? {} : { recommended };
+}

@@ -1,0 +1,108 @@
+import { quoted, type TextStyle } from '../../../../editing/style.js';
+import { supports } from '../../../../scaffold/api-level.js';
+import { renderEvents } from '../capture/routes.js';
+import type { ScopeEvent, ScopeState } from '../edits/scope-edits.js';
+import { findHooks } from '../rules/hooks.js';
+import { followsWrite, type PlanState } from '../rules/plan-state.js';
+import { asyncOptionOf } from '../trace/listeners.js';
+import { isOnMysql } from '../trace/queries.js';
+import { framesOf } from '../trace/step-index.js';
+import { describe, fileOf, isQuery, levelsOf, type TraceStep } from '../trace/trace.js';
+import { checkThrows } from './failure-rules.js';
+import { catchesQueryError } from './hook-rules.js';
+import { enlistQueries } from './query-rules.js';
+import { checkSharedTransaction, type Remedies } from './shared-transaction.js';
+import { findQueryingValidators } from './validators.js';
+
+/** What a span needs of its transaction. */
+export interface TransactionNeeds extends Remedies {
+  readonly savepoints: boolean;
+  /** It waits for a call that may be slow. */
+  readonly waits: boolean;
+  /** It commits its work after an error, too. */
+  readonly keeps: boolean;
+}
+
+/** Applies the rules for the queries of a span, which enlist them. `isKept`: another rule has decided that it keeps its work. */
+export function planTransaction(state: ScopeState, isKept = false): TransactionNeeds {
+  const { workspace, service } = state.code.context;
+  if (state.code.isJoined) promisifyListeners(state);
+  const catches = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
+  const keeps = isKept || checkThrows(state);
+  // Without a savepoint, a query that fails would take the earlier writes with it.
+  const savepoints = catches || (keeps && service.database !== 'mongodb');
+  // Behind a savepoint, a `catch` could keep the record of a deadlock. On MongoDB, a conflict always fails the whole scope.
+  const { isReadCommitted, retry } = checkSharedTransaction(state, keeps && service.database !== 'mongodb');
+  if (isReadCommitted && !supports(workspace, service, 'isolation'))
+    state.verdict.refuse(
+      'no-outbox',
+      `The code in '${service.outbox}' is too old to set an isolation level. ${state.code.context.advise('update')}`,
+    );
+  return { savepoints, isReadCommitted, retry, keeps, waits: state.code.isJoined && waitsInside(state) };
+}
+
+/** Nest hides that a listener is an async function, so EventEmitter2 has to be told to keep its promise. */
+function promisifyListeners({ code, steps, edits, verdict }: ScopeState): void {
+  for (const frame of framesOf(steps)) {
+    const option = asyncOptionOf(code, frame);
+    if (option === null || option.parent.getText().includes('promisify') || !edits.isNew(option, 'promisify')) continue;
+    edits.set.insert(fileOf(option), option.end, ', promisify: true');
+    verdict.notes.add(
+      `The listener with ${describe(option)} gets 'promisify', so the handler, and every other 'emitAsync' of its event, now waits for it.`,
+    );
+  }
+}
+
+/** A joined pool also sees the errors that hooks, validators and the ORM itself catch. */
+function catchesBelow(state: PlanState): boolean {
+  const { code, steps } = state;
+  const queries = steps.filter(isQuery);
+  const orm = queries[0]?.orm;
+  if (orm === undefined || code.context.service.database === 'mongodb') return false;
+  if (isOnMysql(code) && queries.some(({ node }) => node.getText().includes('.findCreateFind('))) return true;
+  return catchesQueryError(state, [...findHooks(state, orm), ...findQueryingValidators(code, null)]);
+}
+
+function waitsInside(state: ScopeState): boolean {
+  const { steps, kind, edits } = state;
+  return steps.some(
+    (step) =>
+      step.kind === 'external' &&
+      (step.role === 'other' || step.role === 'timer') &&
+      !edits.isDeferred(step.node) &&
+      (kind === 'subscriber' || (!followsCommit(state, step) && followsWrite(state, step))),
+  );
+}
+
+export function followsCommit({ edits }: ScopeState, step: TraceStep): boolean {
+  return edits.followsCommit(levelsOf(step).at(-1)?.node ?? step.node);
+}
+
+export function renderNeeds(
+  { savepoints, isReadCommitted, retry, waits, keeps }: TransactionNeeds,
+  style: TextStyle,
+): readonly string[] {
+  return [
+    ...(savepoints ? ['savepoints: true'] : []),
+    ...(isReadCommitted ? [`isolation: ${quoted(style, 'read-committed')}`] : []),
+    ...(retry ? ['retry: true'] : []),
+    ...(keeps ? ['keep: true'] : []),
+    ...(waits ? ['idleMs: 60000'] : []),
+  ];
+}
+
+/** Returns the first argument of `withOutbox`, or of its decorator. */
+export function renderOptions(
+  events: readonly ScopeEvent[],
+  needs: TransactionNeeds | null,
+  style: TextStyle,
+  isDecorator = false,
+  recovers = false,
+): string {
+  const fields = [
+    ...renderEvents(events, style, isDecorator),
+    ...(needs === null ? [] : renderNeeds(needs, style)),
+    ...(recovers ? ['recover: true'] : []),
+  ];
+  return `{ ${fields.join(', ')} }`;
+}

@@ -1,0 +1,115 @@
+import { oncePerPair } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { findIn, isAssignment, isFunctionNode, isInside } from '../../../../editing/ast.js';
+import { orderQuestion } from '../../../engine/questions/sends.js';
+import type { Decision } from '../../../engine/verdict.js';
+import { JOB_ID_CHANGES } from '../capture/result-rules.js';
+import { callbackOf } from '../capture/send-callbacks.js';
+import { isInCatchOf } from '../rules/compensating-catches.js';
+import { canCommitSoFar, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import { isLogging, methodOf } from '../trace/external-calls.js';
+import type { Flow } from '../trace/flow.js';
+import { isOnlyLogged, type ResultUses } from '../trace/results.js';
+import { textOf } from '../trace/row-changes.js';
+import { indexOf } from '../trace/step-index.js';
+import {
+  describe,
+  isInFrame,
+  isUnder,
+  levelsOf,
+  type TraceFrame,
+  type Level,
+  type PublishStep,
+  type TraceStep,
+} from '../trace/trace.js';
+import { hasExit, useOf } from '../trace/uses.js';
+
+/** A write that follows an awaited publish may record that the broker has the message. */
+export function askForLaterWrite(
+  state: PlanState,
+  step: PublishStep,
+  { isUnawaited, detached: [left], lost, reader, swallowers }: Flow,
+  uses: ResultUses | null,
+): void {
+  // A promise that cannot be followed may well be awaited, and so may a callback.
+  const mayWait = !isUnawaited || (lost !== null && reader !== null) || callbackOf(step) !== undefined;
+  const waits = (write: TraceStep): boolean => mayWait || (left !== undefined && isUnder(write, left));
+  const dependsOnSend = (write: TraceStep): boolean =>
+    waits(write) &&
+    // The question `send` is about a write that responds to a failed send.
+    !(canCommitSoFar(state) && levelsOf(write).some((level) => isInCatchOf(step, level))) &&
+    !cannotFollow(step, write) &&
+    !swallowers.some(
+      (swallower) => (reader === null || isUnder(reader, swallower)) && hidesOutcome(swallower, step, write),
+    );
+  const later = indexOf(state.steps).writes.after(step).filter(dependsOnSend);
+  const learnsOutcome = (write: TraceStep): boolean =>
+    swallowers.slice(0, 1).some((swallower) => !isUnder(write, swallower));
+  const record = later.find((each) => learnsOutcome(each) || mayRecordSend(state, step, each));
+  const write = record ?? later[0];
+  if (write === undefined) return;
+  const question: Decision = {
+    id: handlerQuestionId(state, 'order'),
+    ...orderQuestion({
+      write: describe(write.node),
+      publish: describe(step.call),
+      ignoresJobId: uses?.ids[0] === undefined,
+      jobIdChanges: JOB_ID_CHANGES,
+    }),
+  };
+  // Without an earlier write, a failed send has so far left nothing behind.
+  const isFirstWrite = !followsWrite(state, step, (each) => later.every((other) => other !== each));
+  if (record !== undefined || isFirstWrite || uses?.ids[0] !== undefined) state.verdict.decide(question);
+  else
+    state.verdict.assume(
+      question,
+      'commit-first',
+      `${describe(write.node)} now commits with the earlier writes, even if the send of ${describe(step.call)} then fails. The message waits in the outbox for the relay.`,
+    );
+}
+
+const RECORD_OF_SEND =
+  /sent|queue|publish|notified|dispatch|deliver|schedul|submit|emitted|process|pending|outbox|cursor|offset|stat(?:us|e)|mark|job/i;
+
+/** Whether the text of a write, or of a call that leads only to it, speaks of progress. */
+function mayRecordSend({ code }: PlanState, publish: PublishStep, write: TraceStep): boolean {
+  return levelsOf(write).some(
+    (level) => !isUnder(publish, level) && ts.isExpression(level.node) && RECORD_OF_SEND.test(textOf(code, level.node)),
+  );
+}
+
+/** Whether a write runs in the same way after a failed send, so that it cannot be a record of that send. */
+function hidesOutcome(swallower: Level, step: PublishStep, write: TraceStep): boolean {
+  const { node, frame } = swallower;
+  const isCatch = ts.isCallExpression(node) && methodOf(node) === 'catch' && node.arguments.every(isFunctionNode);
+  if (isUnder(write, swallower) || !(ts.isTryStatement(node) || isCatch)) return false;
+  const levels = levelsOf(step);
+  const inner = levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1);
+  const staysSilent = inner.every((level) => !leavesTrace(level.frame === frame ? node : level.frame.fn, level.node));
+  if (!staysSilent) return false;
+  return isCatch || !hasExit(node) || (!isInFrame(write, frame) && isIgnored(frame));
+}
+
+/** Whether code around or after a call does more than log, and so may pass on how that call has ended. */
+const leavesTrace = oncePerPair((root: ts.Node, call: ts.Node): boolean => {
+  const isInLog = (node: ts.Node): boolean =>
+    ts.findAncestor(node, (each) => ts.isCallExpression(each) && isLogging(each)) !== undefined;
+  const acts = (node: ts.Node): boolean =>
+    node.end >= call.end &&
+    (isAssignment(node) ||
+      ts.isPostfixUnaryExpression(node) ||
+      ts.isThrowStatement(node) ||
+      (ts.isCallExpression(node) && !isInside(call, node) && !isInLog(node)));
+  return findIn(root, acts) !== undefined;
+});
+
+/** Whether the callers of a frame at most log what it returns. */
+function isIgnored({ site, parent }: TraceFrame): boolean {
+  if (site === null || parent === null) return false;
+  const { kind, node, isRead } = useOf(site);
+  const rest = kind === 'awaited' ? useOf(node).kind : kind;
+  if (isRead) return false;
+  if (rest === 'returned') return parent.kind === 'call' && isIgnored(parent);
+  return kind === 'awaited' && (rest === 'discarded' || isOnlyLogged(node));
+}

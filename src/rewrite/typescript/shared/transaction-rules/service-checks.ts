@@ -1,0 +1,69 @@
+/** Checks that the service can run all work of a span in one transaction. */
+import { ts } from '../../../../core/typescript.js';
+import { conflictQuestion } from '../../../engine/questions/databases.js';
+import { rootOf } from '../rules/client-rules.js';
+import { checkReplicaSet, checkCollections } from '../rules/mongodb-rules.js';
+import { type PlanState, handlerQuestionId } from '../rules/plan-state.js';
+import { checkDatabase } from '../rules/service-rules.js';
+import type { Code } from '../trace/code.js';
+import { methodOf } from '../trace/external-calls.js';
+import { endsOf } from '../trace/origins.js';
+import { describe, isWrite, sharesLoop, type QueryStep } from '../trace/trace.js';
+import { checkHooks } from './hook-rules.js';
+import { isRepeatable } from './repeatable.js';
+import { checkValidators } from './validators.js';
+
+/** Runs the MongoDB checks on the span, the statements that become the transaction. */
+function checkMongodb(state: PlanState): void {
+  // The handler's own transaction already holds the writes, so nothing changes.
+  if (state.span.isInTransaction === true) return;
+  checkReplicaSet(state);
+  checkCollections(state);
+  checkConflicts(state);
+}
+
+/** Asks the user if an update can now fail with a write conflict that is not retried. */
+function checkConflicts(state: PlanState): void {
+  const { code, steps, verdict } = state;
+  const writes = steps.filter(isWrite);
+  const update = writes.find((write) => !isInsert(code, write));
+  // After `joinPool`, a conflict in the first statement is retried, and the whole transaction too if it has no other side effects.
+  const isRetried =
+    code.isJoined &&
+    ((update === writes[0] &&
+      writes.slice(1).every((write) => isInsert(code, write)) &&
+      state.kind !== 'subscriber' &&
+      update !== undefined &&
+      !sharesLoop(update, update)) ||
+      isRepeatable(state));
+  if (update !== undefined && !isRetried)
+    verdict.decide({
+      id: handlerQuestionId(state, 'conflict'),
+      ...conflictQuestion({ write: describe(update.node), isSubscriber: state.kind === 'subscriber' }),
+    });
+}
+
+/** True if the span has a MongoDB write other than an insert, which can conflict with a concurrent writer. */
+export function mayConflict({ code, steps }: PlanState): boolean {
+  return code.context.service.database === 'mongodb' && steps.filter(isWrite).some((write) => !isInsert(code, write));
+}
+
+/** True if a write inserts a new document, which cannot conflict with another writer. */
+function isInsert(code: Code, step: QueryStep): boolean {
+  const text = step.node.getText().slice(step.root.end - step.node.getStart());
+  const [, method = ''] = /\.\s*(?!collection\b|db\b|set\b)(\w+)\s*[(<]/.exec(text) ?? [];
+  if (method !== 'save') return /^(?:create|insert(?:One|Many)?)$/.test(method);
+  return endsOf(code, rootOf(code, step)).every(
+    (end) => ts.isNewExpression(end) || (ts.isCallExpression(end) && methodOf(end) === 'create'),
+  );
+}
+
+/** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */
+export function checkService(initial: PlanState): void {
+  const found = checkDatabase(initial);
+  if (found === null) return;
+  const { state, orm } = found;
+  checkHooks(state, orm);
+  if (!state.code.isJoined) checkValidators(state);
+  if (state.code.context.service.database === 'mongodb') checkMongodb(state);
+}

@@ -1,0 +1,67 @@
+import { ts } from '../../../../core/typescript.js';
+import type { PlanState } from '../rules/plan-state.js';
+import type { Code } from '../trace/code.js';
+import { methodOf } from '../trace/external-calls.js';
+import { keyOf, originOf } from '../trace/origins.js';
+import { findInSources, oncePerService } from '../trace/sources.js';
+import { describe, isWrite } from '../trace/trace.js';
+
+/** Refuses the rewrite if a written model has a validator that queries: Sequelize and Mongoose run it during the write, without the transaction. */
+export function checkValidators({ code, findings, steps, verdict }: PlanState): void {
+  const writes = steps.filter(isWrite).filter(({ orm }) => orm.id === 'sequelize' || orm.id === 'mongoose');
+  if (writes.length === 0) return;
+  const models = [
+    ...findings.flatMap((finding) => finding.writes.flatMap(({ target }) => target ?? [])),
+    ...writes.flatMap(({ root }) => /(\w+)\W*$/.exec(root.getText())?.[1] ?? []),
+  ].map(toModelName);
+  const validator = findQueryingValidators(code, null).find((node) => {
+    const owner = toModelName(modelNameAround(node));
+    return models.some((name) =>
+      owner === '' ? node.getSourceFile().text.toLowerCase().includes(name) : name === owner,
+    );
+  });
+  if (validator !== undefined)
+    verdict.refuse(
+      'hook',
+      `The validator ${describe(validator)} queries on a connection of its own. It would miss the transaction's writes, and enough calls at once would wait for ever for that connection. Make that check in the handler.`,
+    );
+}
+
+/** Returns the name of the model or schema that a validator is written in, or '' if that has none. */
+function modelNameAround(validator: ts.Node): string {
+  for (let node = validator; !ts.isSourceFile(node); node = node.parent) {
+    const call = ts.isCallExpression(node)
+      ? /^(?:(\w+)\.(?:init|path)\(|[\w.]*\b(?:define|model)\(\s*['"](\w+))/.exec(node.getText())
+      : null;
+    if (call !== null) return call[1] ?? call[2] ?? '';
+    if (ts.isClassLike(node)) return node.name?.text ?? '';
+    if (ts.isVariableDeclaration(node)) return /schema$/i.test(node.name.getText()) ? node.name.getText() : '';
+  }
+  return '';
+}
+
+/** Normalizes a name for comparison: `OrderSchema`, `orderModel` and `orders` become `order`; `this` and `super` become ''. */
+function toModelName(name: string): string {
+  return name.toLowerCase().replace(/^(?:this|super)$|_|(?:schema|model|repository|s)$/g, '');
+}
+
+/** Returns each `validate: …` property and `schema.path(…).validate(…)` call whose function reads or writes the database. */
+export const findQueryingValidators = oncePerService((code: Code, _: null): readonly ts.Node[] => {
+  const isValidator = (node: ts.Node): node is ts.PropertyAssignment | ts.CallExpression =>
+    ts.isPropertyAssignment(node)
+      ? keyOf(node) === 'validate'
+      : ts.isCallExpression(node) && methodOf(node) === 'validate' && /\.path\(/.test(node.expression.getText());
+  const isQuery = (node: ts.Node): boolean => {
+    const effects = ts.isCallExpression(node) ? code.resolved(node)?.effects : undefined;
+    return effects?.read === true || effects?.write === true;
+  };
+  return findInSources(
+    code,
+    [/\bvalidate['"]?\s*[:/]|\.path\(/, /\bvalidate\b/, /Schema\b|\.(?:define|init)\(|@(?:Column|Table)\b/],
+    isValidator,
+  ).filter((node) =>
+    (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((validator) =>
+      originOf(code, validator).nodes.some(isQuery),
+    ),
+  );
+});
