@@ -27,14 +27,27 @@ const analysisLayers = [
   'findings',
 ].map((folder) => `src/analysis/${folder}`);
 
+/** What all kinds of scope share in each language. Each folder imports only from those before it. */
+const sharedLayers = {
+  typescript: 'stacks trace rules recovery edits capture project-tests transaction-rules subscriber-rules',
+  php: 'source trace rules project-tests edits capture transaction-rules',
+};
+
+/** The kinds of scope, and the explicit form. Only the files beside these folders choose among them. */
+const kinds = ['quiet', 'one-transaction', 'inbox', 'explicit'];
+
 /** The folders of the rewrite in each language. Each imports only from those before it; the files beside them may import all. */
-const rewriteLayers = Object.entries({
-  typescript: ['stacks', 'trace', 'rules', 'recovery', 'captured', 'quiet', 'explicit', 'outbox-only', 'undo', ''],
-  php: ['source', 'trace', 'rules', 'project-tests', 'scoped', 'explicit', 'unused-bus', 'integration', 'undo', ''],
-}).map(([language, folders]) => [
-  'src/rewrite/engine/',
-  ...folders.map((folder) => path.posix.join('src/rewrite', language, folder, '/')),
-]);
+const rewriteLayers = Object.entries(sharedLayers).map(([language, shared]) => {
+  const folders = [
+    ...shared.split(' ').map((name) => `shared/${name}`),
+    ...kinds,
+    'unused-bus',
+    'integration',
+    'undo',
+    '',
+  ];
+  return ['src/rewrite/engine/', ...folders.map((folder) => path.posix.join('src/rewrite', language, folder, '/'))];
+});
 
 /** Modules that only some places may import. */
 const reserved: readonly { readonly module: RegExp; readonly places: RegExp; readonly why: string }[] = [
@@ -146,6 +159,19 @@ test('the rewrite has no import cycle between folders, and its languages share o
       );
   });
   expect(violations).toEqual([]);
+});
+
+test('no folder of the rewrite imports a kind of scope other than its own', () => {
+  const folderOf = (file) => /^src\/rewrite\/(?:typescript|php)\/([^/]+)\//.exec(file)?.[1];
+  const intoKinds = ownImports.filter(({ target }) => kinds.includes(folderOf(target)));
+  expect(new Set(intoKinds.map(({ target }) => folderOf(target)))).toEqual(new Set(kinds));
+  expect(intoKinds.filter(({ file, target }) => ![undefined, folderOf(target)].includes(folderOf(file)))).toEqual([]);
+});
+
+test('the quiet scope applies no rule of one transaction or of a subscriber', () => {
+  const isForbidden = ({ file, target }) =>
+    /^src\/rewrite\/\w+\/quiet\//.test(file) && /\/shared\/(?:transaction|subscriber)-rules\//.test(target);
+  expect(ownImports.filter(isForbidden)).toEqual([]);
 });
 
 test.each(reserved)('$why', ({ module, places }) => {

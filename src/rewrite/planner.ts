@@ -1,3 +1,4 @@
+/** Hands a handler or a subscriber to the planner of its language. */
 import type { Analysis } from '../analysis/analysis.js';
 import { isStorable, type Finding, type Subscriber } from '../core/finding.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned } from './engine/codemod.js';
@@ -5,8 +6,10 @@ import { contextFor, type RewriteInput } from './engine/context.js';
 import { toRefusal } from './engine/internal-error.js';
 import { isPhp } from './engine/languages.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
+import { withMove } from './php/integration/subscribe.js';
+import { planPhpInbox, planPhpRewrite } from './php/planner.js';
 import { findReleasedPhpScopes } from './php/quiet/released-scopes.js';
-import { planHandler, planSubscriber } from './typescript/planner.js';
+import { planNodeInbox, planNodeRewrite } from './typescript/planner.js';
 import { findReleasedScopes } from './typescript/quiet/released-scopes.js';
 
 /** Returns all findings of a finding's handler. In-process events are left out if it has events for a broker. */
@@ -30,10 +33,9 @@ export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean
 /** Plans a handler's rewrite. An error on the way is its refusal. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   try {
-    const planned = planHandler(findings, to, context);
-    return context.integrationEvent === true && isPhp(findings[0].handler.file)
-      ? withIntegrationEvents(planned, findings, context)
-      : planned;
+    if (!isPhp(findings[0].handler.file)) return planNodeRewrite(findings, to, context);
+    const planned = planPhpRewrite(findings, to, context);
+    return context.integrationEvent === true ? withIntegrationEvents(planned, findings, context) : planned;
   } catch (error) {
     return { codemod: null, result: { kind: 'skip', reason: toRefusal(error, findings[0].handler) } };
   }
@@ -42,7 +44,8 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
 /** Plans a subscriber's inbox. An error on the way is its refusal. */
 export function planInbox(subscriber: Subscriber, context: CodemodContext): Planned {
   try {
-    return planSubscriber(subscriber, context);
+    if (!isPhp(subscriber.file)) return planNodeInbox(subscriber, context);
+    return withMove(planPhpInbox(subscriber, context), subscriber, context);
   } catch (error) {
     return { codemod: null, result: { kind: 'skip', reason: toRefusal(error, subscriber) } };
   }

@@ -1,10 +1,21 @@
-import type { CodemodResult } from '../../core/outcome.js';
+import type { CodemodResult, Reason } from '../../core/outcome.js';
 import type { RefusalCode } from './reasons.js';
 import { Refusal } from '../../editing/refusal.js';
 
 /** Stops the codemod with a reason. */
 export function refuse(code: RefusalCode, message: string): never {
   throw new Refusal(code, message);
+}
+
+/** Returns the reason with which a check refuses, or null. */
+export function findRefusal(check: () => void): Reason | null {
+  try {
+    check();
+    return null;
+  } catch (error) {
+    if (error instanceof Refusal) return error.reason;
+    throw error;
+  }
 }
 
 /** Runs a plan; a refusal on the way becomes a skip. */

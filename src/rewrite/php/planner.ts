@@ -3,7 +3,8 @@ import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { findHookObstacle } from '../engine/php-hooks.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
-import { guarded, refuse } from '../engine/refusal.js';
+import { findRefusal, guarded, refuse } from '../engine/refusal.js';
+import { guardStage } from '../engine/stage-guard.js';
 import { questionId, Verdict } from '../engine/verdict.js';
 import { planExplicit } from './explicit/dual-publish.js';
 import { planTransaction } from './explicit/transaction.js';
@@ -12,7 +13,7 @@ import { isAfterFlush } from './one-transaction/flush-listener.js';
 import { planScoped } from './one-transaction/one-transaction-scope.js';
 import { planOutboxOnly } from './outbox-only.js';
 import { planQuiet } from './quiet/quiet-scope.js';
-import { planReleased } from './quiet/released-scopes.js';
+import { findReleasedPhpScopes, planReleased } from './quiet/released-scopes.js';
 import { withProtection } from './shared/capture/scope.js';
 import { needsOnlyTransaction } from './shared/rules/own-database.js';
 import { idOf, type Plan } from './shared/rules/plan-state.js';
@@ -28,8 +29,15 @@ function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
   return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
 }
 
-/** Plans the rewrite of a PHP handler whose stage has been checked. It gets a quiet scope unless its owner chooses another form. */
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
+  if (to === 'dual-publish' && findReleasedPhpScopes(findings, context).length > 0)
+    return planReleasedPhp(findings, context);
+  const reason = findRefusal(() => guardStage(findings, to));
+  return reason === null ? chooseScope(findings, to, context) : { codemod: null, result: { kind: 'skip', reason } };
+}
+
+/** A handler gets a quiet scope unless its owner chooses another form. */
+function chooseScope(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const attempt = (codemod: string, plan: (state: Plan, all: HandlerFindings) => CodemodResult): Planned => ({
     codemod,
     result: guarded(() => {
@@ -52,7 +60,7 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
 }
 
 /** Plans the rewrite that gives the quiet scopes of an earlier release one outcome for a failed send. */
-export function planReleasedPhp(findings: HandlerFindings, context: CodemodContext): Planned {
+function planReleasedPhp(findings: HandlerFindings, context: CodemodContext): Planned {
   return { codemod: SCOPED, result: guarded(() => planReleased(planFor(findings[0].handler, context), findings)) };
 }
 

@@ -18,37 +18,55 @@ import { anchorsOf } from './shared/trace/span.js';
 export const dualPublishScope = {
   id: 'dual-publish-scope',
   title: 'Capture the messages at run time, in one transaction with the writes',
-  plan: (findings, context) => guarded(() => plan(findings, context)),
+  plan: (findings, context) => guarded(() => chooseScope(findings, context)),
 } as const satisfies HandlerCodemod;
 
 /** Answers that only mean something for one transaction around all of the work. */
 const CLOSING = /^(?:external=(?:after|inside)|(?:throw|failure)=roll-back)$/;
 
-function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  const { workspace, service, answers } = context;
-  const [{ handler }] = findings;
+/** A handler gets a quiet scope, unless its service cannot have one, its message precedes its writes, or its owner closes a gap. */
+function chooseScope(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const code = new Code(context, true);
-  const fn = code.functionAt(handler.span);
-  if (fn === null || !code.isJoined || !supports(workspace, service, 'quietScope'))
-    return withNote(planOneTransaction(findings, context), adviceFor(code));
+  const fn = code.functionAt(findings[0].handler.span);
+  if (fn === null || !hasQuietScopes(code)) return withNote(planOneTransaction(findings, context), adviseUpdate(code));
   const inOneTransaction = (): CodemodResult =>
     planOneTransaction(findings, context, isCompensated(code, fn, findings));
-  if (!findings.some((finding) => finding.writes.some((write) => isEarlier(code, fn, write, finding))))
-    return askForOrder(inOneTransaction(), findings, context);
-  const id = questionId('gap', handler.file, handler.name);
-  // In the configuration, the id without a handler answers for all of them.
-  const answerId = answers[id] === undefined && answers['gap'] !== undefined ? 'gap' : id;
-  if (answers[answerId] === 'close') return withAnswer(inOneTransaction(), answerId, 'close');
-  const isClosing = ([key, value]: readonly [string, string]): boolean => CLOSING.test(`${kindOf(key)}=${value}`);
-  if (answers[answerId] === undefined && Object.entries(answers).some(isClosing)) {
-    const closed = planOneTransaction(findings, context);
-    if ('answers' in closed && Object.entries(closed.answers ?? {}).some(isClosing)) return closed;
-  }
-  return planQuietly(code, fn, findings, answerId === 'gap' ? answerId : id);
+  if (publishesFirst(code, fn, findings)) return askForOrder(inOneTransaction(), findings, context);
+  const gapId = findGapId(findings, context);
+  if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
+  const closed = context.answers[gapId] === undefined ? planByClosingAnswers(findings, context) : null;
+  return closed ?? planQuietly(code, fn, findings, gapId);
 }
 
-function adviceFor({ isJoined }: Code): string {
-  return `This scope is one transaction, which an error rolls back${isJoined ? '' : ', and only a relay sends its event after a crash'}. For one that changes nothing unless the process dies, run 'outboxify update ${isJoined ? '' : '--join '}--write' first.`;
+function hasQuietScopes({ isJoined, context }: Code): boolean {
+  return isJoined && supports(context.workspace, context.service, 'quietScope');
+}
+
+function publishesFirst(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {
+  return !findings.some((finding) => finding.writes.some((write) => isEarlier(code, fn, write, finding)));
+}
+
+/** In the configuration, the id without a handler answers for all of them. */
+function findGapId([{ handler }]: HandlerFindings, { answers }: CodemodContext): string {
+  const id = questionId('gap', handler.file, handler.name);
+  return answers[id] === undefined && answers['gap'] !== undefined ? 'gap' : id;
+}
+
+/** Returns one transaction if the owner has given an answer that only this kind of scope uses, and else null. */
+function planByClosingAnswers(findings: HandlerFindings, context: CodemodContext): CodemodResult | null {
+  if (!hasClosingAnswer(context.answers)) return null;
+  const result = planOneTransaction(findings, context);
+  return 'answers' in result && hasClosingAnswer(result.answers ?? {}) ? result : null;
+}
+
+function hasClosingAnswer(answers: Readonly<Record<string, string>>): boolean {
+  return Object.entries(answers).some(([id, value]) => CLOSING.test(`${kindOf(id)}=${value}`));
+}
+
+function adviseUpdate({ isJoined }: Code): string {
+  const needsRelay = isJoined ? '' : ', and only a relay sends its event after a crash';
+  const command = isJoined ? 'outboxify update --write' : 'outboxify update --join --write';
+  return `This scope is one transaction, which an error rolls back${needsRelay}. For one that changes nothing unless the process dies, run '${command}' first.`;
 }
 
 function withNote(result: CodemodResult, text: string): CodemodResult {
@@ -73,8 +91,8 @@ function askForOrder(result: CodemodResult, findings: HandlerFindings, { answers
   const [{ handler, publish, writes }] = findings;
   const id = questionId('order', handler.file, handler.name);
   if (answers[id] === 'commit-first') return withAnswer(result, id, 'commit-first');
-  if (result.kind !== 'edits' && (result.kind !== 'blocked' || result.questions.some((each) => each.id === id)))
-    return result;
+  if (result.kind !== 'edits' && result.kind !== 'blocked') return result;
+  if (result.kind === 'blocked' && result.questions.some((each) => each.id === id)) return result;
   const at = ({ file, line }: Place): string => `${file}:${line}`;
   const question = { id, ...publishFirstQuestion(at(publish), at(writes[0] ?? handler)) };
   return result.kind === 'blocked'

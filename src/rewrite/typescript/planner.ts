@@ -11,12 +11,9 @@ import type {
   HandlerCodemod,
   SubscriberCodemod,
 } from '../engine/codemod.js';
-import { isPhp, isJavaScript } from '../engine/languages.js';
-import { guarded, refuse } from '../engine/refusal.js';
+import { isJavaScript } from '../engine/languages.js';
+import { findRefusal, guarded, refuse } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
-import { withMove } from '../php/integration/subscribe.js';
-import { planPhpRewrite, planReleasedPhp, planPhpInbox } from '../php/planner.js';
-import { findReleasedPhpScopes } from '../php/quiet/released-scopes.js';
 import { dualPublishScope } from './dual-publish-scope.js';
 import { byTransaction, guardRoute } from './explicit/choose-codemod.js';
 import { inboxAmqpConsume } from './explicit/inbox-amqp-consume.js';
@@ -39,41 +36,42 @@ import { runsInScope } from './undo/other-scopes.js';
 /** Refusals of the explicit form that hold for the captured one, too. */
 const FINAL: ReadonlySet<string> = new Set(['no-outbox', 'already-there', 'nothing-to-rewrite', 'gate-not-met']);
 
-export function planHandler(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
-  const isOfPhp = isPhp(findings[0].handler.file);
-  if (isOfPhp && to === 'dual-publish' && findReleasedPhpScopes(findings, context).length > 0)
-    return planReleasedPhp(findings, context);
-  const released = to === 'dual-publish' && !isOfPhp ? findReleasedScopes(findings, context) : [];
+export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
+  const released = to === 'dual-publish' ? findReleasedScopes(findings, context) : [];
   if (released.length > 0)
     return { codemod: dualPublishScope.id, result: guarded(() => planReleasedScopes(released, findings, context)) };
-  const refusal = guarded(() => {
-    if (!isOfPhp) findings.forEach(guardBus);
+  const reason = findRefusal(() => {
+    findings.forEach(guardBus);
     guardStage(findings, to);
-    return { kind: 'edits', edits: [], followUps: [] };
   });
-  if (isOfPhp)
-    return refusal.kind === 'skip' ? { codemod: null, result: refusal } : planPhpRewrite(findings, to, context);
-  if (refusal.kind === 'skip' && context.form === 'explicit') return { codemod: null, result: refusal };
-  if (refusal.kind === 'skip') return { codemod: null, result: withSnippet(refusal.reason, findings, context) };
+  if (reason !== null) return { codemod: null, result: withSnippet(reason, findings, context) };
   if (to === 'outbox-only') return planExplicit(findings, () => outboxOnly, context);
-  const isExplicit = context.form === null ? findings.every(hasExplicitCodemod) : context.form === 'explicit';
-  const sharesCapture = context.form === null && isExplicit && findings.some((each) => isCaptured(each, context));
-  const isCapturedFirst = prefersCaptured(context);
-  const explicit = (): Attempt | null => {
-    // A scope that runs this handler stores its message already. With `store`, it would be stored twice.
-    if (!isExplicit || (sharesCapture && runsInScope(findings[0].handler.span, context))) return null;
-    const planned = planExplicit(findings, byTransaction, context);
-    const { result } = planned;
-    if (context.form === 'explicit') return { ...planned, isFinal: true };
-    if (result.kind !== 'edits')
-      return { ...planned, isFinal: !sharesCapture && (result.kind !== 'skip' || FINAL.has(result.reason.code)) };
-    const drawback = sharesCapture
-      ? 'Its publisher is captured already.'
-      : advantageOfCapture(result, findings, context);
-    return { ...planned, drawback };
-  };
-  const captured = (): Attempt => ({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) });
-  return chooseForm({ isCapturedFirst, captured, explicit, refusal: withExplicitCause }, context);
+  return chooseForm(
+    {
+      isCapturedFirst: prefersCaptured(context),
+      captured: () => ({ codemod: dualPublishScope.id, result: dualPublishScope.plan(findings, context) }),
+      explicit: () => attemptExplicit(findings, context),
+      refusal: withExplicitCause,
+    },
+    context,
+  );
+}
+
+/** Returns null if the explicit form does not apply. */
+function attemptExplicit(findings: HandlerFindings, context: CodemodContext): Attempt | null {
+  if (context.form === 'explicit') return { ...planExplicit(findings, byTransaction, context), isFinal: true };
+  if (context.form !== null || !findings.every(hasExplicitCodemod)) return null;
+  const sharesCapture = findings.some((each) => isCaptured(each, context));
+  // A scope that runs this handler stores its message already. With `store`, it would be stored twice.
+  if (sharesCapture && runsInScope(findings[0].handler.span, context)) return null;
+  const planned = planExplicit(findings, byTransaction, context);
+  const { result } = planned;
+  if (result.kind !== 'edits') {
+    const holdsForBothForms = result.kind !== 'skip' || FINAL.has(result.reason.code);
+    return { ...planned, isFinal: holdsForBothForms && !sharesCapture };
+  }
+  if (sharesCapture) return { ...planned, drawback: 'Its publisher is captured already.' };
+  return { ...planned, drawback: advantageOfCapture(result, findings, context) };
 }
 
 /** Returns why the captured form is better than these edits of the explicit one, or null. */
@@ -111,7 +109,8 @@ function isCaptured({ publish: { span } }: Finding, context: CodemodContext): bo
 }
 
 function withSnippet(reason: Reason, findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  if (FINAL.has(reason.code) || reason.code === 'in-process') return { kind: 'skip', reason };
+  const needsNoSnippet = FINAL.has(reason.code) || reason.code === 'in-process';
+  if (needsNoSnippet || context.form === 'explicit') return { kind: 'skip', reason };
   return { kind: 'blocked', reasons: [reason], questions: [], snippet: renderSnippet(findings, context) };
 }
 
@@ -130,34 +129,40 @@ function planExplicit(
   return { codemod, result };
 }
 
-export function planSubscriber(subscriber: Subscriber, context: CodemodContext): Planned {
+export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+  return chooseForm(
+    {
+      isCapturedFirst: prefersCaptured(context),
+      captured: () => ({ codemod: inboxScope.id, result: planInboxScope(subscriber, context) }),
+      explicit: () => attemptExplicitInbox(subscriber, context),
+      refusal: withExplicitAdvice,
+    },
+    context,
+  );
+}
+
+/** Returns null if the explicit form does not apply. */
+function attemptExplicitInbox(subscriber: Subscriber, context: CodemodContext): Attempt | null {
   const { file, bus, via } = subscriber;
-  if (isPhp(file)) return withMove(planPhpInbox(subscriber, context), subscriber, context);
-  const isForExplicit =
-    context.form === 'explicit' ||
-    (context.form === null &&
-      context.idempotent === null &&
-      via === undefined &&
-      context.service.orm === 'typeorm' &&
-      !isJavaScript(file));
-  const codemod = isForExplicit ? subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]) : undefined;
-  const isCapturedFirst = prefersCaptured(context);
-  const explicit = (): Attempt | null => {
-    if (codemod === undefined) return null;
-    const result = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
-    return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
-  };
-  const captured = (): Attempt => ({ codemod: inboxScope.id, result: planInboxScope(subscriber, context) });
-  const refusal = (planned: Planned, other: Planned | null): Planned => {
-    const { result } = planned;
-    if (result.kind === 'skip') return { codemod: other?.codemod ?? null, result };
-    // This refusal says exactly how to ask the inbox by hand.
-    const advice = other?.result.kind === 'skip' ? other.result.reason : null;
-    if (advice?.code === 'helper-own-transaction' && result.kind === 'blocked' && result.reasons.length > 0)
-      return { ...planned, result: { ...result, reasons: [advice, ...result.reasons] } };
-    return planned;
-  };
-  return chooseForm({ isCapturedFirst, captured, explicit, refusal }, context);
+  const isDirect = via === undefined && context.idempotent === null;
+  const fitsStack = context.service.orm === 'typeorm' && !isJavaScript(file);
+  const mayBeDefault = context.form === null && isDirect && fitsStack;
+  if (context.form !== 'explicit' && !mayBeDefault) return null;
+  const codemod = subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]);
+  if (codemod === undefined) return null;
+  const result = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
+  return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
+}
+
+/** One refusal of the explicit form says exactly how to ask the inbox by hand. */
+function withExplicitAdvice(captured: Planned, explicit: Planned | null): Planned {
+  const { result } = captured;
+  if (result.kind === 'skip') return { codemod: explicit?.codemod ?? null, result };
+  if (result.kind !== 'blocked' || result.reasons.length === 0) return captured;
+  if (explicit?.result.kind !== 'skip') return captured;
+  const advice = explicit.result.reason;
+  if (advice.code !== 'helper-own-transaction') return captured;
+  return { ...captured, result: { ...result, reasons: [advice, ...result.reasons] } };
 }
 
 function planInboxScope(subscriber: Subscriber, context: CodemodContext): CodemodResult {

@@ -22,7 +22,7 @@ export interface CodeStyle extends ImportStyle {
   /** For JavaScript: whether Node or Babel may not read `?.`, `??=` or class fields. */
   readonly needsOldSyntax?: boolean;
   /** Whether Mongoose may be older than 7, whose typings first export the driver's types. */
-  readonly hasMongoose6?: boolean;
+  readonly hasMongooseBefore7?: boolean;
   readonly hasMongoose5?: boolean;
   /** What the service keeps its own metrics with. */
   readonly metrics?: 'prom-client' | 'opentelemetry';
@@ -68,12 +68,12 @@ function needsOldSyntax(workspace: Workspace, root: string): boolean {
   );
 }
 
-function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongoose6'> {
+function oldTypeScriptOf(workspace: Workspace, root: string): Pick<CodeStyle, 'typescript' | 'hasMongooseBefore7'> {
   const versionOf = (name: string): Version | null => findOldestVersion(workspace, root, name);
   const typescript = versionOf('typescript');
   return {
     ...(typescript !== null && isBefore(typescript, templateVersion) ? { typescript } : {}),
-    ...([5, 6].includes(versionOf('mongoose')?.[0] ?? 0) ? { hasMongoose6: true } : {}),
+    ...([5, 6].includes(versionOf('mongoose')?.[0] ?? 0) ? { hasMongooseBefore7: true } : {}),
   };
 }
 

@@ -131,7 +131,7 @@ function readSource({ service, tables, style }: Surroundings, template: string):
 function forImports(text: string, style: CodeStyle): string {
   const worded = style.hasOldTypeorm === true ? forOldTypeorm(text) : text;
   const ported = style.hasMongoose5 === true ? forMongoose5(worded) : worded;
-  const typed = style.hasMongoose6 === true ? importDriverTypes(ported) : ported;
+  const typed = style.hasMongooseBefore7 === true ? importDriverTypes(ported) : ported;
   return typed.replaceAll(/(from '\.{1,2}\/[^'\n]+)\.js'/g, `$1${style.importExtension}'`);
 }
 

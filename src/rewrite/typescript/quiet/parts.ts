@@ -8,7 +8,7 @@ import { createDrafter } from './draft.js';
 import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './spans.js';
 import { splitAtGap } from './split-at-gap.js';
 
-/** Returns one scope if all is quiet from the first write on, and else one for each write that is followed by publishes. */
+/** Returns one scope if all is quiet from the first write on. Returns null if a write and its publish fit into no scope. */
 export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
   const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
