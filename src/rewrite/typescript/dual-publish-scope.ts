@@ -13,6 +13,7 @@ import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/spans.js';
 import { Code } from './shared/trace/code.js';
+import { checkPublishCount } from './shared/trace/limits.js';
 import { anchorsOf } from './shared/trace/span.js';
 
 export const dualPublishScope = {
@@ -26,6 +27,7 @@ const CLOSING = /^(?:external=(?:after|inside)|(?:throw|failure)=roll-back)$/;
 
 /** A handler gets a quiet scope, unless its service cannot have one, its message precedes its writes, or its owner closes a gap. */
 function chooseScope(findings: HandlerFindings, context: CodemodContext): CodemodResult {
+  checkPublishCount(findings);
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
   if (fn === null || !hasQuietScopes(code)) return withNote(planOneTransaction(findings, context), adviseUpdate(code));

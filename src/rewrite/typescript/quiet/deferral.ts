@@ -71,7 +71,10 @@ export function findCommitBetween(
 ): TraceStep | null {
   const { steps } = state;
   const [first, second] = [earlier.step, later.step];
-  if (earlier.isInTransaction || earlier.isPhantom || !mayPrecede(steps, first, second)) return null;
+  const { flushAfter } = earlier;
+  if (earlier.isInTransaction || earlier.isPhantom) return null;
+  if (earlier.isDeferred && flushAfter === null) return null;
+  if (!mayPrecede(steps, first, second)) return null;
   // A message in a `catch` announces the failure, and not the write.
   if (isInFailurePath(second) && !isInFailurePath(first)) return null;
   const isSameRound = precedes(steps, first, second);
@@ -81,9 +84,11 @@ export function findCommitBetween(
     isSameRound
       ? precedes(steps, first, step) && precedes(steps, step, second)
       : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
+  // This settles most pairs of a long handler without a look at all of its writes.
+  const ownWrite = findOwnWrite(steps, second);
+  if (ownWrite !== null && isBetween(ownWrite)) return null;
   const between = indexOf(steps).writes.all.filter(isBetween);
   if (between.some((write) => runsWith(write, second, between))) return null;
-  const { flushAfter } = earlier;
   const isFlushedLater = (flush: Level): boolean =>
     isSameRound ? flush.node === later.flushAfter?.node : loop !== undefined && isUnder(loop, flush);
   if (flushAfter !== null && !isFlushedLater(flushAfter)) return first;
@@ -103,6 +108,12 @@ export function findCommitBetween(
     waits(pause);
   return pausesOnStack(steps, second).find(holdsUp) ?? null;
 }
+
+/** Returns the last write before a publish, if that runs whenever the publish does. */
+const findOwnWrite = oncePerPair((steps: readonly TraceStep[], publish: TraceStep): TraceStep | null => {
+  const write = indexOf(steps).writes.before(publish).at(-1);
+  return write !== undefined && runsWith(write, publish) ? write : null;
+});
 
 /** The `await`s of the functions that are running at a step. */
 const pausesOnStack = oncePerPair((steps: readonly TraceStep[], step: TraceStep): readonly TraceStep[] =>

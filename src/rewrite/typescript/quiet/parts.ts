@@ -4,6 +4,7 @@ import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Code } from '../shared/trace/code.js';
+import { anchorsOf, covers } from '../shared/trace/span.js';
 import { createDrafter } from './draft.js';
 import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './spans.js';
 import { splitAtGap } from './split-at-gap.js';
@@ -17,15 +18,42 @@ export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindi
       ? tryWhole(code, fn, findings, createDrafter(code, fn))
       : null;
   if (whole !== null) return [whole];
-  const parts: Part[] = [];
-  for (const group of groups) {
+  const parts = joinOverlapping(code, fn, groups);
+  if (parts === null) return null;
+  return parts.flatMap((part) => splitAtGap(code, fn, part) ?? part);
+}
+
+/**
+ * Gives each group a scope, and groups whose scopes would overlap a common one. It begins with the last group, whose span reaches
+ * back over the others that it has to take in, so those need no draft of their own.
+ */
+function joinOverlapping(code: Code, fn: FunctionNode, groups: readonly HandlerFindings[]): readonly Part[] | null {
+  const order = groups.flat();
+  const waiting = new Set(groups);
+  const parts = new Set<Part>();
+  for (const group of groups.toReversed()) {
+    if (!waiting.delete(group)) continue;
     let part = choosePart(code, fn, group);
-    for (let other; part !== null && (other = parts.find((each) => part !== null && overlap(each, part)));) {
-      parts.splice(parts.indexOf(other), 1);
-      part = choosePart(code, fn, [...other.findings, ...part.findings]);
+    while (part !== null) {
+      const taken = takeOverlapping(fn, part, waiting, parts);
+      if (taken.size === 0) break;
+      for (const finding of part.findings) taken.add(finding);
+      const [joined = group] = toList(order.filter((finding) => taken.has(finding)));
+      part = choosePart(code, fn, joined);
     }
     if (part === null) return null;
-    parts.push(part);
+    parts.add(part);
   }
-  return parts.flatMap((part) => splitAtGap(code, fn, part) ?? part);
+  return [...parts].toReversed();
+}
+
+/** Removes the groups and parts that overlap a part, and returns their findings. */
+function takeOverlapping(fn: FunctionNode, part: Part, waiting: Set<HandlerFindings>, parts: Set<Part>): Set<Finding> {
+  const isCovered = (finding: Finding): boolean =>
+    anchorsOf(fn, [{ ...finding, writes: [] }]).some((publish) => covers(part.draft.span, publish));
+  const groups = [...waiting].filter((group) => group.some(isCovered));
+  const others = [...parts].filter((other) => overlap(other, part));
+  for (const group of groups) waiting.delete(group);
+  for (const other of others) parts.delete(other);
+  return new Set([...groups.flat(), ...others.flatMap(({ findings }) => findings)]);
 }

@@ -1,6 +1,7 @@
 /** Finds a way for the error of a send to reach the same code as before, although the send is made later. */
+import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn, isInside, statementOf } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { assignedBy } from '../shared/rules/changed-values.js';
@@ -176,20 +177,48 @@ function changesOuterState({ span }: ScopeState, step: PublishStep): boolean {
     const { frame, node } = level;
     const roots = frame.statements ?? [frame.fn];
     const loop = ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
-    const outlasts = (each: ts.Node): boolean => {
-      const pushed = ts.isCallExpression(each)
-        ? /^(.+)\.(?:push|add|set|delete)$/.exec(each.expression.getText())?.[1]
-        : undefined;
-      const target = assignedBy(each)?.getText() ?? (useOf(each).kind === 'discarded' ? pushed : undefined);
+    const outlasts = ({ node: each, target, isCollection }: StateChange): boolean => {
       const isLater = each.pos >= node.end || (isInside(each, loop) && !isInside(node, each));
-      if (target === undefined || !isLater) return false;
+      if (!isLater) return false;
       const variable = findVariable(each, /^[\w$]*/.exec(target)?.[0] ?? '');
-      if (variable === null || (ts.isParameter(variable) && (target.includes('.') || target === pushed))) return true;
+      if (variable === null) return true;
+      if (ts.isParameter(variable) && (target.includes('.') || isCollection)) return true;
       if (roots.some((root) => isInside(variable, root))) return false;
       return (
         enclosingFunction(variable) !== span.fn || ts.findAncestor(span.statements[0], ts.isTryStatement) !== undefined
       );
     };
-    return roots.some((root) => findIn(root, outlasts) !== undefined);
+    return listStateChanges(frame).some(outlasts);
   });
+}
+
+/** An assignment, or a call that changes a collection. */
+interface StateChange {
+  readonly node: ts.Node;
+  /** The source of what it changes. */
+  readonly target: string;
+  readonly isCollection: boolean;
+}
+
+const listStateChanges = oncePerObject(({ statements, fn }: TraceFrame): readonly StateChange[] =>
+  (statements ?? [fn]).flatMap(listChangesIn),
+);
+
+const listChangesIn = oncePerObject((root: ts.Node): readonly StateChange[] => {
+  const changes: StateChange[] = [];
+  const visit = (node: ts.Node): void => {
+    const assigned = assignedBy(node)?.getText();
+    const collection = findChangedCollection(node);
+    if (assigned !== undefined) changes.push({ node, target: assigned, isCollection: false });
+    else if (collection !== undefined && useOf(node).kind === 'discarded')
+      changes.push({ node, target: collection, isCollection: true });
+  };
+  visit(root);
+  walk(root, visit);
+  return changes;
+});
+
+function findChangedCollection(node: ts.Node): string | undefined {
+  if (!ts.isCallExpression(node)) return undefined;
+  return /^(.+)\.(?:push|add|set|delete)$/.exec(node.expression.getText())?.[1];
 }

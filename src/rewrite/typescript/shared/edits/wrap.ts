@@ -272,13 +272,14 @@ export function makeAsync(edits: EditSet, fn: FunctionNode): void {
 export function toBlock(statements: string, indent: string, style: TextStyle): string {
   const prefix = 'async function f() {';
   const source = parse('block.ts', `${prefix}${statements}\n}`);
+  const literals: ts.Node[] = [];
+  walk(source, (node) => {
+    if (ts.isTemplateLiteralToken(node) || ts.isStringLiteral(node)) literals.push(node);
+  });
+  const multiline = literals.filter((node) => node.getText().includes('\n'));
   const isInLiteral = (offset: number): boolean => {
-    const place = { pos: offset + prefix.length, end: offset + prefix.length + 1 } as ts.Node;
-    const holds = (node: ts.Node): boolean => isInside(place, node) && node.getStart() <= place.pos;
-    return (
-      findIn(source, (node) => (ts.isTemplateLiteralToken(node) || ts.isStringLiteral(node)) && holds(node)) !==
-      undefined
-    );
+    const position = offset + prefix.length;
+    return multiline.some((node) => node.getStart() <= position && position < node.end);
   };
   const deeper = statements.replace(/\n(?=[ \t]*[^\s])/g, (newline, offset: number) =>
     isInLiteral(offset) ? newline : `\n${style.indent}`,

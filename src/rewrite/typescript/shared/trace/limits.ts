@@ -1,14 +1,26 @@
 /** Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings does not matter. */
 import { oncePerObject } from '../../../../core/memo.js';
+import type { HandlerFindings } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { describe, type TraceFrame } from './trace.js';
 
+/** Of one handler. Each is compared with each of its writes before any span is traced. */
+const MAX_PUBLISHES = 200;
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;
 
 const countersOf = oncePerObject((_root: TraceFrame) => ({ comparisons: 0 }));
+
+export function checkPublishCount(findings: HandlerFindings): void {
+  if (findings.length <= MAX_PUBLISHES) return;
+  const [{ handler }] = findings;
+  refuse(
+    'span-too-large',
+    `'${handler.name}' (${handler.file}:${handler.line}) has ${findings.length} publishes, and a rewrite checks at most ${MAX_PUBLISHES}. Split it into smaller handlers.`,
+  );
+}
 
 export function checkActionCount(count: number, frame: TraceFrame): void {
   if (count > MAX_ACTIONS) refuseSpan(rootOf(frame), 'runs too many statements');

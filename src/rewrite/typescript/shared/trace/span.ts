@@ -1,5 +1,6 @@
 /** Chooses the span: the consecutive statements that move into the callback of a scope, as in `await withOutbox(…, async () => { … })`. */
-import { transactionsOf, type Finding, type ResolvedCall } from '../../../../core/finding.js';
+import { transactionsOf, type Finding, type ResolvedCall, type Write } from '../../../../core/finding.js';
+import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, type Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -152,15 +153,28 @@ export function covers({ statements }: Region, node: ts.Node): boolean {
 
 /** Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's transaction. */
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
-  // A decorator that opens the transaction stays outside.
-  const bodyRange = rangeOf(handler.body ?? handler);
-  const isInBody = (span: Span | undefined): span is Span => span !== undefined && isWithin(span, bodyRange);
-  const spans = findings.flatMap(({ publish, writes }) => [
-    ...[publish, ...writes].map((effect) => [...effect.path, effect].map(({ span }) => span).find(isInBody)),
-    ...writes.map(({ transaction }) => transaction?.span),
+  return findings.flatMap(({ publish, writes }) => [
+    ...[publish, ...writes].flatMap((effect) => findEntry(handler, effect) ?? []),
+    ...writes.flatMap(({ transaction }) => (transaction && findInBody(handler, transaction.span)) ?? []),
   ]);
-  return spans.filter(isInBody).flatMap((span) => findNode(handler.getSourceFile(), span) ?? []);
 }
+
+/** Returns the first call on the way to a write or a publish that the handler's body makes. */
+const findEntry = oncePerPair((handler: FunctionNode, effect: Write | Finding['publish']): ts.Node | null => {
+  const body = rangeOfBody(handler);
+  const entry = [...effect.path, effect].find(({ span }) => isWithin(span, body));
+  return entry === undefined ? null : findInBody(handler, entry.span);
+});
+
+/** A decorator that opens the transaction stays outside. */
+function findInBody(handler: FunctionNode, span: Span): ts.Node | null {
+  if (!isWithin(span, rangeOfBody(handler))) return null;
+  return getOrMake(knownNodes(handler), `${span.start}:${span.end}`, () => findNode(handler.getSourceFile(), span));
+}
+
+const knownNodes = oncePerObject((_handler: FunctionNode) => new Map<string, ts.Node | null>());
+
+const rangeOfBody = oncePerObject((handler: FunctionNode): Span => rangeOf(handler.body ?? handler));
 
 /** For an anchor in a named closure, `const announce = () => …`, returns the one place that is passed it: `.tap(announce)`. Otherwise the anchor. */
 export function findPassingOf(handler: FunctionNode, anchor: ts.Node, others: readonly ts.Node[]): ts.Node {
