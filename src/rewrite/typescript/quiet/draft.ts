@@ -1,6 +1,6 @@
 /** Works out what a quiet scope around one span would do, without editing anything. */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
-import { getOrMake } from '../../../core/memo.js';
+import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
@@ -10,10 +10,11 @@ import { Verdict } from '../../engine/verdict.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import type { Code } from '../shared/trace/code.js';
-import { resetComparisons } from '../shared/trace/limits.js';
+import { checkHeldSteps, isTooLarge, resetComparisons } from '../shared/trace/limits.js';
 import { findWaitingPromise } from '../shared/trace/query-callbacks.js';
 import {
   anchorsOf,
+  covers,
   findPassingOf,
   findSpan,
   findSpanInTransaction,
@@ -61,27 +62,56 @@ interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'declare
 
 type Plan = Pick<Draft, 'sends' | 'commits' | 'coverage'>;
 
-/** `findings` list only the writes that the scope is to hold. Returns null if they are not statements of one function. */
-export type DraftScope = (findings: HandlerFindings) => Draft | null;
+/** What the drafts of one handler have found out so far. */
+interface Drafting {
+  readonly readings: SpanReading[];
+  /** The spans that were too large to hold a write. */
+  readonly tooLarge: { readonly span: Draft['span']; readonly refusal: Refusal }[];
+}
 
-/** Returns a function that drafts scopes for one list of publishes, and traces each span once. */
-export function createDrafter(code: Code, fn: FunctionNode): DraftScope {
-  const readings: SpanReading[] = [];
-  return (findings) => {
-    const span = spanOf(code, fn, findings);
-    if (span === null) return null;
-    const known = readings.find((each) => isSameReading(each, span, findings));
-    const reading = known ?? readSpan(code, fn, span, findings);
-    const [step] = reading.state.steps;
-    if (known === undefined) readings.push(reading);
-    else if (step !== undefined) resetComparisons(step.frame);
+const getDrafting = oncePerPair((_code: Code, _fn: FunctionNode): Drafting => ({ readings: [], tooLarge: [] }));
+
+/** `findings` list only the writes that the scope is to hold. Returns null if they are not statements of one function. */
+export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
+  const span = spanOf(code, fn, findings);
+  if (span === null) return null;
+  if (!holdsWrites(findings)) return toDraft(readOnce(code, fn, span, findings), findings);
+  const { tooLarge } = getDrafting(code, fn);
+  const inner = tooLarge.find((each) => each.span.statements.every((statement) => covers(span, statement)));
+  if (inner !== undefined) throw inner.refusal;
+  try {
+    const reading = readOnce(code, fn, span, findings);
+    checkHeldSteps(reading.state.steps);
     return toDraft(reading, findings);
-  };
+  } catch (error) {
+    if (isTooLarge(error)) tooLarge.push({ span, refusal: error });
+    throw error;
+  }
+}
+
+function holdsWrites(findings: HandlerFindings): boolean {
+  return findings.some(({ writes }) => writes.length > 0);
+}
+
+/** Traces each span once for a list of publishes. */
+function readOnce(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): SpanReading {
+  const { readings } = getDrafting(code, fn);
+  const known = readings.find((each) => isSameReading(each, span, findings));
+  const reading = known ?? readSpan(code, fn, span, findings);
+  if (known === undefined) readings.push(reading);
+  const [step] = reading.state.steps;
+  if (step !== undefined && known !== undefined) resetComparisons(step.frame);
+  return reading;
+}
+
+function hasSamePublishes(one: readonly Finding[], other: readonly Finding[]): boolean {
+  return one.length === other.length && one.every(({ publish }, at) => publish === other[at]?.publish);
 }
 
 function isSameReading(known: SpanReading, span: Draft['span'], findings: HandlerFindings): boolean {
   const { statements, chain, callbacks, isInTransaction } = known.span;
   return (
+    hasSamePublishes(known.state.findings, findings) &&
     statements.length === span.statements.length &&
     statements.every((each, at) => each === span.statements[at]) &&
     chain === span.chain &&
@@ -140,7 +170,7 @@ function chooseSends({ state, isInOuterTransaction }: SpanReading, hasWrites: bo
 function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
   const { span, traced, declaredReads, isInOuterTransaction, plans } = reading;
   const state = { ...reading.state, findings };
-  const hasWrites = findings.some(({ writes }) => writes.length > 0);
+  const hasWrites = holdsWrites(findings);
   const moved = new Verdict(state.code.context.answers);
   if ('list' in span) checkMovable(span, moved);
   const planFor = (own: ScopeState, sends: readonly Send[]): Plan => {

@@ -5,7 +5,6 @@ import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Code } from '../shared/trace/code.js';
 import { anchorsOf, covers } from '../shared/trace/span.js';
-import { createDrafter } from './draft.js';
 import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './spans.js';
 import { splitAtGap } from './split-at-gap.js';
 
@@ -13,10 +12,8 @@ import { splitAtGap } from './split-at-gap.js';
 export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
   const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
-  const whole =
-    groups.length > 1 && findings.every((each) => nearestWrite(each) >= 0)
-      ? tryWhole(code, fn, findings, createDrafter(code, fn))
-      : null;
+  const followWrites = findings.every((each) => nearestWrite(each) >= 0);
+  const whole = groups.length > 1 && followWrites ? tryWhole(code, fn, findings) : null;
   if (whole !== null) return [whole];
   const parts = joinOverlapping(code, fn, groups);
   if (parts === null) return null;

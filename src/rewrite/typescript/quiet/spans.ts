@@ -5,14 +5,14 @@ import { isWithin } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
-import { Refusal } from '../../../editing/refusal.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import type { Code } from '../shared/trace/code.js';
+import { isTooLarge } from '../shared/trace/limits.js';
 import { anchorsOf, covers, findPassingOf } from '../shared/trace/span.js';
 import { rangeOf, type PublishStep } from '../shared/trace/trace.js';
-import { createDrafter, type Draft, type DraftScope } from './draft.js';
+import { draftScope, type Draft } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
 import type { MessageCoverage } from './protection.js';
 
@@ -55,8 +55,8 @@ export function overlap({ draft: { span: one } }: Part, { draft: { span: other }
   return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
 }
 
-export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings, draftScope: DraftScope): Part | null {
-  const { draft } = tryFrom(code, fn, findings, -1, draftScope);
+export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
   return isQuiet && isOnOneDatabase(draft) ? toPart(findings, draft, 'all', null) : null;
@@ -69,16 +69,48 @@ export function isOnOneDatabase({ state }: Draft): boolean {
   return verdict.reasons.length + verdict.questions.length === 0;
 }
 
+/** Returns a scope that holds a write if it can, and else one around the publishes alone. */
 export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const { part, blocked, obstacle } = holdLastWrites(code, fn, findings);
+  if (part !== null) return part;
+  const draft = draftScope(code, fn, withoutWrites(findings));
+  if (draft === null) return null;
+  // A message that precedes all writes has nothing to commit with.
+  const alone = toPart(findings, draft, followsWrite(code, fn, findings) ? 'none' : 'all', obstacle);
+  // The calls that would remain without the obstacle tell the owner more than it does.
+  return blocked === null ? alone : { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps) };
+}
+
+/** Like `choosePart`, but returns null in place of a scope with a gap. */
+export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const part = followsWrite(code, fn, findings)
+    ? holdLastWrites(code, fn, findings).part
+    : choosePart(code, fn, findings);
+  return part?.protection === 'gap' ? null : part;
+}
+
+function followsWrite(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {
+  return startsOf(code, fn, findings).length > 0;
+}
+
+interface Holding {
+  /** Null if no scope can hold a write. */
+  readonly part: Part | null;
+  /** The last draft that was tried, and why it failed. */
+  readonly blocked: Draft | null;
+  readonly obstacle: string | null;
+}
+
+/** Moves the start of the span back, write by write, until each publish follows a write of the span on every path. */
+function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings): Holding {
   const starts = startsOf(code, fn, findings);
-  const draftScope = createDrafter(code, fn);
-  const whole = starts.length > 1 ? tryWhole(code, fn, findings, draftScope) : null;
-  if (whole !== null) return whole;
+  const whole = starts.length > 1 ? tryWhole(code, fn, findings) : null;
+  if (whole !== null) return { part: whole, blocked: null, obstacle: null };
   let best: Draft | null = null;
   let obstacle: string | null = null;
   let blocked: Draft | null = null;
   for (const start of new Set([...starts.slice(0, MAX_STARTS), ...starts.slice(-1)])) {
-    const tried = tryFrom(code, fn, findings, start, draftScope);
+    const tried = tryFrom(code, fn, findings, start);
     obstacle = tried.obstacle;
     blocked = tried.draft;
     // Nothing waits for these writes, but it may for an earlier one.
@@ -86,16 +118,14 @@ export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindin
     if (tried.draft === null || obstacle !== null) break;
     best = tried.draft;
     const isWhole = start === starts.at(-1) || findings.every((each) => holdsAll(code, fn, each, tried.draft));
-    if (isWhole) return toPart(findings, best, 'all', null);
+    if (isWhole) return { part: toPart(findings, best, 'all', null), blocked: null, obstacle: null };
     if (best.coverage.hasLastWrites) break;
   }
-  if (best !== null) return toPart(findings, best, 'later-ones', obstacle);
-  const draft = draftScope(withWrites(findings, () => false));
-  if (draft === null) return null;
-  // A message that precedes all writes has nothing to commit with.
-  const part = toPart(findings, draft, starts.length === 0 ? 'all' : 'none', obstacle);
-  // The calls that would remain without the obstacle tell the owner more than it does.
-  return blocked === null ? part : { ...part, gaps: explainGaps(blocked, blocked.coverage.gaps) };
+  return { part: best && toPart(findings, best, 'later-ones', obstacle), blocked, obstacle };
+}
+
+export function withoutWrites(findings: HandlerFindings): HandlerFindings {
+  return withWrites(findings, () => false);
 }
 
 function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft | null): boolean {
@@ -110,25 +140,24 @@ function tryFrom(
   fn: FunctionNode,
   findings: HandlerFindings,
   start: number,
-  draftScope: DraftScope,
 ): { readonly draft: Draft | null; readonly obstacle: string | null } {
   try {
     const held = withWrites(
       findings,
       (write, finding) => isEarlier(code, fn, write, finding) && startOf(fn, write, finding) >= start,
     );
-    const draft = draftScope(held);
+    const draft = draftScope(code, fn, held);
     return {
       draft,
       obstacle: draft === null ? 'The write and the publish are not statements of one function.' : draft.obstacle,
     };
   } catch (error) {
-    if (!(error instanceof Refusal) || error.reason.code !== 'span-too-large') throw error;
+    if (!isTooLarge(error)) throw error;
     return { draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
   }
 }
 
-export function withWrites(
+function withWrites(
   [first, ...rest]: HandlerFindings,
   test: (write: Write, finding: Finding) => boolean,
 ): HandlerFindings {

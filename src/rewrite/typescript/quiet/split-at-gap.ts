@@ -6,7 +6,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkMovable } from '../shared/edits/wrap.js';
 import type { Code } from '../shared/trace/code.js';
 import { type TraceStep, levelsOf, isPublish } from '../shared/trace/trace.js';
-import { createDrafter, type Draft } from './draft.js';
+import { draftScope, type Draft } from './draft.js';
 import { precedes, runsWith } from './order.js';
 import type { MessageCoverage } from './protection.js';
 import {
@@ -14,11 +14,11 @@ import {
   isOnOneDatabase,
   endOf,
   toList,
-  withWrites,
+  withoutWrites,
   toPart,
   overlap,
   MAX_STARTS,
-  choosePart,
+  chooseProtectedPart,
 } from './spans.js';
 
 /**
@@ -39,7 +39,7 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
   if (gained < 0 || (gained === 0 && protectsSomeRuns)) return null;
   const parts = head === null ? [] : [head];
   for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
-    const draft = createDrafter(code, fn)(withWrites(findings, () => false));
+    const draft = draftScope(code, fn, withoutWrites(findings));
     if (draft === null || !canStandAlone(draft)) return null;
     const alone = { ...toPart(findings, draft, 'none', part.obstacle), gaps: part.gaps };
     if (parts.some((each) => overlap(each, alone))) return null;
@@ -71,8 +71,8 @@ function countCandidates(fn: FunctionNode, part: Part, publishes: readonly Handl
 function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly HandlerFindings[]): Part | null {
   for (let count = publishes.length; count > 0; count -= 1) {
     const [findings] = toList(publishes.slice(0, count).flat());
-    const head = findings === undefined ? null : choosePart(code, fn, findings);
-    if (head !== null && head.protection !== 'gap') return head;
+    const head = findings === undefined ? null : chooseProtectedPart(code, fn, findings);
+    if (head !== null) return head;
   }
   return null;
 }

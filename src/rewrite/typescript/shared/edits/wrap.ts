@@ -8,6 +8,7 @@ import {
   isInside,
   unwrap,
   type FunctionNode,
+  walk,
 } from '../../../../editing/ast.js';
 import { findDirectives } from '../../../../editing/directives.js';
 import { parse, type EditSet } from '../../../../editing/edits.js';

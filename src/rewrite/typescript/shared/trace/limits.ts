@@ -1,13 +1,16 @@
 /** Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings does not matter. */
 import { oncePerObject } from '../../../../core/memo.js';
+import { Refusal } from '../../../../editing/refusal.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { describe, type TraceFrame } from './trace.js';
+import { describe, type TraceFrame, type TraceStep } from './trace.js';
 
 /** Of one handler. Each is compared with each of its writes before any span is traced. */
 const MAX_PUBLISHES = 200;
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
+/** In a span that holds a write. A longer one all but always has a gap, and the scope then begins later. */
+const MAX_HELD_STEPS = 3_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;
 
@@ -24,6 +27,15 @@ export function checkPublishCount(findings: HandlerFindings): void {
 
 export function checkActionCount(count: number, frame: TraceFrame): void {
   if (count > MAX_ACTIONS) refuseSpan(rootOf(frame), 'runs too many statements');
+}
+
+export function checkHeldSteps(steps: readonly TraceStep[]): void {
+  const beyond = steps[MAX_HELD_STEPS];
+  if (beyond !== undefined) refuseSpan(rootOf(beyond.frame), 'runs too many statements');
+}
+
+export function isTooLarge(error: unknown): error is Refusal {
+  return error instanceof Refusal && error.reason.code === 'span-too-large';
 }
 
 export function countComparison(frame: TraceFrame): void {
