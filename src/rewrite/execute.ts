@@ -106,7 +106,8 @@ async function prepareHandler(
 function withoutInferredAggregate(failed: Prepared, context: CodemodContext): CodemodContext | null {
   const { aggregate } = context;
   const isInferred = aggregate.infer && aggregate.id === null;
-  return isInferred && failsTypesAsExplicit(failed) ? { ...context, aggregate: { ...aggregate, infer: false } } : null;
+  if (!isInferred || !failsTypesAsExplicit(failed)) return null;
+  return { ...context, aggregate: { ...aggregate, infer: false } };
 }
 
 function failsTypesAsExplicit({ reasons, codemod }: Prepared): boolean {
@@ -133,9 +134,8 @@ export async function prepareInbox(
         ({ file, name, destination }) =>
           file === subscriber.file && name === subscriber.name && destination === subscriber.destination,
       );
-      return same === undefined
-        ? null
-        : planInbox(same, contextFor({ ...input, analysis, workspace }, subscriber.file, wishes));
+      if (same === undefined) return null;
+      return planInbox(same, contextFor({ ...input, analysis, workspace }, subscriber.file, wishes));
     },
   });
 }
@@ -160,7 +160,8 @@ async function prepare(input: RewriteInput, step: RewriteTask): Promise<Prepared
 
 /** No answer lifts a refusal, so nothing is asked beside one. */
 function openQuestions({ reasons, questions }: CodemodResult & { readonly kind: 'blocked' }): readonly Question[] {
-  return reasons.length > 0 ? [] : questions;
+  if (reasons.length > 0) return [];
+  return questions;
 }
 
 async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared> {
@@ -267,7 +268,8 @@ function againHandler(
     (finding) => finding.handler.file === handler.file && finding.handler.name === handler.name,
   );
   const all = same === undefined ? null : findingsOfHandler(analysis, same);
-  return all === null ? null : planRewrite(all, to, context);
+  if (all === null) return null;
+  return planRewrite(all, to, context);
 }
 
 /** What the next rewrite of a finding's handler would do. Planned, not verified: cheap enough for every finding of a scan. */

@@ -94,13 +94,10 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
   }
   for (const subscriber of input.analysis.result.subscribers) {
     const { name, file, inbox } = subscriber;
-    if (
-      file !== scope.file ||
-      inbox ||
-      scope.refused.has(name) ||
-      planInbox(subscriber, context).codemod !== scope.codemod
-    )
-      continue;
+    if (file !== scope.file) continue;
+    if (inbox) continue;
+    if (scope.refused.has(name)) continue;
+    if (planInbox(subscriber, context).codemod !== scope.codemod) continue;
     return { name, command: `inbox ${shellWord(name)}`, prepared: await prepareInbox(input, subscriber, wishes) };
   }
   return null;

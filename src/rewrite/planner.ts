@@ -19,7 +19,8 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
   );
   const leaving = all.filter(isStorable);
   const [first, ...rest] = leaving.length > 0 ? leaving : all;
-  return first === undefined ? null : [first, ...rest];
+  if (first === undefined) return null;
+  return [first, ...rest];
 }
 
 /** Whether a handler has a scope of an earlier release, which a rewrite to dual-publish gives one outcome. */

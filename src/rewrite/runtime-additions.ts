@@ -18,11 +18,8 @@ export function writeRuntimeAdditions(
   const { workspace, service } = contextFor(input, file, {});
   const added = changes.filter((each) => each.before === null && isRuntimeFile(service, each.file));
   const generated = readGenerated(workspace, service);
-  if (
-    generated === null ||
-    changes.some((each) => !added.includes(each) && each.file !== findEntry(workspace, service))
-  )
-    return false;
+  if (generated === null) return false;
+  if (changes.some((each) => !added.includes(each) && each.file !== findEntry(workspace, service))) return false;
   const files = new Map(generated.files);
   for (const each of added) files.set(path.posix.relative(service.outbox, each.file), each.after ?? '');
   const all = [...changes, writeGenerated(workspace, service, { ...generated, files })];

@@ -37,7 +37,8 @@ export function consumerOf(
     .flatMap((each) => [each, { ...each, name: each.forwardsTo?.name ?? each.name }])
     .flatMap(namesOf);
   const name = namesOf(subscriber).find((each) => each !== null && each !== '' && !others.includes(each));
-  return name === undefined ? null : `${service.name}.${name ?? ''}`.slice(0, 255);
+  if (name === undefined) return null;
+  return `${service.name}.${name ?? ''}`.slice(0, 255);
 }
 
 /** Returns the position of a subscriber among those of its file with the same name and destination, or null if it is the only one. */
@@ -47,5 +48,6 @@ export function rankAmongNamesakes(
 ): number | null {
   const namesakes = all.filter((each) => each.file === file && each.name === name && each.destination === destination);
   const starts = [...new Set(namesakes.map((each) => each.span.start))];
-  return starts.length > 1 ? starts.filter((start) => start < span.start).length : null;
+  if (starts.length > 1) return starts.filter((start) => start < span.start).length;
+  return null;
 }

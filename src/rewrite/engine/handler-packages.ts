@@ -37,9 +37,8 @@ export function withHandlerPackages(
     const isTaken = (service: ServiceConfig): boolean =>
       [...given, ...added].some((other) => other !== service && other.name === service.name) ||
       serviceIn(workspace, service.name)?.root !== service.root;
-    return added.length === 0
-      ? given
-      : [...given, ...added.map((each) => (isTaken(each) ? { ...each, name: each.root } : each))];
+    if (added.length === 0) return given;
+    return [...given, ...added.map((each) => (isTaken(each) ? { ...each, name: each.root } : each))];
   });
 }
 

@@ -54,7 +54,10 @@ export function locator(old: Body, now: Body): (hunk: Hunk) => Hunk | null {
     // The function may have been moved or renamed.
     const [only, second] = placesOf(hunk.from, now);
     const isDistinct = placesOf(hunk.from, old).length === 1 && hunk.from.some((line) => /\w/.test(line));
-    return only !== undefined && second === undefined && isDistinct ? { ...hunk, start: only } : null;
+    if (only === undefined) return null;
+    if (second !== undefined) return null;
+    if (!isDistinct) return null;
+    return { ...hunk, start: only };
   };
 }
 

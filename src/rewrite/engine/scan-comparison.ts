@@ -104,9 +104,8 @@ function findingsOf({ result }: Analysis, subject: Named): readonly Finding[] {
 
 function findWrongStage(findings: readonly Finding[], stage: Stage): string | null {
   const wrong = findings.find((finding) => finding.stage !== stage);
-  return wrong === undefined
-    ? null
-    : `'${wrong.handler.name}' would be at '${wrong.stage}' and not at '${stage}' (publish in ${wrong.publish.file}:${wrong.publish.line}).`;
+  if (wrong === undefined) return null;
+  return `'${wrong.handler.name}' would be at '${wrong.stage}' and not at '${stage}' (publish in ${wrong.publish.file}:${wrong.publish.line}).`;
 }
 
 /** Whether a handler is the function that holds the inbox of one of these subscribers. */
@@ -143,9 +142,8 @@ function findWorseHandler({ before, after }: Scans, subject: Named): string | nu
       isStorable(finding) &&
       STAGES.indexOf(finding.stage) < (earliest.get(keyOf(finding)) ?? 1),
   );
-  return worse === undefined
-    ? null
-    : `Another handler would change: '${worse.handler.name}' would be at '${worse.stage}' for its publish in ${worse.publish.file}:${worse.publish.line}.`;
+  if (worse === undefined) return null;
+  return `Another handler would change: '${worse.handler.name}' would be at '${worse.stage}' for its publish in ${worse.publish.file}:${worse.publish.line}.`;
 }
 
 function compareSubscribers({ before, after }: Scans, isOwn: (subscriber: Subscriber) => boolean): string | null {

@@ -185,5 +185,6 @@ export function textAfter(before: string, patch: string): string | null {
   const [parsed] = parsePatch(patch);
   const text =
     parsed === undefined ? false : applyPatch(before, reversePatch(parsed), { autoConvertLineEndings: false });
-  return text === false ? null : text;
+  if (text === false) return null;
+  return text;
 }

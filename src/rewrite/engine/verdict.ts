@@ -76,7 +76,8 @@ export class Verdict {
   firstCause(): string | undefined {
     const [[reason], [question]] = [this.reasons, this.questions];
     if (reason !== undefined) return this.causes.get(reason) ?? reason.message;
-    return question === undefined ? undefined : (this.causes.get(question) ?? question.text);
+    if (question === undefined) return undefined;
+    return this.causes.get(question) ?? question.text;
   }
 
   /** Refuses for work that may run at any time, or never. Unlike other obstacles, this also stops a scope that holds no write. */

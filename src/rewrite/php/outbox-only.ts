@@ -121,9 +121,8 @@ function dropAlsoSends({ file, node }: Located): readonly Edit[] {
   const given = argumentsOf(node);
   const at = given.findIndex((each) => /^alsoSends\s*:/.test(sourceOf(file, each)));
   const [previous, flag] = [given[at - 1], given[at]];
-  return previous === undefined || flag === undefined
-    ? []
-    : [replace(file, { start: previous.end, end: flag.end }, '')];
+  if (previous === undefined || flag === undefined) return [];
+  return [replace(file, { start: previous.end, end: flag.end }, '')];
 }
 
 function guardBus({ code }: Plan, dispatch: Located, { publish }: Finding): void {
@@ -189,5 +188,6 @@ function testsNote({ code: { project } }: Plan, handler: Located, findings: Hand
         /\b(?:getSent|InMemoryTransport|InteractsWithMessenger)\b/.test(text))
     );
   });
-  return files.length === 0 ? [] : [`These tests may expect the message to be sent at once: ${files.join(', ')}.`];
+  if (files.length === 0) return [];
+  return [`These tests may expect the message to be sent at once: ${files.join(', ')}.`];
 }

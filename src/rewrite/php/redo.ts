@@ -52,14 +52,13 @@ function findReason(code: PhpCode, call: Located): string | null {
     if (nameOf(call.file, call.node) === 'store') return findUndoneSend(code, call);
     if (isQuietScope(call)) return findLostNotice(code, call);
     const reaction = findReaction(code, call);
-    return reaction === undefined
-      ? null
-      : `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time`;
+    if (reaction === undefined) return null;
+    return `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time`;
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    return isQuietScope(call) || nameOf(call.file, call.node) === 'store'
-      ? null
-      : 'The scope rolls its writes back after an error, and too much code reacts to that error to check it';
+    if (isQuietScope(call)) return null;
+    if (nameOf(call.file, call.node) === 'store') return null;
+    return 'The scope rolls its writes back after an error, and too much code reacts to that error to check it';
   }
 }
 
@@ -69,9 +68,8 @@ function findUndoneSend(code: PhpCode, store: Located): string | null {
   const dispatches = method === undefined ? [] : findOutboxCalls(method, /^dispatch$/);
   const dispatch = dispatches.find(({ start }) => start >= store.node.end);
   const reaction = dispatch && findThrownSendReaction(code, { file: store.file, node: dispatch });
-  return reaction === undefined
-    ? null
-    : `The stored message is sent later although ${describe(reaction)} may undo or repeat the work when its dispatch fails`;
+  if (reaction === undefined) return null;
+  return `The stored message is sent later although ${describe(reaction)} may undo or repeat the work when its dispatch fails`;
 }
 
 /** The run time cannot tell a notice of a failure from the message about a write, and drops both after a rollback. */
@@ -85,7 +83,8 @@ function findLostNotice(code: PhpCode, scope: Located): string | null {
     : publishesAmong(steps).filter((step) => contains(scope.node, rootOf(step).node));
   const [reason] = publishes.flatMap((publish) => {
     const loss = explainLoss(steps, publish, hasOuter);
-    return loss === null ? [] : `${describe(publish)} is no longer sent when ${loss}`;
+    if (loss === null) return [];
+    return `${describe(publish)} is no longer sent when ${loss}`;
   });
   return reason ?? null;
 }

@@ -52,7 +52,8 @@ export function findUnstampedMessages(
       const reached = subscribers.filter(
         ({ bus, destination }) => bus === 'messenger' && destination === dispatch.destination,
       );
-      return cause === null ? [] : reached.map((subscriber) => ({ ...dispatch, subscriber, cause }));
+      if (cause === null) return [];
+      return reached.map((subscriber) => ({ ...dispatch, subscriber, cause }));
     });
   });
 }
@@ -115,7 +116,8 @@ function createCauseFinder(workspace: Workspace, service: Placed): (name: string
     if (stamping === null) return 'not-updated';
     const attributes = texts.flatMap((text) => quotedWords(/\bAsMessage\s*\([^)]*/.exec(text)?.[0] ?? ''));
     const transports = routedTransports(routing, lineage) ?? attributes;
-    return transports.some((each) => skipped.includes(each)) ? 'skipped-transport' : null;
+    if (!transports.some((each) => skipped.includes(each))) return null;
+    return 'skipped-transport';
   };
 }
 

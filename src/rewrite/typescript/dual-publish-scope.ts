@@ -58,7 +58,8 @@ function findGapId([{ handler }]: HandlerFindings, { answers }: CodemodContext):
 function planByClosingAnswers(findings: HandlerFindings, context: CodemodContext): CodemodResult | null {
   if (!hasClosingAnswer(context.answers)) return null;
   const result = planOneTransaction(findings, context);
-  return 'answers' in result && hasClosingAnswer(result.answers ?? {}) ? result : null;
+  if ('answers' in result && hasClosingAnswer(result.answers ?? {})) return result;
+  return null;
 }
 
 function hasClosingAnswer(answers: Readonly<Record<string, string>>): boolean {
@@ -97,7 +98,6 @@ function askForOrder(result: CodemodResult, findings: HandlerFindings, { answers
   if (result.kind === 'blocked' && result.questions.some((each) => each.id === id)) return result;
   const at = ({ file, line }: Place): string => `${file}:${line}`;
   const question = { id, ...publishFirstQuestion(at(publish), at(writes[0] ?? handler)) };
-  return result.kind === 'blocked'
-    ? { ...result, questions: [...result.questions, question] }
-    : { kind: 'blocked', reasons: [], questions: [question], snippet: null, protection: 'all-writes' };
+  if (result.kind === 'blocked') return { ...result, questions: [...result.questions, question] };
+  return { kind: 'blocked', reasons: [], questions: [question], snippet: null, protection: 'all-writes' };
 }

@@ -41,7 +41,8 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   const scopes = findScopes(workspace).filter((scope) => serviceOf(services, fileOf(scope))?.name === service.name);
   const works = scopes.flatMap((scope) => {
     const listed = routes.filter(({ name }) => namesIn(scope).includes(name));
-    return listed.length === 0 ? [] : workOf(scope).map((work) => ({ work, listed }));
+    if (listed.length === 0) return [];
+    return workOf(scope).map((work) => ({ work, listed }));
   });
   const offers: Offer[] = [];
   for (const { work, listed } of works) {
@@ -64,7 +65,8 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   writeOffers(offers);
   const ofRoutes = [...texts].flatMap(([file, text]): Edit[] => {
     const before = workspace.read(file) ?? '';
-    return text === before ? [] : [{ file, start: 0, end: before.length, text }];
+    if (text === before) return [];
+    return [{ file, start: 0, end: before.length, text }];
   });
   return {
     edits: [...edits.finish(), ...ofRoutes],

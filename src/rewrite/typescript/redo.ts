@@ -30,9 +30,8 @@ function findRepeatedUndo(code: Code, scope: ts.Node): string | null {
   const fn = ts.isCallExpression(scope) ? enclosingFunction(scope) : (scope as FunctionNode);
   const calls = [...(ts.isCallExpression(scope) ? [scope] : []), ...(fn === null ? [] : code.callersOf(fn))];
   const [found] = calls.flatMap((call) => (enclosingFunction(call) && findCatchWithEffects(code, call)) ?? []);
-  return found === undefined
-    ? null
-    : `the 'catch' at ${fileOf(found)}:${lineOf(found)} may take back a write that the scope has rolled back already`;
+  if (found === undefined) return null;
+  return `the 'catch' at ${fileOf(found)}:${lineOf(found)} may take back a write that the scope has rolled back already`;
 }
 
 function findDefaultMove(code: Code, work: FunctionNode): string | null {
@@ -45,5 +44,6 @@ function findDefaultMove(code: Code, work: FunctionNode): string | null {
       const name = call.getText().replace(/^this\.|\([^]*/g, '');
       return !FOLLOWS_SEND.test(call.getText()) && !answered.some((id) => id.includes(`:${name}`));
     });
-  return moved === undefined ? null : `${describe(moved)} was moved behind the commit without a question`;
+  if (moved === undefined) return null;
+  return `${describe(moved)} was moved behind the commit without a question`;
 }

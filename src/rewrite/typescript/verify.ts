@@ -51,9 +51,8 @@ function getsScopeError(callback: string, { before, after }: VerificationInput['
 
 /** The legacy publish goes with all that served it; equal acknowledgements of several branches become one. */
 function mayGo(call: string, promised: Promised): boolean {
-  return promised.kind === 'handler'
-    ? promised.stage === 'outbox-only'
-    : /^ack|Ack|^(?:commitOffsets|resolveOffset|get(?:ChannelRef|Message|Consumer))/.test(call);
+  if (promised.kind === 'handler') return promised.stage === 'outbox-only';
+  return /^ack|Ack|^(?:commitOffsets|resolveOffset|get(?:ChannelRef|Message|Consumer))/.test(call);
 }
 
 /** What is left without a use can't be taken out before the rewrite, which is what leaves it. */
@@ -76,5 +75,6 @@ function findUnjoinedCall(scans: Scans, promised: Promised): string | null {
   if (promised.kind === 'handler') return null;
   const subscriber = scans.after.result.subscribers.find(subscriptionsOf(scans, promised.subscriber));
   const call = subscriber === undefined ? null : unjoinedCall(scans.after, subscriber);
-  return call === null ? null : `${call}.`;
+  if (call === null) return null;
+  return `${call}.`;
 }

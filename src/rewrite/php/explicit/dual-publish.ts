@@ -124,8 +124,10 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
   const dispatch = calls.at(-1);
   const at = calls.findLastIndex((call) => call !== undefined && nameOf(file, call) === 'flush');
   const manager = fieldOf(calls[at] ?? file.root, 'object');
-  if (dispatch?.start !== finding.publish.span.start || manager === undefined || returns || continues.length > 0)
-    return null;
+  if (dispatch?.start !== finding.publish.span.start) return null;
+  if (manager === undefined) return null;
+  if (returns) return null;
+  if (continues.length > 0) return null;
   const isManager = /^Doctrine\\ORM\\EntityManager(?:Interface)?$/.test(
     classOf(plan.code.project, { file, node: manager }) ?? '',
   );
@@ -156,7 +158,9 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
 }
 
 function callIn({ type, children: [inner] }: PhpNode): PhpNode | undefined {
-  return type === 'expression_statement' && inner?.type === 'member_call_expression' ? inner : undefined;
+  if (type !== 'expression_statement') return undefined;
+  if (inner?.type !== 'member_call_expression') return undefined;
+  return inner;
 }
 
 function isLocalAssignment({ type, children: [inner] }: PhpNode): boolean {

@@ -166,7 +166,8 @@ function isUnderMiddleware({ code }: Plan, handler: Located): boolean {
   );
   const senders = code.context.analysis.result.findings.flatMap(({ publish }) => {
     const type = declaredClass({ file: handler.file, node: parametersOf(handler.node)[0] ?? handler.node });
-    return publish.messageClasses?.includes(type ?? '') === true ? (publish.route.client ?? [...buses.keys()]) : [];
+    if (publish.messageClasses?.includes(type ?? '') !== true) return [];
+    return publish.route.client ?? [...buses.keys()];
   });
   const candidates = [named, senders, [...buses.keys()]].find((each) => each.length > 0) ?? [];
   return candidates.length > 0 && candidates.every((bus) => hasTransactionMiddleware(code, bus));

@@ -37,7 +37,8 @@ export function findMappingProblems(workspace: Workspace, service: ServiceConfig
           ),
         ...unwired,
       ];
-      return problem === undefined ? [] : [[shortName(message), problem] as const];
+      if (problem === undefined) return [];
+      return [[shortName(message), problem] as const];
     }),
   );
 }

@@ -17,8 +17,10 @@ export function renderIntegrationEvent(code: PhpCode, message: string): readonly
       .map((name) => code.generatedClass(name))
       .map((type) => [shortName(type), type]),
   );
-  const nameFor = (type: string): string =>
-    getOrMake(imports, shortName(type), () => type) === type ? shortName(type) : `\\${type}`;
+  const nameFor = (type: string): string => {
+    if (getOrMake(imports, shortName(type), () => type) === type) return shortName(type);
+    return `\\${type}`;
+  };
   const own = nameFor(message);
   const { fields, build } = readShape({ code, nameFor }, message);
   const all = [{ name: 'eventId', type: 'string', read: '$eventId' }, ...fields];

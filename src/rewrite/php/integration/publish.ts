@@ -88,12 +88,11 @@ function messagesOf(plan: Plan, findings: HandlerFindings): readonly string[] {
           (node.type !== 'interface_declaration' && childOfType(node, 'abstract_modifier') === undefined)
         );
       };
-      return isConcrete(name)
-        ? name
-        : project
-            .descendants(name)
-            .map((each) => each.name)
-            .filter(isConcrete);
+      if (isConcrete(name)) return name;
+      return project
+        .descendants(name)
+        .map((each) => each.name)
+        .filter(isConcrete);
     });
   if (names.length === 0)
     refuse(
@@ -144,5 +143,6 @@ function checkConsumers({ code, verdict }: Plan, message: string): void {
 /** An undo leaves the mapping, switched off. */
 function switchOn(file: string, text: string): readonly Edit[] {
   const found = IS_PUBLISHED.exec(text);
-  return found?.[0] === 'false' ? [{ file, start: found.index, end: found.index + found[0].length, text: 'true' }] : [];
+  if (found?.[0] !== 'false') return [];
+  return [{ file, start: found.index, end: found.index + found[0].length, text: 'true' }];
 }

@@ -70,9 +70,8 @@ function refuseShape(message: string, why: string): never {
 /** Returns a class with its traits and parents; null for one that the project does not declare. */
 function partsOf(project: PhpProject, name: string): readonly (PhpClass | null)[] {
   const found = project.findClass(name);
-  return found === null
-    ? [null]
-    : [found, ...[...traitsOf(found), ...namesIn(found, 'base_clause')].flatMap((each) => partsOf(project, each))];
+  if (found === null) return [null];
+  return [found, ...[...traitsOf(found), ...namesIn(found, 'base_clause')].flatMap((each) => partsOf(project, each))];
 }
 
 export function instanceProperties(project: PhpProject, name: string): readonly Member[] {
@@ -130,7 +129,8 @@ function findObstacle(code: PhpCode, type: string, around: readonly string[]): s
   if (own.node.type !== 'class_declaration' || (around.length > 0 && code.project.descendants(type).length > 0))
     return 'may be one of several classes';
   const hooks = ['__sleep', '__wakeup', '__serialize', '__set'];
-  return parts.some((part) => hooks.some((hook) => findMethod(part, hook) !== undefined)) ? 'serializes itself' : null;
+  if (!parts.some((part) => hooks.some((hook) => findMethod(part, hook) !== undefined))) return null;
+  return 'serializes itself';
 }
 
 function memberShape(reader: Reader, member: Member, source: Source): Shape {
@@ -191,7 +191,6 @@ function valueShape(reader: Reader, type: string, source: Source): Shape {
   const found = code.project.findClass(type);
   if (found?.node.type !== 'enum_declaration') return objectShape(reader, type, source);
   const backing = sourceOf(found.file, childOfType(found.node, 'primitive_type'));
-  return backing === ''
-    ? single('string', 'name', `\\constant(${nameFor(type)}::class.'::'.${value})`)
-    : single(backing, 'value', `${nameFor(type)}::from(${value})`);
+  if (backing === '') return single('string', 'name', `\\constant(${nameFor(type)}::class.'::'.${value})`);
+  return single(backing, 'value', `${nameFor(type)}::from(${value})`);
 }

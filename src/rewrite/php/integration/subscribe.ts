@@ -38,8 +38,8 @@ export function withMove(planned: Planned, subscriber: Subscriber, context: Code
   const { result } = planned;
   const all = readMappings(context.workspace, context.service.outbox);
   const base = result.kind === 'edits' ? result : null;
-  if (all.length === 0 || (base === null && (result.kind !== 'skip' || result.reason.code !== 'already-there')))
-    return planned;
+  if (all.length === 0) return planned;
+  if (base === null && (result.kind !== 'skip' || result.reason.code !== 'already-there')) return planned;
   const code = new PhpCode(context);
   const old = code.project.functionAt(subscriber.span);
   const method = old === null ? null : readMethod(old, base?.edits ?? []);
@@ -114,7 +114,8 @@ function findObstacle({ project, settings }: PhpCode, { file, owner, type, work,
   if (project.descendants(owner.name).length > 0) return 'other classes inherit it';
   if (/[?&]/.test(sourceOf(file, type))) return 'the type of its parameter cannot be extended';
   const isInside = fieldOf(work, 'body')?.type === 'compound_statement' && uses.every((each) => contains(work, each));
-  return isInside ? null : "it uses the message outside a function body in 'handleOnce'";
+  if (isInside) return null;
+  return "it uses the message outside a function body in 'handleOnce'";
 }
 
 /** Makes the event the only type, if just Messenger calls the method and it only reads values that the event has as they are. */
@@ -126,12 +127,9 @@ function replaceType(
 ): readonly Edit[] | null {
   const { project, context } = code;
   const { file, node, owner, type, uses } = method;
-  if (
-    mapping === undefined ||
-    classNameOf(file, type) !== mapping.message ||
-    project.descendants(mapping.message).length > 0
-  )
-    return null;
+  if (mapping === undefined) return null;
+  if (classNameOf(file, type) !== mapping.message) return null;
+  if (project.descendants(mapping.message).length > 0) return null;
   const isBound =
     project.filesMentioning(shortName(owner.name)).length > 1 ||
     project
@@ -157,14 +155,14 @@ function replaceType(
   const fields = new Map<string, string>(
     instanceProperties(project, mapping.message).flatMap((member) => {
       const accessors = accessorsOf(project, mapping.message, member);
-      return copies.includes(`$event->${member.name} = $message->${accessors[0] ?? ''};`)
-        ? accessors.map((each) => [`->${each}`, member.name] as const)
-        : [];
+      if (!copies.includes(`$event->${member.name} = $message->${accessors[0] ?? ''};`)) return [];
+      return accessors.map((each) => [`->${each}`, member.name] as const);
     }),
   );
   const reads = uses.map(({ parent, field, end }) => {
     const name = parent === null || field !== 'object' ? undefined : fields.get(file.text.slice(end, parent.end));
-    return parent === null || name === undefined ? null : replace(file, { start: end, end: parent.end }, `->${name}`);
+    if (parent === null || name === undefined) return null;
+    return replace(file, { start: end, end: parent.end }, `->${name}`);
   });
   if (isBound || !reads.every((each) => each !== null)) return null;
   return [replace(file, type, imports.nameFor(mapping.event)), ...reads];

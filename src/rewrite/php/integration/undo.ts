@@ -21,7 +21,9 @@ export function switchOffEvents(
     texts.set(file, text.replace(IS_PUBLISHED, 'false'));
     return `No handler stores the integration event of '${file}' any more. Delete that file and the event's class once no subscriber, row or queue has it.`;
   });
-  const isSupport = ({ file, before, patch }: UndoFile): boolean =>
-    before === null ? /\/(?:Events|Integration)\/\w+\.php$/.test(file) : patch.includes(LOCATOR_PREFIX);
+  const isSupport = ({ file, before, patch }: UndoFile): boolean => {
+    if (before === null) return /\/(?:Events|Integration)\/\w+\.php$/.test(file);
+    return patch.includes(LOCATOR_PREFIX);
+  };
   return { rest: files.filter((each) => !mappings.includes(each) && !isSupport(each)), notes };
 }

@@ -90,9 +90,8 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
     ? blocked(plan, renderSnippet(findings))
     : toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
-  return cut === undefined
-    ? withProtection(result, 'all-writes')
-    : withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
+  if (cut === undefined) return withProtection(result, 'all-writes');
+  return withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
 }
 
 function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): readonly ScopePlan[] | null {
@@ -130,7 +129,8 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
   const change = ({ isInFlush, isJoined, partial }: ScopePlan): string => {
     if (isInFlush === true) return BEFORE_COMMIT;
     if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isJoined) return IN_PARTS;
-    return findings.every(needsOnlyTransaction) ? ONE_TRANSACTION : isJoined ? JOINED : ALL_OR_NOTHING;
+    if (findings.every(needsOnlyTransaction)) return ONE_TRANSACTION;
+    return isJoined ? JOINED : ALL_OR_NOTHING;
   };
   // The end of a dispatch follows the commit of its middleware at once.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));

@@ -85,7 +85,8 @@ function findEmptyTransactions(steps: readonly TraceStep[]): readonly TraceStep[
   return ends.flatMap((end) => {
     const own = steps.filter((step) => isSameUnit(step, end));
     const isWritten = own.some((step) => writes.includes(step) && runsWith(step, end));
-    return isWritten ? [] : { ...end, kind: 'connection' as const, index: (own[0] ?? end).index - 0.5 };
+    if (isWritten) return [];
+    return { ...end, kind: 'connection' as const, index: (own[0] ?? end).index - 0.5 };
   });
 }
 
@@ -161,7 +162,8 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
         ? write
         : undefined);
     const index = (below.at(-1) ?? write).index + 0.5;
-    return lock === undefined ? [] : { ...lock, kind: 'unlock' as const, index, transactions: [] };
+    if (lock === undefined) return [];
+    return { ...lock, kind: 'unlock' as const, index, transactions: [] };
   });
 }
 
@@ -173,7 +175,6 @@ function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): 
     .flatMap((handle) => surveyOf(code, handle))
     .some((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
   const isDispatch = (step: TraceStep): boolean => nameOf(step.file, step.node) === 'dispatch';
-  return leavesProcess
-    ? publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }))
-    : [];
+  if (!leavesProcess) return [];
+  return publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }));
 }

@@ -73,7 +73,8 @@ export function planCommits(
     const open = held.filter((write) => !isCommitted(write, barrier));
     const statement = statementOf(barrier, region.fn);
     const fits = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
-    return open.length === 0 ? [] : { barrier, statement: fits ? statement : undefined };
+    if (open.length === 0) return [];
+    return { barrier, statement: fits ? statement : undefined };
   });
   const obstacle = needed.find(({ statement }) => statement === undefined)?.barrier;
   const statements = obstacle === undefined ? [...new Set(needed.flatMap(({ statement }) => statement ?? []))] : [];

@@ -13,7 +13,8 @@ function findLibraryCall(code: PhpCode, step: TraceStep): LibraryCall | null {
   // A bundle's write, whose hooks run the project's own code.
   if (code.resolved(step)?.effects.write === true) return null;
   const library = findUnknownLibrary(code, step);
-  return library === null ? null : { library, name: nameOf(step.file, step.node) };
+  if (library === null) return null;
+  return { library, name: nameOf(step.file, step.node) };
 }
 
 /** Returns the methods that some steps call, each once. Empty unless all are of unknown libraries. */

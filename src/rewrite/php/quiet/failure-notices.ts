@@ -45,7 +45,8 @@ export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, has
   if (isInFailedTransaction(steps, publish, hasOuter)) return 'its transaction has failed';
   const first = steps.find((step) => isWrite(step) || step.kind === 'change');
   const early = later.find((step) => step.kind === 'throw' && step.index < (first?.index ?? 0));
-  return early === undefined ? null : `${describe(early)} can end its transaction before anything is written`;
+  if (early === undefined) return null;
+  return `${describe(early)} can end its transaction before anything is written`;
 }
 
 /** Whether a publish runs in a `finally`, or in the `catch` of a write, while the transaction around the `try` is open. */

@@ -21,9 +21,8 @@ export function leadsTo(first: TraceStep, second: TraceStep): boolean {
 function leavesBefore(first: TraceStep, second: TraceStep): boolean {
   const clause = catchAround(first);
   if (clause === undefined || isInside(second, clause) || (catchAround(second) ?? finallyAround(second))) return false;
-  return clause.frame.caller === null
-    ? leavesFunction(fieldOf(clause.node, 'body') ?? clause.node)
-    : rethrows(clause.node);
+  if (clause.frame.caller === null) return leavesFunction(fieldOf(clause.node, 'body') ?? clause.node);
+  return rethrows(clause.node);
 }
 
 const BRANCHES = /^(?:(?:if|switch)_statement|catch_clause|(?:conditional|match|binary)_expression)$/;

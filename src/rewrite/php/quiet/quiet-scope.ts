@@ -125,7 +125,8 @@ function listByFinding(findings: HandlerFindings, messages: readonly MessageProt
     const own = messages.filter(({ span }) => span.findings.includes(finding));
     // One call of the handler may lead to several publishes.
     const exact = own.filter(({ span }) => isSameSpan(spanOf(span.publish), finding.publish.span));
-    return own.length === 0 ? [] : [[finding.id, findWeakest(exact.length > 0 ? exact : own).protection] as const];
+    if (own.length === 0) return [];
+    return [[finding.id, findWeakest(exact.length > 0 ? exact : own).protection] as const];
   });
   return Object.fromEntries(entries);
 }
@@ -133,7 +134,8 @@ function listByFinding(findings: HandlerFindings, messages: readonly MessageProt
 function describeBetterProtected(messages: readonly MessageProtection[], weakest: Protection): readonly string[] {
   return [...groupBy(messages, ({ span }) => describe(span.publish))].flatMap(([publish, own]) => {
     const { protection } = findWeakest(own);
-    return protection === weakest ? [] : `Protection of ${publish}: ${protection}, so ${CRASH_LEAVES[protection]}.`;
+    if (protection === weakest) return [];
+    return `Protection of ${publish}: ${protection}, so ${CRASH_LEAVES[protection]}.`;
   });
 }
 

@@ -180,7 +180,8 @@ export function findQuietRegions(
     .map(({ publish, writes }) => {
       const anchor = anchorOf(code, handler, publish);
       const others = plan.isJoined ? [] : writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
-      return anchor === undefined ? null : regionAround(anchor, others);
+      if (anchor === undefined) return null;
+      return regionAround(anchor, others);
     });
   const regions = [
     ...unseen,
@@ -190,14 +191,16 @@ export function findQuietRegions(
       return regionAround(root, [...writes.map((write) => rootOf(write).node), ...findIdReads(plan, handler, span)]);
     }),
   ];
-  return regions.every((region) => region !== null) ? mergeRegions(regions) : null;
+  if (!regions.every((region) => region !== null)) return null;
+  return mergeRegions(regions);
 }
 
 /** On MySQL, the insert of the message resets `lastInsertId()`, which only the scope remembers. */
 function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish, later }: Span): readonly PhpNode[] {
   const [from, to] = [rootOf(publish).node.end, later[0] === undefined ? fn.end : rootOf(later[0]).node.start];
   const isRead = (node: PhpNode): boolean => isCall(node) && nameOf(file, node) === 'lastInsertId';
-  return code.isOnMysql ? findAll([fn], (node) => node.start >= from && node.end <= to && isRead(node)) : [];
+  if (!code.isOnMysql) return [];
+  return findAll([fn], (node) => node.start >= from && node.end <= to && isRead(node));
 }
 
 /** A scope begins after a barrier, unless that runs only now and then and a commit can go before it. */

@@ -33,7 +33,8 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
   const locate = locator(body, bodyOf(parseFile(file, now)));
   const apply = (chosen: readonly Hunk[]): string | null => {
     const located = chosen.flatMap((hunk) => locate(hunk) ?? []);
-    return located.length < chosen.length ? null : applyHunks(bodyOf(parseFile(file, now)), located);
+    if (located.length < chosen.length) return null;
+    return applyHunks(bodyOf(parseFile(file, now)), located);
   };
   const partly = apply(own);
   if (partly === null) throw changedSince(file, 'the lines of the rewrite have been edited');
@@ -89,7 +90,8 @@ function methodsOf(file: PhpFile): readonly (Range & { readonly name: string })[
     .flatMap((owner) => membersOf(owner, 'method_declaration'))
     .flatMap((node) => {
       const body = node.children.find(({ field }) => field === 'body');
-      return body === undefined ? [] : { start: body.start, end: body.end, name: nameOf(file, node) };
+      if (body === undefined) return [];
+      return { start: body.start, end: body.end, name: nameOf(file, node) };
     });
 }
 

@@ -102,7 +102,8 @@ function takeSources(
       throw changedSince(file, now === null ? 'it is gone' : 'its undo record does not fit it');
     const { text, remainder } = revertFile({ file, before, after }, now);
     texts.set(file, text);
-    return remainder === null ? [] : toUndoFile({ file, before, after: remainder });
+    if (remainder === null) return [];
+    return toUndoFile({ file, before, after: remainder });
   });
 }
 

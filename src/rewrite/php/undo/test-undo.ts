@@ -81,9 +81,9 @@ function removeArgument(site: Construction, name: string, index: number): readon
       : (findItem(list, { name, index }) ??
         list.node.children.find((each) => sourceOf(file, each).startsWith(`...['${name}' =>`)));
   // Where the record has restored the call, another argument is at this position.
-  return node !== undefined && (/inbox/i.test(name) ? /inbox/i : /outbox/i).test(sourceOf(file, node))
-    ? removeItem({ file, node })
-    : [];
+  if (node === undefined) return [];
+  if (!(/inbox/i.test(name) ? /inbox/i : /outbox/i).test(sourceOf(file, node))) return [];
+  return removeItem({ file, node });
 }
 
 function removeSetterCall(site: Construction, name: string): readonly Edit[] {

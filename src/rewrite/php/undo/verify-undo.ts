@@ -36,7 +36,6 @@ function findUncapturedHandler({ before, after }: Scans, workspace: Workspace): 
       !known.has(name) &&
       workspace.read(span.file)?.slice(span.start, span.end).includes('ClientCall::class'),
   );
-  return left === undefined
-    ? null
-    : `'${left.handler.name}' would no longer store its call at ${left.publish.file}:${left.publish.line}, so it has to be undone first.`;
+  if (left === undefined) return null;
+  return `'${left.handler.name}' would no longer store its call at ${left.publish.file}:${left.publish.line}, so it has to be undone first.`;
 }

@@ -59,11 +59,14 @@ function removeFromYaml(source: Source, classes: readonly string[], slot: Slot):
     if (!isMap(definition)) return isOwn(entry) && !isScalar(definition) ? null : [];
     if (isOwn(entry)) return removeFromDefinition(source, definition, slot);
     const covers = definition.has('resource') && classes.some((name) => name.startsWith(id));
-    return binds(definition, slot) || ids.includes(definition.get('parent')) || (covers && definition.has('arguments'))
-      ? null
-      : [];
+    if (binds(definition, slot)) return null;
+    if (ids.includes(definition.get('parent'))) return null;
+    if (covers && definition.has('arguments')) return null;
+    return [];
   });
-  return document.errors.length > 0 || results.includes(null) ? null : results.flatMap((each) => each ?? []);
+  if (document.errors.length > 0) return null;
+  if (results.includes(null)) return null;
+  return results.flatMap((each) => each ?? []);
 }
 
 function binds(definition: YAMLMap, { name }: Slot): boolean {
@@ -74,12 +77,9 @@ function binds(definition: YAMLMap, { name }: Slot): boolean {
 }
 
 function removeFromDefinition({ file, text }: Source, definition: YAMLMap, slot: Slot): readonly Edit[] | null {
-  if (
-    binds(definition, slot) ||
-    definition.anchor !== undefined ||
-    ['parent', 'factory', '<<', `$${slot.name}`].some((key) => definition.has(key))
-  )
-    return null;
+  if (binds(definition, slot)) return null;
+  if (definition.anchor !== undefined) return null;
+  if (['parent', 'factory', '<<', `$${slot.name}`].some((key) => definition.has(key))) return null;
   const pair = definition.items.find(({ key }) => String(key) === 'arguments');
   if (pair === undefined) return [];
   const list = pair.value;

@@ -73,9 +73,9 @@ export function removeBus({ code, verdict }: Plan, bus: Located, gone: readonly 
 function readParameter(owner: PhpClass, bus: Located): Supply | null {
   const parameter = parameterOf(bus);
   const method = parameter?.parent?.parent;
-  return parameter === undefined || method?.type !== 'method_declaration'
-    ? null
-    : { owner, method, parameter, statements: [] };
+  if (parameter === undefined) return null;
+  if (method?.type !== 'method_declaration') return null;
+  return { owner, method, parameter, statements: [] };
 }
 
 function readProperty(owner: PhpClass, name: string): Supply | null {
@@ -139,7 +139,8 @@ function findConstructorObstacle(code: PhpCode, supply: Supply, family: readonly
   if (inherited(code, supply).some((each) => fieldOf(each, 'body') === undefined))
     return 'a parent fixes the signature of the constructor';
   const [created] = creationsOf(code, family);
-  return created === undefined ? null : `${describe(created)} passes it`;
+  if (created === undefined) return null;
+  return `${describe(created)} passes it`;
 }
 
 /** Only the framework fills the parameters of an action, and it goes by their names. */
@@ -152,9 +153,9 @@ function findActionObstacle(code: PhpCode, supply: Supply): string | null {
     .some((path) =>
       path === owner.file.path ? new RegExp(`(?:\\$this->|::|\\$this,\\s*['"])${name}\\b`).test(owner.file.text) : true,
     );
-  return !/Controller/.test(project.lineage(owner.name).join()) || isCalled || inherited(code, supply).length > 0
-    ? `callers of '${name}' may pass it`
-    : null;
+  if (!/Controller/.test(project.lineage(owner.name).join()) || isCalled || inherited(code, supply).length > 0)
+    return `callers of '${name}' may pass it`;
+  return null;
 }
 
 /** Returns the declarations of the method in the parents and interfaces of its class. */

@@ -16,7 +16,8 @@ export function callsOf(roots: readonly ts.Node[], { analysis }: CodemodContext)
   return roots.flatMap((root) =>
     analysis.callsIn(rangeOf(root)).flatMap((call) => {
       const node = findCall(root.getSourceFile(), call.span);
-      return node !== null && isInside(node, root) ? [{ call, node }] : [];
+      if (node === null || !isInside(node, root)) return [];
+      return [{ call, node }];
     }),
   );
 }

@@ -88,10 +88,10 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
     if (line.includes('\n') || columns(inner + line) <= style.width) return line;
     return `${head}${style.eol}${inner}${style.indent}? ${made}${style.eol}${inner}${style.indent}: null${style.semicolon}`;
   };
-  const store = (event: PlannedEvent): string =>
-    event.site.condition === null
-      ? storeLines(style, inner, { ...event, manager })
-      : `${inner}if (${event.variable}) {${style.eol}${storeLines(style, inner + style.indent, { ...event, manager })}${style.eol}${inner}}`;
+  const store = (event: PlannedEvent): string => {
+    if (event.site.condition === null) return storeLines(style, inner, { ...event, manager });
+    return `${inner}if (${event.variable}) {${style.eol}${storeLines(style, inner + style.indent, { ...event, manager })}${style.eol}${inner}}`;
+  };
   const builds = events.map(build);
   const tail = [
     ...(publishesFirst ? [] : events.map((event) => inner + takeDirectives(code, event, inner) + build(event))),

@@ -183,7 +183,8 @@ function awaitedText(result: ts.Expression): string {
 
 /** Returns the names of `{ a, b }`. */
 function shorthandNames(node: ts.Node): readonly string[] | undefined {
-  return /^\{[\w$,\s]*\}$/.test(node.getText()) ? (node.getText().match(/[\w$]+/g) ?? []) : undefined;
+  if (!/^\{[\w$,\s]*\}$/.test(node.getText())) return undefined;
+  return node.getText().match(/[\w$]+/g) ?? [];
 }
 
 /** The message must mean the same at the end of the callback as behind the transaction. */

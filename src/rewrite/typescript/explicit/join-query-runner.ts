@@ -85,7 +85,10 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 function findPlainReturn({ list }: RunnerStatement): ts.ReturnStatement | null {
   const last = list.statements.at(-1);
   const isPlain = last !== undefined && ts.isReturnStatement(last);
-  return isPlain && last.expression !== undefined && !hasEffect(last.expression) ? last : null;
+  if (!isPlain) return null;
+  if (last.expression === undefined) return null;
+  if (hasEffect(last.expression)) return null;
+  return last;
 }
 
 /** Keeps the value of a `return` in a variable that is declared before the `try`. Returns the statement that returns it. */

@@ -146,7 +146,8 @@ export function rollbackNotes(nodes: readonly ts.Node[], queries: readonly Query
   const start = queries[0] === undefined ? 0 : (levelsOf(queries[0]).at(-1)?.node.end ?? 0);
   const isLaterCall = (node: ts.Node): boolean => ts.isCallExpression(node) && node.pos >= start && !isLogging(node);
   const mayFail = queries.length > 1 || nodes.some((node) => findIn(node, isLaterCall) !== undefined);
-  return mayFail ? ['An error between the first write and the commit now rolls all of these writes back.'] : [];
+  if (!mayFail) return [];
+  return ['An error between the first write and the commit now rolls all of these writes back.'];
 }
 
 /** The transaction is open from its first statement, has no savepoints, and reaches a query only through plain calls. */

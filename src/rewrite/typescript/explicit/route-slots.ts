@@ -23,7 +23,8 @@ export function withRouteSlots(text: string, findings: readonly Finding[]): stri
   });
   const slots = [...byEvent].flatMap(([key, group]) => {
     const handlers = [...new Set(group.map(({ handler }) => handler.name))].sort().join(', ');
-    return isPlain(handlers) ? `// ${key.startsWith('From ') ? key : `${key}, from ${handlers}`}` : [];
+    if (!isPlain(handlers)) return [];
+    return `// ${key.startsWith('From ') ? key : `${key}, from ${handlers}`}`;
   });
   if (slots.length < 2) return text;
   const eol = text.includes('\r\n') ? '\r\n' : '\n';
@@ -46,5 +47,6 @@ export function findRouteSlot(
   const slot =
     slots.find(([, event]) => event === type) ??
     slots.find(([, , handlers = '']) => handlers.split(', ').includes(handler));
-  return slot === undefined ? null : slot.index + slot[0].trimEnd().length;
+  if (slot === undefined) return null;
+  return slot.index + slot[0].trimEnd().length;
 }

@@ -87,7 +87,9 @@ function guardSame(file: string, type: string, existing: ts.ObjectLiteralElement
   );
   const text = (key: string): string | null => {
     const node = read.get(key);
-    return node !== undefined && ts.isStringLiteralLike(node) ? node.text : null;
+    if (node === undefined) return null;
+    if (!ts.isStringLiteralLike(node)) return null;
+    return node.text;
   };
   if (text('transport') === 'unresolved') return;
   const wished: RouteFields = fields.some(([key]) => key === 'body') ? fields : [...fields, ['body', '']];
@@ -101,12 +103,11 @@ function guardSame(file: string, type: string, existing: ts.ObjectLiteralElement
 }
 
 function render(style: TextStyle, fields: RouteFields): string {
-  const parts = fields.map(([key, value]) =>
-    typeof value === 'string'
-      ? `${key}: ${quoted(style, value)}`
-      : `${key}: { ${Object.entries(value)
-          .map(([name, text]) => `${name}: ${text}`)
-          .join(', ')} }`,
-  );
+  const parts = fields.map(([key, value]) => {
+    if (typeof value === 'string') return `${key}: ${quoted(style, value)}`;
+    return `${key}: { ${Object.entries(value)
+      .map(([name, text]) => `${name}: ${text}`)
+      .join(', ')} }`;
+  });
   return `{ ${parts.join(', ')} }`;
 }

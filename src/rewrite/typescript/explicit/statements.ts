@@ -25,10 +25,10 @@ export function isLogStatement(statement: ts.Statement | undefined): boolean {
 
 /** Whether a statement only logs, or gives names to values that it reads. */
 export function isInert(statement: ts.Statement): boolean {
-  const isEffect = (node: ts.Node): boolean =>
-    ts.isCallExpression(node)
-      ? !isLogging(node) && node.expression.getText() !== 'JSON.stringify'
-      : isAssignment(node) || ts.isAwaitExpression(node) || ts.isNewExpression(node);
+  const isEffect = (node: ts.Node): boolean => {
+    if (ts.isCallExpression(node)) return !isLogging(node) && node.expression.getText() !== 'JSON.stringify';
+    return isAssignment(node) || ts.isAwaitExpression(node) || ts.isNewExpression(node);
+  };
   return (ts.isVariableStatement(statement) || isLogStatement(statement)) && findIn(statement, isEffect) === undefined;
 }
 

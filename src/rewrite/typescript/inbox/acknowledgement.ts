@@ -63,5 +63,6 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     );
   if (subscriber.bus === 'nest-clientproxy')
     for (const note of noAckNote(state.host, code.context)) verdict.notes.add(note);
-  return first === undefined ? null : first.node.getText();
+  if (first === undefined) return null;
+  return first.node.getText();
 }

@@ -64,7 +64,8 @@ function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseS
     ...queries.flatMap((step) => throughFields(state, step) ?? []),
     ...roots.flatMap((root) => ofPrivateConstant(state, root) ?? []),
   ];
-  return found === null ? null : (findInjected(state.host, found, orm) ?? found);
+  if (found === null) return null;
+  return findInjected(state.host, found, orm) ?? found;
 }
 
 /** Adds what the expression needs to the subscriber's file, and returns its text there. */
@@ -142,20 +143,19 @@ function throughFields(state: ScopeState, step: QueryStep): ClientSource | null 
     const isMethodCall =
       callee !== null && ts.isPropertyAccessExpression(callee) && callee.name.text === frame.fn.name?.getText();
     // A command bus has a method of the handler's name, too.
-    if (
-      path === undefined ||
-      frame.parent === null ||
-      !isMethodCall ||
-      state.code.resolved(frame.site ?? callee)?.callee.kind !== 'project'
-    )
-      return null;
+    if (path === undefined) return null;
+    if (frame.parent === null) return null;
+    if (!isMethodCall) return null;
+    if (state.code.resolved(frame.site ?? callee)?.callee.kind !== 'project') return null;
     fields.unshift(...path.split('.').slice(1));
     object = callee.expression;
   }
   const { style } = state.edits.set.open(fileOf(state.host));
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(state.host));
-  const read = (text: string, name: string, at: number): string =>
-    isTyped ? `Reflect.get(${text}${at === 0 ? '' : ' as object'}, ${quoted(style, name)})` : `${text}.${name}`;
+  const read = (text: string, name: string, at: number): string => {
+    if (isTyped) return `Reflect.get(${text}${at === 0 ? '' : ' as object'}, ${quoted(style, name)})`;
+    return `${text}.${name}`;
+  };
   return { text: fields.reduce(read, object.getText()) + (isTyped ? ' as unknown' : ''), imports: [] };
 }
 
@@ -168,9 +168,11 @@ function ofPrivateConstant(state: ScopeState, root: ts.Expression): DatabaseSour
   const isObject = !/^module\.exports\s*=\s*[^\s{]/m.test(statement.parent.text);
   const source = { text: root.getText(), imports: [{ name: root.getText(), file }], unexported: statement };
   const isPlain = declarations.length === 1 && (flags & ts.NodeFlags.Const) !== 0 && statement.modifiers === undefined;
-  return isPlain && isObject && isInFolder(file, state.code.context.service.root) && fits(state, source)
-    ? source
-    : null;
+  if (!isPlain) return null;
+  if (!isObject) return null;
+  if (!isInFolder(file, state.code.context.service.root)) return null;
+  if (!fits(state, source)) return null;
+  return source;
 }
 
 /** A second pool would not be the one that the queries use. */
@@ -201,12 +203,14 @@ function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly Clien
       if (whole !== null && connection?.test(whole.value.getText()) === true)
         return [importedWhole(code, host.getSourceFile(), file, whole.exported)];
       const [only] = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
-      if (source === null || only === undefined || connection?.test(only.initializer?.getText() ?? '') !== true)
-        return [];
+      if (source === null) return [];
+      if (only === undefined) return [];
+      if (connection?.test(only.initializer?.getText() ?? '') !== true) return [];
       const name = only.name.getText();
       const isAtHand = file === fileOf(host) && ts.isIdentifier(only.name) && findVariable(host, name) === only;
       const found = isAtHand ? { name, file } : importOf(code, source, name);
-      return found === null ? [] : [{ text: found.name, imports: [found] }];
+      if (found === null) return [];
+      return [{ text: found.name, imports: [found] }];
     });
   });
   const global =
@@ -248,10 +252,10 @@ function fits({ code, host }: ScopeState, { text, imports }: ClientSource): bool
     owner !== undefined &&
     (fn === undefined || fn.parent === owner) &&
     decoratorNames(owner).some((name) => NEST_CLASSES.test(name));
-  const isSame = (one: RouteImport, other: RouteImport | null): boolean =>
-    'file' in one
-      ? one.file === source.fileName || (other !== null && 'file' in other)
-      : other !== null && 'package' in other && other.package === one.package;
+  const isSame = (one: RouteImport, other: RouteImport | null): boolean => {
+    if ('file' in one) return one.file === source.fileName || (other !== null && 'file' in other);
+    return other !== null && 'package' in other && other.package === one.package;
+  };
   const isFree = (each: RouteImport): boolean =>
     ts.findAncestor(findVariable(host, each.name) ?? undefined, isFunctionNode) === undefined &&
     (!moduleNames(source).has(each.name) || isSame(each, importOf(code, source, each.name)));

@@ -44,7 +44,8 @@ export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.
       work.every((step) => standsIn(step, tryBlock))
     );
   });
-  return canCommitSoFar({ code, kind: 'subscriber' }) ? found : undefined;
+  if (!canCommitSoFar({ code, kind: 'subscriber' })) return undefined;
+  return found;
 }
 
 /** Returns whether the scope has to keep its work for a `catch` around it. */

@@ -16,9 +16,11 @@ export function findForwardedTo(code: Code, { span, forwardsTo }: Subscriber): F
   const isPlain = isAsync(target) && target.asteriskToken === undefined && decoratorsOf(target).length === 0;
   // A closure may depend on variables that differ between subscriptions.
   const isClosure = ts.findAncestor(target.parent, ts.isFunctionLike) !== undefined;
-  return isPlain && !isClosure && passesArguments(arrow, call, target) && isOnlyUse(code, call, target, name)
-    ? target
-    : null;
+  if (!isPlain) return null;
+  if (isClosure) return null;
+  if (!passesArguments(arrow, call, target)) return null;
+  if (!isOnlyUse(code, call, target, name)) return null;
+  return target;
 }
 
 function awaitedCallOf({ body }: ts.ArrowFunction): ts.CallExpression | null {
@@ -27,7 +29,8 @@ function awaitedCallOf({ body }: ts.ArrowFunction): ts.CallExpression | null {
   const isAwaited = ts.isExpressionStatement(only) && ts.isAwaitExpression(only.expression);
   const value = isAwaited || ts.isReturnStatement(only) ? only.expression : only;
   const call = value !== undefined && ts.isAwaitExpression(value) ? value.expression : value;
-  return call !== undefined && ts.isCallExpression(call) ? call : null;
+  if (call === undefined || !ts.isCallExpression(call)) return null;
+  return call;
 }
 
 /** Among several parameters, names tell the message from a channel or a callback, so the two functions have to agree on them. */

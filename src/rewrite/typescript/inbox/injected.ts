@@ -13,7 +13,8 @@ export function fieldsOf(owner: ts.ClassDeclaration): readonly Field[] {
   return owner.members.flatMap((each): readonly Field[] => {
     if (ts.isConstructorDeclaration(each))
       return each.parameters.filter((one) => ts.isParameterPropertyDeclaration(one, each));
-    return ts.isPropertyDeclaration(each) ? [each] : [];
+    if (!ts.isPropertyDeclaration(each)) return [];
+    return [each];
   });
 }
 
@@ -31,7 +32,8 @@ export function findInjected(
     tokenOf(field)?.getText() === token && (path === '' || field.type?.getText() === token);
   const wantsDefault = path === '' && DEFAULT_CONNECTION.test(token);
   const field = fields.find(isSame) ?? fields.find((each) => wantsDefault && isOnDefaultConnection(each, orm));
-  return field === undefined ? null : { text: `this.${field.name.getText()}${path}`, imports: [] };
+  if (field === undefined) return null;
+  return { text: `this.${field.name.getText()}${path}`, imports: [] };
 }
 
 /** A repository or model leads to its connection, too. */

@@ -52,7 +52,8 @@ export function findDelivery(
       : decorator !== undefined
         ? fromNest(tools, fn, decorator)
         : nameOf(tools, fn, indexOfMessage(subscriber, fn), true);
-  return message === null ? null : { body: fn.body, message };
+  if (message === null) return null;
+  return { body: fn.body, message };
 }
 
 /** Like `findDelivery`, in the function to which a subscriber passes its arguments. */
@@ -64,7 +65,8 @@ export function forwardDelivery(
 ): Delivery | null {
   const index = from.parameters.findIndex(({ name }) => name.getText() === message);
   const name = index < 0 ? null : nameOf(tools, to, index, false);
-  return name === null || to.body === undefined ? null : { body: to.body, message: name };
+  if (name === null || to.body === undefined) return null;
+  return { body: to.body, message: name };
 }
 
 function takesBatch(fn: FunctionNode): boolean {

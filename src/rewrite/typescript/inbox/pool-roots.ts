@@ -33,11 +33,14 @@ function followName(name: ts.Identifier, step: QueryStep): readonly QueryStep[] 
     const argument = frame.site.arguments[frame.fn.parameters.indexOf(declaration)];
     if (argument !== undefined) return [{ ...step, root: argument, frame: frame.parent }];
   }
-  return declaration.initializer === undefined ? [] : [{ ...step, root: declaration.initializer }];
+  if (declaration.initializer === undefined) return [];
+  return [{ ...step, root: declaration.initializer }];
 }
 
 function alternativesOf(code: Code, node: ts.Expression): readonly ts.Expression[] {
   if (ts.isConditionalExpression(node)) return [node.whenFalse, node.whenTrue];
   if (ts.isBinaryExpression(node)) return /^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? [node.right] : [];
-  return ts.isCallExpression(node) && code.resolved(node)?.callee.kind === 'project' ? node.arguments : [];
+  if (!ts.isCallExpression(node)) return [];
+  if (code.resolved(node)?.callee.kind !== 'project') return [];
+  return node.arguments;
 }

@@ -52,8 +52,10 @@ function isSavedInLoop({ code, steps }: ScopeState, { step, table, criteria }: R
 
 /** Whether an update says that the work is running, before a loop or a pause. */
 function marksStart({ code, steps }: ScopeState, { step }: RowChange): boolean {
-  const isLong = (later: TraceStep): boolean =>
-    later.kind === 'external' ? later.role === 'timer' : isQuery(later) && sharesLoop(later, later);
+  const isLong = (later: TraceStep): boolean => {
+    if (later.kind === 'external') return later.role === 'timer';
+    return isQuery(later) && sharesLoop(later, later);
+  };
   return RUNNING.test(textOf(code, step.node)) && steps.slice(steps.indexOf(step) + 1).some(isLong);
 }
 

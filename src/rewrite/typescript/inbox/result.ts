@@ -16,8 +16,8 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
   const { code, span, verdict } = state;
   const returnsValue = (node: ts.Node): boolean =>
     ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === span.fn;
-  if (!span.isReturned || !span.statements.some((each) => !ts.isStatement(each) || findIn(each, returnsValue)))
-    return null;
+  if (!span.isReturned) return null;
+  if (!span.statements.some((each) => !ts.isStatement(each) || findIn(each, returnsValue))) return null;
   const call = via === undefined ? null : code.callAt(via);
   const wrapper = call !== null && isRead(call) ? call : null;
   const declared = span.fn.type?.getText() ?? 'Promise<unknown>';
@@ -45,7 +45,8 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
           ? null
           : `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
   if (reader !== null) verdict.decide({ id: handlerQuestionId(state, 'result'), ...resultQuestion(reader, name) });
-  return allowsNone ? null : promised;
+  if (allowsNone) return null;
+  return promised;
 }
 
 function isRead(call: ts.CallExpression): boolean {

@@ -24,12 +24,9 @@ export function findUnreadUse(code: Code, subscriber: FunctionNode): ts.Node | u
     ts.isCallExpression(each.parent) &&
     each.parent.expression === each &&
     findVariable(each, each.text)?.parent === factory;
-  if (
-    name === undefined ||
-    ts.isCallOrNewExpression(subscriber.parent) ||
-    !identifiersIn(subscriber).some(isGivenCallee)
-  )
-    return undefined;
+  if (name === undefined) return undefined;
+  if (ts.isCallOrNewExpression(subscriber.parent)) return undefined;
+  if (!identifiersIn(subscriber).some(isGivenCallee)) return undefined;
   const isUnread = (node: ts.Node): boolean =>
     ts.isCallExpression(node) && methodOf(node) === name && code.resolved(node) === undefined;
   return sourcesOf(code)

@@ -67,5 +67,7 @@ function returnsFilled(name: ts.Identifier, { statements }: StatementSpan): bool
 /** Returns the node of the subscriber's own code that leads to a step, not looking into its callbacks. */
 function outermostNode(step: TraceStep, fn: FunctionNode): readonly ts.Node[] {
   const node = levelsOf(step).at(-1)?.node;
-  return node !== undefined && enclosingFunction(node) === fn ? [node] : [];
+  if (node === undefined) return [];
+  if (enclosingFunction(node) !== fn) return [];
+  return [node];
 }

@@ -22,15 +22,20 @@ export function isRepeatedFor(call: ts.CallExpression, message: ts.Expression): 
 /** If an argument is the whole message, parsed or not, returns the parameter of the wrapper that it comes from. */
 export function findSource(given: ts.Expression, call: ts.CallExpression, depth = 0): ts.Node | null {
   const node = unwrap(ts.isAwaitExpression(given) ? given.expression : given);
-  const sourceOf = (each?: ts.Expression): ts.Node | null =>
-    each === undefined || depth >= 8 ? null : findSource(each, call, depth + 1);
-  const rawSourceOf = (each?: ts.Expression): ts.Node | null =>
-    each === undefined || isParsed(each) ? null : sourceOf(each);
+  const sourceOf = (each?: ts.Expression): ts.Node | null => {
+    if (each === undefined || depth >= 8) return null;
+    return findSource(each, call, depth + 1);
+  };
+  const rawSourceOf = (each?: ts.Expression): ts.Node | null => {
+    if (each === undefined || isParsed(each)) return null;
+    return sourceOf(each);
+  };
   if (ts.isConditionalExpression(node)) return sourceOf(node.whenTrue) ?? sourceOf(node.whenFalse);
   if (ts.isBinaryExpression(node)) return sourceOf(node.left);
   if (ts.isPropertyAccessExpression(node)) return CARRIER.test(node.name.text) ? rawSourceOf(node.expression) : null;
   if (ts.isCallExpression(node)) return sourceOf(decodedBy(node));
-  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (!ts.isIdentifier(node)) return null;
+  const declaration = findVariable(node, node.text);
   if (declaration === null || enclosingFunction(declaration) !== enclosingFunction(call)) return null;
   if (ts.isParameter(declaration)) return NOT_MESSAGE.test(declaration.name.getText()) ? null : declaration;
   if (!ts.isBindingElement(declaration))
@@ -44,7 +49,8 @@ export function findSource(given: ts.Expression, call: ts.CallExpression, depth 
 export function nameOfSource(source: ts.Node): string | null {
   if (!ts.isParameter(source) && !ts.isBindingElement(source)) return null;
   const isWhole = ts.isParameter(source) || (source.propertyName ?? source.name).getText() === 'message';
-  return isWhole && ts.isIdentifier(source.name) ? source.name.text : null;
+  if (!isWhole || !ts.isIdentifier(source.name)) return null;
+  return source.name.text;
 }
 
 function decodedBy(call: ts.CallExpression): ts.Expression | undefined {
@@ -52,7 +58,8 @@ function decodedBy(call: ts.CallExpression): ts.Expression | undefined {
   if (/^(?:toString|string|json)$/.test(methodOf(call)) && ts.isPropertyAccessExpression(callee))
     return callee.expression;
   if (/parse|decode|deserialize|^String$/i.test(methodOf(call))) return call.arguments[0];
-  return isFromMessage(call) ? call.arguments[1] : undefined;
+  if (!isFromMessage(call)) return undefined;
+  return call.arguments[1];
 }
 
 function valuesOf({ initializer, name, parent }: ts.VariableDeclaration): readonly ts.Expression[] {

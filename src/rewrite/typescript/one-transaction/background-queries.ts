@@ -44,7 +44,11 @@ export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
     if (verdict.answerTo(id) !== undefined || !ts.isCallExpression(node)) continue;
     const work = { kind: 'external', role: 'background', frame: start.frame, node } as const;
     if (!canFollowCommit({ ...state, steps }, work)) continue;
-    const moved = steps.flatMap((step): TraceStep[] => (step === query ? [work] : isUnder(step, work) ? [] : [step]));
+    const moved = steps.flatMap((step): TraceStep[] => {
+      if (step === query) return [work];
+      if (isUnder(step, work)) return [];
+      return [step];
+    });
     if (findUndeferrable({ ...state, steps: moved }).includes(node)) continue;
     verdict.notes.add(`To commit ${describe(node)} with the event instead: --answer ${id}=wait`);
     steps = moved;

@@ -127,9 +127,8 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
     isTogether ? TOGETHER : ALL_OR_NOTHING,
     isSplit ? 'last-write' : 'all-writes',
   );
-  return result.kind === 'edits'
-    ? { ...result, followUps: [...result.followUps, ...bodyIdNotes(code, findings)] }
-    : result;
+  if (result.kind !== 'edits') return result;
+  return { ...result, followUps: [...result.followUps, ...bodyIdNotes(code, findings)] };
 }
 
 interface PlannedScope extends Omit<FinishedScope, 'state' | 'span'> {

@@ -23,7 +23,8 @@ export function catchesAt(level: Level): readonly Catch[] {
     const body = ts.isTryStatement(node)
       ? isInside(level.node, node.tryBlock) && node.catchClause?.block
       : ts.isCallExpression(node) && isInside(level.node, node.expression) && rejectionCallbackOf(node);
-    return body === false || body === undefined ? [] : { frame: level.frame, node, body };
+    if (body === false || body === undefined) return [];
+    return { frame: level.frame, node, body };
   });
 }
 
@@ -31,7 +32,8 @@ function rejectionCallbackOf(call: ts.CallExpression): ts.Node | undefined {
   const given = { catch: call.arguments.at(-1), tapCatch: call.arguments.at(-1), then: call.arguments[1] }[
     methodOf(call)
   ];
-  return given === undefined ? undefined : unwrap(given);
+  if (given === undefined) return undefined;
+  return unwrap(given);
 }
 
 function statementsOf({ body }: Catch): readonly ts.Node[] {

@@ -143,14 +143,17 @@ function hidesUnseenWrite({ code }: PlanState, step: TraceStep): boolean {
 function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): TraceStep | undefined {
   const { steps } = state;
   const earlier = indexOf(steps).writes.before(write).at(-1);
-  const isPending = ({ step }: Send): boolean =>
-    precedes(steps, step, write)
-      ? earlier === undefined || precedes(steps, earlier, step)
-      : leadsTo(steps, step, write) && (earlier === undefined || !sharesLoop(earlier, write));
+  const isPending = ({ step }: Send): boolean => {
+    if (precedes(steps, step, write)) return earlier === undefined || precedes(steps, earlier, step);
+    return leadsTo(steps, step, write) && (earlier === undefined || !sharesLoop(earlier, write));
+  };
   const last = sends.findLast(
     (send) => send.mode === 'awaited' && !send.isInTransaction && send.flushAfter === null && isPending(send),
   );
-  return last === undefined || isAwaitedBy(last, write) || isUndoneWith(state, write, write) ? undefined : last.step;
+  if (last === undefined) return undefined;
+  if (isAwaitedBy(last, write)) return undefined;
+  if (isUndoneWith(state, write, write)) return undefined;
+  return last.step;
 }
 
 /** A write that follows the last message has nothing to commit with. */

@@ -72,7 +72,8 @@ function search(code: Code, levels: readonly Level[], writesLater: boolean, star
       if (mayThrow(each)) continue;
       // The code goes on. It may look at a flag or a result, and take the write back or do the work itself then.
       const mayAct = writesLater || actsAfter(code, each) || isResultRead(frame);
-      return tellsOutcome(each) && mayAct ? each.body : null;
+      if (!tellsOutcome(each) || !mayAct) return null;
+      return each.body;
     }
     const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
     if (cleanUp !== undefined) return cleanUp;

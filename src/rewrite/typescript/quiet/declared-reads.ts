@@ -15,16 +15,14 @@ import type { ExternalStep, TraceStep } from '../shared/trace/trace.js';
 export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCall | null {
   const library = findPackage(code, call);
   if (library === undefined || library === 'database' || findOrmRewriter(library) !== undefined) return null;
-  if (
-    isOutsideClient(library) ||
-    effectOfCall(code, call) !== 'unknown' ||
-    code.resolved(call)?.effects.publish === true
-  )
-    return null;
+  if (isOutsideClient(library)) return null;
+  if (effectOfCall(code, call) !== 'unknown') return null;
+  if (code.resolved(call)?.effects.publish === true) return null;
   // The declaration is about the library, and not about a callback that it runs.
   if (findIn(call, isFunctionNode) !== undefined || isHandedQuery(code, call)) return null;
   const name = packageExportOf(code, call.expression)?.name ?? methodOf(call);
-  return name === '' ? null : { library, name };
+  if (name === '') return null;
+  return { library, name };
 }
 
 /** Returns the ids of the declarations that apply to some steps. */
@@ -43,10 +41,12 @@ function isOtherCall(step: TraceStep): step is ExternalStep {
 }
 
 function findDeclaration(code: Code, node: ts.Node): string | null {
-  const call = ts.isCallExpression(node) ? findLibraryCall(code, node) : null;
+  if (!ts.isCallExpression(node)) return null;
+  const call = findLibraryCall(code, node);
   if (call === null) return null;
   const id = libraryReadId(call);
-  return code.context.answers[id] === ONLY_READS ? id : null;
+  if (code.context.answers[id] !== ONLY_READS) return null;
+  return id;
 }
 
 export function withoutDeclaredReads(code: Code, steps: readonly TraceStep[]): readonly TraceStep[] {
@@ -56,6 +56,7 @@ export function withoutDeclaredReads(code: Code, steps: readonly TraceStep[]): r
     const all = step.parts ?? [step.node];
     const parts = all.filter((part) => findDeclaration(code, part) === null);
     if (parts.length === all.length) return [step];
-    return parts.length === 0 ? [] : [{ ...step, parts }];
+    if (parts.length === 0) return [];
+    return [{ ...step, parts }];
   });
 }

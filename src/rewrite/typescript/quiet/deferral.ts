@@ -29,8 +29,10 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
     indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction, keepsPhantoms));
   const cured = read(false);
   const sends = cured.some((send) => send.isInTransaction && needsAnswer(state, send)) ? read(true) : cured;
-  const inPlace = (send: Send, deferred: readonly Send[]): Send =>
-    send.isSynchronous && !send.isInTransaction ? { ...send, ...routeError(state, sends, send, deferred) } : send;
+  const inPlace = (send: Send, deferred: readonly Send[]): Send => {
+    if (!send.isSynchronous || send.isInTransaction) return send;
+    return { ...send, ...routeError(state, sends, send, deferred) };
+  };
   const wanted = sends.filter((send) => {
     const undeferred = inPlace(send, []);
     return mayDefer && sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
@@ -80,17 +82,19 @@ export function findCommitBetween(
   const isSameRound = precedes(steps, first, second);
   const loop = loopsAround(second).find((each) => isInLoop(first, each));
   if (!isSameRound && loop !== undefined && leavesLoop(first, loop)) return null;
-  const isBetween = (step: TraceStep): boolean =>
-    isSameRound
-      ? precedes(steps, first, step) && precedes(steps, step, second)
-      : loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
+  const isBetween = (step: TraceStep): boolean => {
+    if (isSameRound) return precedes(steps, first, step) && precedes(steps, step, second);
+    return loop !== undefined && isInLoop(step, loop) && precedes(steps, step, second);
+  };
   // This settles most pairs of a long handler without a look at all of its writes.
   const ownWrite = findOwnWrite(steps, second);
   if (ownWrite !== null && isBetween(ownWrite)) return null;
   const between = indexOf(steps).writes.all.filter(isBetween);
   if (between.some((write) => runsWith(write, second, between))) return null;
-  const isFlushedLater = (flush: Level): boolean =>
-    isSameRound ? flush.node === later.flushAfter?.node : loop !== undefined && isUnder(loop, flush);
+  const isFlushedLater = (flush: Level): boolean => {
+    if (isSameRound) return flush.node === later.flushAfter?.node;
+    return loop !== undefined && isUnder(loop, flush);
+  };
   if (flushAfter !== null && !isFlushedLater(flushAfter)) return first;
   if (earlier.isDeferred) return null;
   // In callback style, no `await` shows that a publish waits for an earlier one.
@@ -112,7 +116,8 @@ export function findCommitBetween(
 /** Returns the last write before a publish, if that runs whenever the publish does. */
 const findOwnWrite = oncePerPair((steps: readonly TraceStep[], publish: TraceStep): TraceStep | null => {
   const write = indexOf(steps).writes.before(publish).at(-1);
-  return write !== undefined && runsWith(write, publish) ? write : null;
+  if (write === undefined || !runsWith(write, publish)) return null;
+  return write;
 });
 
 /** The `await`s of the functions that are running at a step. */

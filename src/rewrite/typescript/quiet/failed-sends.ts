@@ -184,11 +184,14 @@ function findWholeCall({ node }: Level, callee: Level | null): ts.Node | null {
   if (use.kind === 'value' || (use.isStarted && !ts.isArrayLiteralExpression(node.parent))) {
     const statement = statementOf(node)?.statement;
     const awaited = statement !== undefined && ts.isExpressionStatement(statement) ? statement.expression : undefined;
-    return awaited !== undefined && ts.isAwaitExpression(awaited) ? awaited.expression : null;
+    if (awaited === undefined) return null;
+    if (!ts.isAwaitExpression(awaited)) return null;
+    return awaited.expression;
   }
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const isUnused = kind === 'discarded' || (kind === 'returned' && callee !== null && !returnsValue(callee));
-  return isUnused && !use.isRead ? node : null;
+  if (!isUnused || use.isRead) return null;
+  return node;
 }
 
 function returnsValue({ frame: { fn } }: Level): boolean {

@@ -32,7 +32,8 @@ function libraryCallsOf({ state: { code, steps } }: Draft, gap: Level): readonly
   const calls = (step.parts ?? [step.node]).map((part) =>
     ts.isCallExpression(part) ? findLibraryCall(code, part) : null,
   );
-  return calls.every((call) => call !== null) ? calls : [];
+  if (!calls.every((call) => call !== null)) return [];
+  return calls;
 }
 
 function causeOf({ sends, state: { code, steps } }: Draft, gap: Level): string | null {

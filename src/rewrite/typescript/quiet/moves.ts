@@ -22,12 +22,9 @@ export function findMovableNotice(
   const call = steps.find((step) => step === gaps[0]);
   if (gaps.length !== 1 || call?.kind !== 'external' || call.frame.parent !== null) return null;
   const { node } = call;
-  if (
-    !ts.isCallExpression(node) ||
-    code.resolved(node)?.callee.kind === 'project' ||
-    mainEffectOf(code, call) !== 'notice'
-  )
-    return null;
+  if (!ts.isCallExpression(node)) return null;
+  if (code.resolved(node)?.callee.kind === 'project') return null;
+  if (mainEffectOf(code, call) !== 'notice') return null;
   const isPlain = isDeferrable(call) && useOf(node).node === node.parent && loopsAround(call).length === 0;
   // Its error is thrown by the publish that follows.
   const passesError = (step: Level): boolean =>
@@ -41,9 +38,12 @@ export function findMovableNotice(
     );
   const isUnshared = node.arguments.every(isPlainData) && !readsChangingVariable(call) && !seesOtherValues(state, call);
   // A relay could send the stored message before a failed notice has withdrawn it.
-  return isPlain && passesError(call) && isFollowedBySends && isUnshared && findCompensation(state, sends) === null
-    ? call
-    : null;
+  if (!isPlain) return null;
+  if (!passesError(call)) return null;
+  if (!isFollowedBySends) return null;
+  if (!isUnshared) return null;
+  if (findCompensation(state, sends) !== null) return null;
+  return call;
 }
 
 /** True for a literal that is built from variables alone, and so has the same value after the commit. */

@@ -40,9 +40,8 @@ export function findObstacle(
   const [hook] = findEffectsOfHooks(withPoolLibrary(state), writes);
   if (hook !== undefined) return `The write may run a hook, and others can observe ${describe(hook)}.`;
   const [barrier] = stuck;
-  return barrier === undefined
-    ? null
-    : `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
+  if (barrier === undefined) return null;
+  return `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
 }
 
 /** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */

@@ -128,7 +128,8 @@ export function leavesLoop(step: Level, loop: Level): boolean {
   const level = levelsOf(step).find(({ frame }) => frame === loop.frame);
   const isBreakable = (node: ts.Node): boolean => ts.isIterationStatement(node, false) || ts.isSwitchStatement(node);
   const leaves = (block: ts.Node): boolean => {
-    const last = ts.isBlock(block) ? block.statements.at(-1) : undefined;
+    if (!ts.isBlock(block)) return false;
+    const last = block.statements.at(-1);
     if (last === undefined || findIn(block, ts.isContinueStatement) !== undefined) return false;
     return (
       ts.isReturnStatement(last) || (ts.isBreakStatement(last) && ts.findAncestor(last, isBreakable) === loop.node)

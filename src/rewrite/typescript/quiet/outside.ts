@@ -53,13 +53,12 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     const mustFollowCommit = mayTimeOut(code, step) || runsOutsideHook(code, step);
     return isForeign || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
-  const all = steps.map((step): TraceStep =>
-    needsCommit(step)
-      ? toOutsideCall(step)
-      : step.kind === 'external' && (getsClient(steps, step) || makesClientOnce(code, steps, step))
-        ? { ...step, role: 'broker' }
-        : step,
-  );
+  const all = steps.map((step): TraceStep => {
+    if (needsCommit(step)) return toOutsideCall(step);
+    if (step.kind === 'external' && (getsClient(steps, step) || makesClientOnce(code, steps, step)))
+      return { ...step, role: 'broker' };
+    return step;
+  });
   for (const level of levels) {
     const isScope = level.node === level.frame.fn.body;
     const at = isScope

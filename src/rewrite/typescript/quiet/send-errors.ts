@@ -80,7 +80,8 @@ function catchesOf(state: ScopeState, step: TraceStep): readonly Catch[] {
 
 /** A commit after a statement throws the errors of its sends inside the `try`. */
 function flushAfter(state: ScopeState, { frame, node: host }: Catch, node: ts.Node | undefined): Route | null {
-  return ts.isTryStatement(host) ? flushAt(state, frame, node) : null;
+  if (!ts.isTryStatement(host)) return null;
+  return flushAt(state, frame, node);
 }
 
 /** Nothing catches the error of this send, so it must be thrown before the code enters a `try`, or changes what outlasts the scope. */
@@ -108,7 +109,8 @@ function flushAt(state: ScopeState, frame: TraceFrame, node: ts.Node | undefined
   if (node === undefined || !canCommitAt(state, { frame, node })) return null;
   const leaves = (each: ts.Node): boolean =>
     enclosingFunction(each) === frame.fn && (ts.isReturnStatement(each) || ts.isThrowStatement(each));
-  return findIn(node, leaves) === undefined ? { mode: 'awaited', flushAfter: { frame, node } } : null;
+  if (findIn(node, leaves) !== undefined) return null;
+  return { mode: 'awaited', flushAfter: { frame, node } };
 }
 
 /** `await Promise.allSettled(sends);` and a listener whose error Nest logs. */
@@ -154,10 +156,10 @@ function failsAlike(
     const own = catchesOf(state, other);
     return own.length === catches.length && own.every((each, at) => isSameCatch(each, catches[at]));
   };
-  const flushes = (other: TraceStep): boolean =>
-    isPublish(other)
-      ? !deferred.some((each) => each.step === other)
-      : hasEffect(state, other) && !sends.some(({ parts }) => parts.has(other));
+  const flushes = (other: TraceStep): boolean => {
+    if (isPublish(other)) return !deferred.some((each) => each.step === other);
+    return hasEffect(state, other) && !sends.some(({ parts }) => parts.has(other));
+  };
   const isInCatch = (other: TraceStep): boolean =>
     catches.some(({ frame, body }) => isUnder(other, { frame, node: body }));
   const isUnawaited = (other: TraceStep): boolean => sends.some((each) => each.step === other && each.flow.isUnawaited);

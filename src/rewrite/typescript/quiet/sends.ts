@@ -128,7 +128,8 @@ function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: bool
   const needsError = catchesAround(step).some(
     (each) => each.frame.parent !== null && !isLogOnly(each) && !passesOn(each),
   );
-  return !step.bus.isAsync && needsError && !isInTransaction ? blockOfCall(step) : null;
+  if (step.bus.isAsync || !needsError || isInTransaction) return null;
+  return blockOfCall(step);
 }
 
 /** A function that is not async cannot wait for the commit, so a guard that throws has to stay in its place. */
@@ -153,7 +154,8 @@ function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, bl
   // A caller of a synchronous client may look at what it returns.
   const isUnread = !block.isReturned && ts.isExpressionStatement(block.statements[0]);
   const fits = isPlainGuard && isDirect && isUnread && edits.hasFeature('oneOutcome', [call]);
-  return fits ? { ...block, isGuarded: true } : null;
+  if (!fits) return null;
+  return { ...block, isGuarded: true };
 }
 
 function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: TraceStep): boolean {

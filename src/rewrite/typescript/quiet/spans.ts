@@ -48,7 +48,8 @@ export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obst
 }
 
 export function toList([first, ...rest]: readonly Finding[]): readonly HandlerFindings[] {
-  return first === undefined ? [] : [[first, ...rest]];
+  if (first === undefined) return [];
+  return [[first, ...rest]];
 }
 
 export function overlap({ draft: { span: one } }: Part, { draft: { span: other } }: Part): boolean {
@@ -59,7 +60,8 @@ export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings
   const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;
-  return isQuiet && isOnOneDatabase(draft) ? toPart(findings, draft, 'all', null) : null;
+  if (!isQuiet || !isOnOneDatabase(draft)) return null;
+  return toPart(findings, draft, 'all', null);
 }
 
 /** An earlier write on another pool is no matter for a scope that begins after it. */
@@ -86,7 +88,8 @@ export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: Hand
   const part = followsWrite(code, fn, findings)
     ? holdLastWrites(code, fn, findings).part
     : choosePart(code, fn, findings);
-  return part?.protection === 'gap' ? null : part;
+  if (part?.protection === 'gap') return null;
+  return part;
 }
 
 function followsWrite(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {

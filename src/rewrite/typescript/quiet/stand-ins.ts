@@ -15,7 +15,8 @@ export function checkStandIns(findings: HandlerFindings, context: CodemodContext
   const verdict = new Verdict(context.answers);
   const code = new Code(context, true);
   const isQuiet = findings.some(({ protection }) => protection !== undefined);
-  const state = isQuiet ? traceRewritten(findings, new ScopeEdits(code, verdict), code, verdict) : null;
+  if (!isQuiet) return verdict;
+  const state = traceRewritten(findings, new ScopeEdits(code, verdict), code, verdict);
   if (state === null) return verdict;
   for (const step of state.steps.filter(isPublish).filter(({ isCaptured }) => isCaptured)) {
     checkResult(state, step, flowOfSend(step, null), false);

@@ -68,7 +68,8 @@ function bodyOf(file: string, original: string): Body {
 }
 
 function routesIn(source: ts.SourceFile): ReturnType<typeof routeEntries> {
-  return /(?:^|\/)routes\.ts$/.test(source.fileName) ? routeEntries(source) : [];
+  if (!/(?:^|\/)routes\.ts$/.test(source.fileName)) return [];
+  return routeEntries(source);
 }
 
 /** Returns the hunks at their places in the present text; null for one whose lines were edited. */

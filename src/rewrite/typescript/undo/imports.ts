@@ -24,7 +24,8 @@ function importsOf(source: ts.SourceFile): readonly Import[] {
     const start = node.getStart();
     const rest = /^[ \t]*(?:\/\/.*)?\r?\n/.exec(source.text.slice(node.end))?.[0];
     const isAlone = rest !== undefined && (start === 0 || source.text[start - 1] === '\n');
-    return read === null || !isAlone ? [] : { ...read, node, start, end: node.end + rest.length };
+    if (read === null || !isAlone) return [];
+    return { ...read, node, start, end: node.end + rest.length };
   });
 }
 
@@ -103,7 +104,8 @@ export function undoImports(versions: Versions, text: string, loadsOutbox: boole
     )
       return [];
     const gone = keysOf(each).filter((key) => candidates.includes(key) && !used.has(key));
-    return gone.length === 0 ? [] : remove(each, gone, old).map((edit) => ({ ...edit, file }));
+    if (gone.length === 0) return [];
+    return remove(each, gone, old).map((edit) => ({ ...edit, file }));
   });
   return applyEdits(restored, edits);
 }
@@ -135,9 +137,8 @@ function remove(from: Import, gone: readonly string[], old: readonly Import[]): 
   const original = old.find((each) => each.module === module && each.names.join() === kept.join());
   if (original !== undefined) return [{ start, end: node.end, text: original.node.getText() }];
   const freed = elements.filter(({ name }) => gone.includes(name.getText()));
-  return freed.length === elements.length
-    ? []
-    : elementRanges(elements, freed).map((range) => ({ ...range, text: '' }));
+  if (freed.length === elements.length) return [];
+  return elementRanges(elements, freed).map((range) => ({ ...range, text: '' }));
 }
 
 function usedNames(source: ts.SourceFile): ReadonlySet<string> {

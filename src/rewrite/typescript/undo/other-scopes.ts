@@ -53,7 +53,8 @@ export function placesOfNotedSends(
     const isOther = stage === 'dual-publish' && (handler.file !== undone.file || handler.name !== undone.name);
     const source = isOther && publish.path.length > 0 ? project.source(publish.span.file) : null;
     const call = source === null ? null : findCall(source, publish.span);
-    return call?.expression.getText().startsWith('noteSend(') === true ? placeOf(call) : [];
+    if (call?.expression.getText().startsWith('noteSend(') !== true) return [];
+    return placeOf(call);
   });
 }
 

@@ -20,9 +20,8 @@ function nameOf(node: ts.Node): string | undefined {
     return parent.name.getText();
   // `router.post('/orders', …)`, outside of any function.
   const isTopLevel = ts.isCallExpression(parent) && ts.findAncestor(parent, isFunctionNode) === undefined;
-  return isTopLevel
-    ? `${parent.expression.getText()}(${parent.arguments.find(ts.isStringLiteralLike)?.text ?? ''})`
-    : undefined;
+  if (!isTopLevel) return undefined;
+  return `${parent.expression.getText()}(${parent.arguments.find(ts.isStringLiteralLike)?.text ?? ''})`;
 }
 
 /** Returns for each line the innermost named class or function that it belongs to. */

@@ -235,10 +235,10 @@ function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Out
       .filesMentioning(target.replace(/^.*\/|\.\w+$/g, ''))
       .filter((file) => importsFile(project.workspace, file, project.workspace.read(file) ?? '', target));
   // A folder's attributes go with its last script.
-  const usersOf = (file: string): readonly string[] =>
-    file.endsWith('/.gitattributes')
-      ? filesIn(project.workspace, joinPath(file, '..')).filter(isSource)
-      : importers(file);
+  const usersOf = (file: string): readonly string[] => {
+    if (file.endsWith('/.gitattributes')) return filesIn(project.workspace, joinPath(file, '..')).filter(isSource);
+    return importers(file);
+  };
   const isEdited = (file: string): boolean => !isAsLeft(workspace, files, file);
   const gone = new Set(made.map(({ file }) => file).filter((file) => stage !== keptStage || !isEdited(file)));
   for (let size = -1; size !== gone.size;) {
@@ -256,12 +256,12 @@ function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Out
 /** Takes back what is no longer needed of an earlier undo's remainder. If its lines were edited, it all stays. */
 function takeRemainder(workspace: Workspace, record: UndoRecord, inScopes: ReadonlySet<string>): Outcome {
   const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => inScopes.has(place)));
-  const choose: Choice = ({ place, hunk }, undo) =>
-    inScopes.has(place) ||
-    (keepsCapture && removes(hunk, OFFER)) ||
-    locate(undo, workspace.read(undo.file) ?? '', [hunk])[0] === null
-      ? null
-      : hunk;
+  const choose: Choice = ({ place, hunk }, undo) => {
+    if (inScopes.has(place)) return null;
+    if (keepsCapture && removes(hunk, OFFER)) return null;
+    if (locate(undo, workspace.read(undo.file) ?? '', [hunk])[0] === null) return null;
+    return hunk;
+  };
   try {
     return takeBack(workspace, record, choose, () => false);
   } catch (error) {

@@ -31,11 +31,12 @@ export function leftover(after: Workspace, changes: readonly Change[]): string |
 function lostName(file: string, now: ts.SourceFile, then: ts.SourceFile): string | null {
   const left = moduleNames(then);
   const lost = new Set([...moduleNames(now)].filter((name) => !left.has(name)));
-  return firstIn(then, (node) =>
-    ts.isIdentifier(node) && lost.has(node.text) && !isMemberName(node)
-      ? `'${node.text}' would no longer be imported in '${file}', and line ${lineOf(node)} uses it`
-      : null,
-  );
+  return firstIn(then, (node) => {
+    if (!ts.isIdentifier(node)) return null;
+    if (!lost.has(node.text)) return null;
+    if (isMemberName(node)) return null;
+    return `'${node.text}' would no longer be imported in '${file}', and line ${lineOf(node)} uses it`;
+  });
 }
 
 function isMemberName(node: ts.Identifier): boolean {
@@ -59,9 +60,8 @@ function lostProperty(file: string, now: ts.SourceFile, then: ts.SourceFile): st
   return firstIn(then, (node) => {
     if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return null;
     const key = `${enclosingClass(node)?.name?.text ?? ''}.${node.name.text}`;
-    return before.has(key) && !left.has(key)
-      ? `'${key}' would be gone from '${file}', and line ${lineOf(node)} uses it`
-      : null;
+    if (!before.has(key) || left.has(key)) return null;
+    return `'${key}' would be gone from '${file}', and line ${lineOf(node)} uses it`;
   });
 }
 
@@ -92,14 +92,16 @@ function lostParameter(after: Workspace, now: ts.SourceFile, then: ts.SourceFile
       const found =
         source === null
           ? null
-          : firstIn(source, (node) =>
-              ts.isCallExpression(node) &&
-              calledName(node) === name &&
-              node.arguments.length > most &&
-              givesTransaction(node)
-                ? `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`
-                : null,
-            );
+          : firstIn(source, (node) => {
+              if (
+                ts.isCallExpression(node) &&
+                calledName(node) === name &&
+                node.arguments.length > most &&
+                givesTransaction(node)
+              )
+                return `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`;
+              return null;
+            });
       if (found !== null) return found;
     }
   }
@@ -122,7 +124,8 @@ function parameterCounts(source: ts.SourceFile): ReadonlyMap<string, number> {
 function calledName({ expression }: ts.CallExpression): string | null {
   const callee = unwrap(expression);
   if (ts.isIdentifier(callee)) return callee.text;
-  return ts.isPropertyAccessExpression(callee) ? callee.name.text : null;
+  if (!ts.isPropertyAccessExpression(callee)) return null;
+  return callee.name.text;
 }
 
 /** A route that is gone while an event of its type is still stored. */
@@ -130,7 +133,8 @@ function lostRoute(after: Workspace, now: ts.SourceFile, then: ts.SourceFile): s
   const left = new Set(routeTypes(then));
   const lost = new Set(routeTypes(now).filter((type) => !left.has(type)));
   const found = lost.size === 0 ? null : findStore(after, lost);
-  return found === null ? null : `a route would be gone, and ${found}`;
+  if (found === null) return null;
+  return `a route would be gone, and ${found}`;
 }
 
 /** Says where an event of one of these types is stored; null if none is. */
@@ -143,7 +147,8 @@ export function findStore(workspace: Workspace, types: ReadonlySet<string>): str
         ? null
         : firstIn(source, (node) => {
             const type = storedType(node);
-            return type !== null && types.has(type) ? `${file}:${lineOf(node)} still stores '${type}'` : null;
+            if (type === null || !types.has(type)) return null;
+            return `${file}:${lineOf(node)} still stores '${type}'`;
           });
     if (found !== null) return found;
   }
@@ -156,9 +161,10 @@ function storedType(node: ts.Node): string | null {
   const entry = node.arguments[2];
   if (entry === undefined || !ts.isObjectLiteralExpression(entry)) return null;
   const type = entry.properties.find((property) => property.name?.getText() === 'type');
-  return type !== undefined && ts.isPropertyAssignment(type) && ts.isStringLiteralLike(type.initializer)
-    ? type.initializer.text
-    : null;
+  if (type === undefined) return null;
+  if (!ts.isPropertyAssignment(type)) return null;
+  if (!ts.isStringLiteralLike(type.initializer)) return null;
+  return type.initializer.text;
 }
 
 function firstIn(source: ts.SourceFile, find: (node: ts.Node) => string | null): string | null {

@@ -56,9 +56,8 @@ function toClientCall(plan: ScopePlan, call: Level, publish: TraceStep): ClientC
     findOwnerObstacle(plan, owner) ??
     findStateObstacle(call, { owner, property, isClient: call === publish }) ??
     (call === publish ? findArgumentObstacle(plan, call) : findWrapperObstacle(plan, call, publish));
-  return obstacle === null
-    ? { ...call, route: { owner: owner.name, property, method } }
-    : `${describe(call)} ${obstacle}`;
+  if (obstacle === null) return { ...call, route: { owner: owner.name, property, method } };
+  return `${describe(call)} ${obstacle}`;
 }
 
 /** The relay gets the class from the container by its name, and the client from its property. */
@@ -66,7 +65,8 @@ function findOwnerObstacle({ code }: ScopePlan, { name, node }: PhpClass): strin
   const ids = [...code.settings.services].filter(([, { className }]) => className === name).map(([id]) => id);
   const isOneService =
     node.type === 'class_declaration' && code.project.descendants(name).length === 0 && ids.every((id) => id === name);
-  return isOneService ? null : `is in '${shortName(name)}', which is not exactly one service under its class name`;
+  if (isOneService) return null;
+  return `is in '${shortName(name)}', which is not exactly one service under its class name`;
 }
 
 /** The call is made later, and in another process, so nothing but the constructor may prepare or close its client. */
@@ -89,7 +89,8 @@ function findStateObstacle(
     (node) =>
       node.type === 'member_access_expression' && ownPropertyName(file, node) === property && changesClient(node),
   );
-  return use === undefined ? null : `may depend on ${describe({ file, node: use.parent ?? use })}`;
+  if (use === undefined) return null;
+  return `may depend on ${describe({ file, node: use.parent ?? use })}`;
 }
 
 function findArgumentObstacle({ code }: ScopePlan, { file, node }: Level): string | null {
@@ -97,7 +98,8 @@ function findArgumentObstacle({ code }: ScopePlan, { file, node }: Level): strin
   const other = argumentValues(node)
     .map((value) => classOf(code.project, { file, node: value }))
     .find((type) => type !== null && type !== AMQP_MESSAGE);
-  return other == null ? null : `takes a '${shortName(other)}'`;
+  if (other == null) return null;
+  return `takes a '${shortName(other)}'`;
 }
 
 const PLAIN_TYPE = /^\??(?:(?:string|int|float|bool|array|null)\|?)+$/i;
@@ -119,9 +121,8 @@ function findWrapperObstacle({ code, steps }: ScopePlan, call: Level, publish: T
     (step) => !/^(?:library|throw)$/.test(step.kind) && step !== publish && !isOfBroker(step),
   );
   if (other !== undefined) return `also runs ${describe(other)}`;
-  return swallowersOf(publish, SEND_ERRORS).some((clause) => isInside(clause, call))
-    ? "swallows the broker's errors"
-    : null;
+  if (!swallowersOf(publish, SEND_ERRORS).some((clause) => isInside(clause, call))) return null;
+  return "swallows the broker's errors";
 }
 
 /** Returns the steps that the callee of a call takes, without those of its arguments. */

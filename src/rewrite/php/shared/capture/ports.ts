@@ -87,7 +87,8 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
     .flatMap((name) => project.findClass(name) ?? [])
     .flatMap((owner) => {
       const found = findMethod(owner, nameOf(file, node));
-      return found === undefined ? [] : { file: owner.file, node: found };
+      if (found === undefined) return [];
+      return { file: owner.file, node: found };
     })[0];
   const [parameter] = method === undefined ? [] : parametersOf(method.node);
   const message =

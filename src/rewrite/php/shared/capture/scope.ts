@@ -39,7 +39,9 @@ export function withoutPortSteps(
 ): readonly TraceStep[] {
   return steps.flatMap((step) => {
     const call = [...portCalls, ...clientCalls].find((each) => stepsBelow([step], each).length > 0);
-    return call === undefined ? step : step.kind === 'publish' ? { ...step, ...call } : [];
+    if (call === undefined) return step;
+    if (step.kind !== 'publish') return [];
+    return { ...step, ...call };
   });
 }
 

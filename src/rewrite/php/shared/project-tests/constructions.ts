@@ -104,7 +104,8 @@ function readCall(call: Located, family: Family, method: string): Construction |
   if (nameOf(file, node) === 'beConstructedWith') {
     const subject = /(?:^|\\)spec\\(.*)Spec$/i.exec(classAround(call)?.name ?? '')?.[1];
     const isOwn = subject !== undefined && [...family.keys()].some((name) => `\\${name}`.endsWith(`\\${subject}`));
-    return isOwn ? { ...toCreation(call, node, true), isObject: false } : null;
+    if (!isOwn) return null;
+    return { ...toCreation(call, node, true), isObject: false };
   }
   if (/^new\s*[$(]/.test(sourceOf(file, node)) && node.type === 'object_creation_expression')
     return findAll([file.root], (each) => family.has(namedClass(file, each))).length > 0
@@ -123,11 +124,10 @@ function namedClass(file: PhpFile, node: PhpNode | undefined): string {
     return sourceOf(file, node)
       .replace(/^'\\*|(?:\[.*)?'$/g, '')
       .replaceAll('\\\\', '\\');
-  return node?.type === 'class_constant_access_expression' &&
-    first !== undefined &&
-    sourceOf(file, node).endsWith('::class')
-    ? classNameOf(file, first)
-    : '';
+  if (node?.type !== 'class_constant_access_expression') return '';
+  if (first === undefined) return '';
+  if (!sourceOf(file, node).endsWith('::class')) return '';
+  return classNameOf(file, first);
 }
 
 /** Reads a call of PHPUnit, Mockery, Codeception or reflection whose first argument names the class. */
@@ -148,7 +148,8 @@ function readDouble(call: Located, method: string): Construction | null {
       const [given, partial] = [find(/^setConstructorArgs$/), find(/^(?:(?:only|set|add)Methods|getMockFor)/)];
       const runsNothing =
         find(/^disableOriginalConstructor$/) !== undefined && (partial === undefined || isReplacedBy(partial));
-      return runsNothing ? null : made(find(/^getMock/), given && argumentValues(given)[0]);
+      if (runsNothing) return null;
+      return made(find(/^getMock/), given && argumentValues(given)[0]);
     }
     case 'getMockForAbstractClass':
     case 'getMockForTrait':
@@ -156,14 +157,16 @@ function readDouble(call: Located, method: string): Construction | null {
     case 'construct':
       return made(node, second);
     case 'createPartialMock':
-      return isReplacedBy(second) ? null : made(node, undefined);
+      if (isReplacedBy(second)) return null;
+      return made(node, undefined);
     case 'mock':
     case 'spy': {
       // For Mockery, an array with keys is a list of results.
       const isList =
         second?.type === 'array_creation_expression' && second.children.every(({ children }) => children.length === 1);
       const partial = find(/^makePartial$/);
-      return isList || partial !== undefined ? made(partial, isList ? second : undefined) : null;
+      if (isList || partial !== undefined) return made(partial, isList ? second : undefined);
+      return null;
     }
     case 'ReflectionClass': {
       const at = find(/^newInstance/);
@@ -179,7 +182,10 @@ function readDouble(call: Located, method: string): Construction | null {
 function callsOn({ file, node }: Located): readonly PhpNode[] {
   const chainOf = ({ parent, field }: PhpNode): readonly PhpNode[] => {
     if (parent?.type === 'parenthesized_expression') return chainOf(parent);
-    return parent !== null && field === 'object' && isMethodCall(parent) ? [parent, ...chainOf(parent)] : [];
+    if (parent === null) return [];
+    if (field !== 'object') return [];
+    if (!isMethodCall(parent)) return [];
+    return [parent, ...chainOf(parent)];
   };
   const chain = chainOf(node);
   const target = targetOf({ file, node: chain.at(-1) ?? node });
@@ -194,7 +200,8 @@ function callsOn({ file, node }: Located): readonly PhpNode[] {
 export function targetOf({ file, node: { parent } }: Located): string | null {
   if (parent?.type !== 'assignment_expression' || parent.parent?.type !== 'expression_statement') return null;
   const target = sourceOf(file, fieldOf(parent, 'left'));
-  return isVariable(target) ? target : null;
+  if (!isVariable(target)) return null;
+  return target;
 }
 
 export function isVariable(code: string): boolean {
@@ -203,7 +210,7 @@ export function isVariable(code: string): boolean {
 
 /** Returns the arguments of a construction, if they are written there. */
 export function listOf({ file, given }: Construction): Located | null {
-  return typeof given !== 'string' && /^(?:arguments|array_creation_expression)$/.test(given.type)
-    ? { file, node: given }
-    : null;
+  if (typeof given === 'string') return null;
+  if (!/^(?:arguments|array_creation_expression)$/.test(given.type)) return null;
+  return { file, node: given };
 }

@@ -127,8 +127,9 @@ function callSetters(site: Construction, values: Values, rank: number): readonly
   // The setter is called where the subclass is created.
   if (!site.isObject) return nameOf(file, node) === '__construct' ? [] : null;
   const statement = ancestorsOf(node).find(({ type }) => type.endsWith('_statement'));
-  if (statement?.parent == null || !isBlock(statement.parent) || !/^(?:expression|return)_/.test(statement.type))
-    return null;
+  if (statement?.parent == null) return null;
+  if (!isBlock(statement.parent)) return null;
+  if (!/^(?:expression|return)_/.test(statement.type)) return null;
   const gap = `\n${indentAt(file.text, statement.start)}`;
   const callsOn = (object: string): string =>
     values.map(([name, value]) => `${gap}${object}->${setterName(name)}(${value});`).join('');

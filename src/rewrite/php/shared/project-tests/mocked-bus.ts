@@ -42,8 +42,8 @@ export function relayToBus(sites: readonly Construction[], slot: Slot, argument:
     if (argument === 'drop' || isVariable(bus.replace(/->reveal\(\)$/, '')))
       return [...removal, insert(file, outbox.end - 1, bus)];
     // A second call of a factory would make a second mock, with expectations of its own.
-    return item.start < outbox.start
-      ? [insert(file, item.end - bus.length, '$sharedBus = '), insert(file, outbox.end - 1, '$sharedBus')]
-      : [];
+    if (item.start < outbox.start)
+      return [insert(file, item.end - bus.length, '$sharedBus = '), insert(file, outbox.end - 1, '$sharedBus')];
+    return [];
   });
 }

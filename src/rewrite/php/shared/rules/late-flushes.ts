@@ -27,7 +27,8 @@ function findLateFlushes(code: PhpCode, ends: readonly ('message' | 'request')[]
   return [...ownMiddleware(code), ...ends.flatMap((end) => listenersAfter(code, end))].flatMap((method) => {
     const steps = surveyOf(code, method);
     const flush = steps.find(({ kind }) => kind === 'flush');
-    return flush === undefined ? [] : { flush, isForOthers: !steps.some(({ kind }) => kind === 'change') };
+    if (flush === undefined) return [];
+    return { flush, isForOthers: !steps.some(({ kind }) => kind === 'change') };
   });
 }
 

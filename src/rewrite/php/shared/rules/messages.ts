@@ -102,12 +102,9 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
     ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),
   );
   // The messages of Symfony and of its bundles have their handlers there.
-  if (
-    isConsumed ||
-    message.startsWith('Symfony\\') ||
-    (/Bundle\\/.test(message) && project.findClass(message) === null)
-  )
-    return;
+  if (isConsumed) return;
+  if (message.startsWith('Symfony\\')) return;
+  if (/Bundle\\/.test(message) && project.findClass(message) === null) return;
   const stamp = code.generatedClass('EventIdStamp');
   verdict.decide({ id: questionId('consumer', message), ...consumerQuestion(shortName(message), stamp) });
 }

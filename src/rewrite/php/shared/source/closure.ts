@@ -62,7 +62,9 @@ export function planCaptures(
   const result = mayReturn && outputs.length === 1 && only?.canBeResult === true ? only : null;
   const uses = crossings.flatMap((each) => {
     const isReference = (each.isOutput && each !== result) || each.input === 'reference';
-    return isReference ? `&${each.name}` : each.input === 'value' ? each.name : [];
+    if (isReference) return `&${each.name}`;
+    if (each.input !== 'value') return [];
+    return each.name;
   });
   return { uses, result: result?.name ?? null };
 }
@@ -143,8 +145,10 @@ export function wrapRegion(region: Region, { uses, result }: Captures, wrappers:
   const returned = findReturnOf(region, result);
   const assigned = findLastAssignment(region, result);
   const head = closureHead(uses, !isValued ? 'void' : result === null ? declared : '');
-  const lead = (depth: number): string =>
-    !isValued ? '' : depth === 0 && result !== null && returned === null ? `${result} = ` : 'return ';
+  const lead = (depth: number): string => {
+    if (!isValued) return '';
+    return depth === 0 && result !== null && returned === null ? `${result} = ` : 'return ';
+  };
   const mustReturn = region.returns && !isValued && !isTail(statements.at(-1) ?? fn, fn);
   return [
     ...surround(
@@ -167,7 +171,8 @@ function findReturnOf(region: Region, result: string | null): Range | null {
   const next = block?.children.find(({ start }) => start >= region.end);
   if (result === null || next === undefined || childOfType(fn, 'reference_modifier') !== undefined) return null;
   const range = { start: withComments(file, region).end, end: withComments(file, next).end };
-  return sourceOf(file, range).trim() === `return ${result};` ? range : null;
+  if (sourceOf(file, range).trim() !== `return ${result};`) return null;
+  return range;
 }
 
 /** Finds the `$result = ` with which the region's last statement begins. Its value can be returned instead. */
@@ -177,7 +182,8 @@ function findLastAssignment({ file, statements }: Region, result: string | null)
   const value = assignment?.type === 'assignment_expression' ? fieldOf(assignment, 'right') : undefined;
   if (result === null || assignment === undefined || value === undefined) return null;
   const range = { start: assignment.start, end: value.start };
-  return sourceOf(file, range) === `${result} = ` ? range : null;
+  if (sourceOf(file, range) !== `${result} = `) return null;
+  return range;
 }
 
 /** Puts lines around a region and indents it: one level for each opening line. `last` ends the innermost block. */

@@ -91,7 +91,8 @@ export function plainImports(file: PhpFile): ReadonlyMap<string, PhpNode> {
       .flatMap((node) => childrenOfType(node, 'namespace_use_declaration'))
       .flatMap((node) => {
         const name = /^use\s+([^\s,;{]+);$/i.exec(sourceOf(file, node))?.[1];
-        return name === undefined ? [] : [[name, node] as const];
+        if (name === undefined) return [];
+        return [[name, node] as const];
       }),
   );
 }
@@ -104,5 +105,6 @@ export function dropImport(file: PhpFile, name: string, gone: readonly Edit[] = 
     (text, { start, end }) => text.slice(0, start) + ' '.repeat(end - start) + text.slice(end),
     file.text,
   );
-  return mentionsClass(rest, shortName(name)) ? null : deleteStatement(file, node);
+  if (mentionsClass(rest, shortName(name))) return null;
+  return deleteStatement(file, node);
 }

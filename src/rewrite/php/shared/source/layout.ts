@@ -12,7 +12,8 @@ export function lineStart(text: string, offset: number): number {
 /** Offset of the line's terminator. */
 export function lineEnd(text: string, offset: number): number {
   const end = text.indexOf('\n', offset);
-  return end === -1 ? text.length : text[end - 1] === '\r' ? end - 1 : end;
+  if (end === -1) return text.length;
+  return text[end - 1] === '\r' ? end - 1 : end;
 }
 
 export function indentAt(text: string, offset: number): string {

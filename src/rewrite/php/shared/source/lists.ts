@@ -51,14 +51,16 @@ export function removeItem({ file, node }: Located): readonly Edit[] {
 /** Returns the offset after the comma that follows an item. */
 function commaAfter({ text }: PhpFile, { end }: PhpNode): number | undefined {
   const found = /^\s*(?:\/\*(?:(?!\*\/)[^])*\*\/\s*)*,/.exec(text.slice(end));
-  return found === null ? undefined : end + found[0].length;
+  if (found === null) return undefined;
+  return end + found[0].length;
 }
 
 /** Returns the name of a named argument or the key of an array element, else null. */
 export function keyOf({ file, node }: Located): string | null {
   const key =
     node.type === 'argument' ? fieldOf(node, 'name') : node.children.length > 1 ? node.children[0] : undefined;
-  return key === undefined ? null : sourceOf(file, key).replace(/^['"]|['"]$/g, '');
+  if (key === undefined) return null;
+  return sourceOf(file, key).replace(/^['"]|['"]$/g, '');
 }
 
 export function isSpread({ file, node }: Located): boolean {

@@ -35,8 +35,10 @@ function findLongLines(text: string): readonly Range[] {
 
 /** Returns the list that takes up most of the line. The options of a quiet scope stay together if they can. */
 function chooseList(file: PhpFile, line: Range): PhpNode | undefined {
-  const width = ({ start, end, parent }: PhpNode): number =>
-    parent !== null && nameOf(file, parent) === 'quiet' ? 0 : Math.min(end, line.end) - start;
+  const width = ({ start, end, parent }: PhpNode): number => {
+    if (parent !== null && nameOf(file, parent) === 'quiet') return 0;
+    return Math.min(end, line.end) - start;
+  };
   return findAll(
     [file.root],
     ({ type, start, children: [first] }) =>
@@ -77,5 +79,6 @@ function raiseBrace(file: PhpFile, list: PhpNode): readonly Edit[] {
   if (list.parent?.type !== 'method_declaration') return [];
   const start = (fieldOf(list.parent, 'return_type') ?? list).end;
   const gap = /^\s+(?=\{)/.exec(file.text.slice(start))?.[0];
-  return gap === undefined ? [] : [replace(file, { start, end: start + gap.length }, ' ')];
+  if (gap === undefined) return [];
+  return [replace(file, { start, end: start + gap.length }, ' ')];
 }

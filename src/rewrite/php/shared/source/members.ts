@@ -60,9 +60,9 @@ function addParameters({ file }: PhpClass, constructor: PhpNode, added: readonly
 /** `private`, and `readonly` where the class's own properties have it. */
 function modifiersOf({ file, node }: PhpClass): string {
   const isReadonlyClass = childOfType(node, 'readonly_modifier') !== undefined;
-  return !isReadonlyClass && /\b(?:private|protected|public)\s+readonly\b/.test(sourceOf(file, node))
-    ? 'private readonly'
-    : 'private';
+  if (!isReadonlyClass && /\b(?:private|protected|public)\s+readonly\b/.test(sourceOf(file, node)))
+    return 'private readonly';
+  return 'private';
 }
 
 export function addConstructor(owner: PhpClass, added: readonly Dependency[]): readonly Edit[] {

@@ -78,7 +78,8 @@ export function closest(node: PhpNode, test: NodeTest): PhpNode | undefined {
 }
 
 export function enclosingFunction(node: PhpNode): PhpNode | undefined {
-  return node.parent === null ? undefined : closest(node.parent, isFunction);
+  if (node.parent === null) return undefined;
+  return closest(node.parent, isFunction);
 }
 
 /** Returns the nodes under `roots` that pass a test. It does not look into those that `isClosed` accepts. */
@@ -99,7 +100,8 @@ export function findOwn(roots: readonly PhpNode[], test: NodeTest): readonly Php
 
 export function bodyOf(fn: PhpNode): readonly PhpNode[] {
   const body = fieldOf(fn, 'body');
-  return body === undefined ? [] : body.type === 'compound_statement' ? body.children : [body];
+  if (body === undefined) return [];
+  return body.type === 'compound_statement' ? body.children : [body];
 }
 
 export function parametersOf(fn: PhpNode): readonly PhpNode[] {

@@ -57,7 +57,8 @@ export class PhpProject {
     const paths = files.filter(isPhp);
     this.mappingFiles = files.filter((path) => path.endsWith('.orm.xml'));
     this.file = oncePerText((path) => {
-      const text = isPhp(path) ? read(path) : null;
+      if (!isPhp(path)) return null;
+      const text = read(path);
       if (text === null) return null;
       const packed = facts?.get(path)?.tree;
       return { ...((packed && unpackTree(packed, text)) ?? parsePhp(text)), path };
@@ -79,13 +80,15 @@ export class PhpProject {
   /** Returns the node that a span covers, or the innermost one around it. */
   locate(span: Span): Located | null {
     const file = this.file(span.file);
-    return file === null ? null : { file, node: nodeAt(file, span) };
+    if (file === null) return null;
+    return { file, node: nodeAt(file, span) };
   }
 
   functionAt(span: Span): Located | null {
     const found = this.locate(span);
     const node = found === null ? undefined : closest(found.node, isFunction);
-    return found === null || node === undefined ? null : { file: found.file, node };
+    if (found === null || node === undefined) return null;
+    return { file: found.file, node };
   }
 
   /** Returns the classes outside tests that have this short name. */
@@ -136,7 +139,8 @@ export const classesIn = oncePerObject((file: PhpFile): readonly PhpClass[] =>
 /** Returns the class that a node is in. */
 export function classAround({ file, node }: Located): PhpClass | null {
   const found = closest(node, isClass);
-  return found === undefined ? null : toClass({ file, node: found });
+  if (found === undefined) return null;
+  return toClass({ file, node: found });
 }
 
 const toClass = oncePerNode(({ file, node }): PhpClass => {
@@ -197,7 +201,9 @@ export function declaredClass({ file, node }: Located): string | null {
     node.children.filter(({ field }) => field === 'type'),
     isName,
   );
-  return name !== undefined && sourceOf(file, name) === written ? classNameOf(file, name) : null;
+  if (name === undefined) return null;
+  if (sourceOf(file, name) !== written) return null;
+  return classNameOf(file, name);
 }
 
 /** Returns the class of `new X(…)`, or null if it is not named. */
@@ -205,7 +211,6 @@ export function createdClass(located: Located): string | null {
   const { file, node } = located;
   const [name] = node.children;
   if (node.type !== 'object_creation_expression' || name === undefined || !isName(name)) return null;
-  return /^(?:self|static)$/i.test(sourceOf(file, name))
-    ? (classAround(located)?.name ?? null)
-    : classNameOf(file, name);
+  if (/^(?:self|static)$/i.test(sourceOf(file, name))) return classAround(located)?.name ?? null;
+  return classNameOf(file, name);
 }

@@ -53,7 +53,8 @@ export function toRegion(file: PhpFile, fn: PhpNode, statements: readonly PhpNod
       fieldOf(loop, 'body')?.children.at(-1) === last
     );
   };
-  return continues.every(endsRound) ? { ...range, file, fn, statements, continues, returns } : null;
+  if (!continues.every(endsRound)) return null;
+  return { ...range, file, fn, statements, continues, returns };
 }
 
 /** Replaces regions that overlap by one around both. Returns null if there is no such region. */

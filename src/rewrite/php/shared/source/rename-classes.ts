@@ -46,7 +46,8 @@ function withFullNames(path: string, text: string, renames: Renames): string {
     text,
     names.flatMap((node) => {
       const moved = renames.get(classNameOf(file, node));
-      return moved === undefined ? [] : replace(file, node, `\\${moved}`);
+      if (moved === undefined) return [];
+      return replace(file, node, `\\${moved}`);
     }),
   );
 }

@@ -69,7 +69,8 @@ function variableName(file: PhpFile, node: PhpNode): string | null {
   // `"${name}"` and `"${name[0]}"`, the old ways to interpolate.
   if (node.type === 'name' && file.text.startsWith('${', node.start - 2)) return `$${sourceOf(file, node)}`;
   const isStaticProperty = node.parent?.type === 'scoped_property_access_expression' && node.field === 'name';
-  return node.type === 'variable_name' && !isStaticProperty ? sourceOf(file, node) : null;
+  if (node.type !== 'variable_name' || isStaticProperty) return null;
+  return sourceOf(file, node);
 }
 
 function accessOf(file: PhpFile, variable: PhpNode, takesReference: TakesReference): Access {
@@ -183,7 +184,8 @@ function runBefore(node: PhpNode): readonly PhpNode[] {
   if (parent.type === 'for_statement') return earlier.filter(({ field }) => field === 'initialize');
   if (parent.type === 'if_statement') return earlier.filter(({ field }) => field === 'condition');
   if (node.field !== 'body') return [];
-  return /^(?:foreach_statement|while_statement|catch_clause|else_if_clause)$/.test(parent.type) ? earlier : [];
+  if (!/^(?:foreach_statement|while_statement|catch_clause|else_if_clause)$/.test(parent.type)) return [];
+  return earlier;
 }
 
 function isUnconditional(node: PhpNode, root: PhpNode): boolean {

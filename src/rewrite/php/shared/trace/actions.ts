@@ -127,8 +127,8 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
     return ['flush-and-listeners'];
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];
-  if (name === 'commitSoFar' || (name === 'afterCommit' && /outbox/i.test(receiverClass(code, call, resolved) ?? '')))
-    return [];
+  if (name === 'commitSoFar') return [];
+  if (name === 'afterCommit' && /outbox/i.test(receiverClass(code, call, resolved) ?? '')) return [];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
   if (findCountedEntities(code, call).length > 0) return ['read'];
   const ofBundle = effectsOfBundle(call, resolved);

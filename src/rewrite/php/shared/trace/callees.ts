@@ -87,7 +87,8 @@ export function flushListeners(code: PhpCode, event: 'preFlush' | 'onFlush' | 'p
       .flatMap((file) =>
         findAll([file.root], ({ type }) => type === 'class_declaration').flatMap((owner) => {
           const node = findMethod({ file, node: owner }, event);
-          return node === undefined ? [] : { file, node };
+          if (node === undefined) return [];
+          return { file, node };
         }),
       );
   known.set(event, listeners);

@@ -12,7 +12,8 @@ export function assignedProperty(node: PhpNode): PhpNode | undefined {
   if (!isAssignment(node)) return undefined;
   let target = fieldOf(node, 'left') ?? fieldOf(node, 'argument');
   while (target?.type === 'subscript_expression') [target] = target.children;
-  return target?.type === 'member_access_expression' ? target : undefined;
+  if (target?.type !== 'member_access_expression') return undefined;
+  return target;
 }
 
 /** Whether an object may be an entity that Doctrine manages, so that a later flush saves its changes. */

@@ -59,8 +59,10 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   if (CACHES.test(type))
     return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
   if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
-  if (LOCAL_PACKAGES.test(type) || LOCAL_SERVICES.test(type) || COMPUTES.test(name) || !type.includes('\\'))
-    return false;
+  if (LOCAL_PACKAGES.test(type)) return false;
+  if (LOCAL_SERVICES.test(type)) return false;
+  if (COMPUTES.test(name)) return false;
+  if (!type.includes('\\')) return false;
   const own = code.project.findClass(type);
   // An interface whose implementation was not found.
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
@@ -120,7 +122,8 @@ export function findUnknownLibrary(code: PhpCode, call: Located): string | null 
   if (!isCall(call.node) || SENDS.test(nameOf(call.file, call.node))) return null;
   const type = receiverClass(code, call, code.resolved(call));
   const isOfPackage = type !== null && type.includes('\\') && code.project.findClass(type) === null;
-  return isOfPackage && mayWriteUnseen(code, call) ? type : null;
+  if (!isOfPackage || !mayWriteUnseen(code, call)) return null;
+  return type;
 }
 
 /** A project's class for the interface of a package's client may only be a test double, while production has the real one. */
@@ -157,7 +160,8 @@ export function receiverClass(
   if (resolved?.callee.kind === 'external') return resolved.callee.module;
   const [receiver, scope] = [fieldOf(node, 'object'), fieldOf(node, 'scope')];
   if (scope !== undefined) return isName(scope) ? classNameOf(file, scope) : null;
-  return receiver === undefined ? null : classOf(code.project, { file, node: receiver });
+  if (receiver === undefined) return null;
+  return classOf(code.project, { file, node: receiver });
 }
 
 /** Whether a call outside the project may throw on ordinary input, as a validator or a state machine does. */

@@ -47,7 +47,8 @@ function readPassed(callee: Located, call: Located): readonly Passed[] {
         ? sourceOf(callee.file, fieldOf(parameter, 'default_value'))
         : sourceOf(call.file, argument.children.at(-1));
     if (/^(?:true|false)$/i.test(text)) return [[name, /^t/i.test(text)]];
-    return argument?.children.at(-1)?.type === 'variable_name' ? [[name, text]] : [];
+    if (argument?.children.at(-1)?.type !== 'variable_name') return [];
+    return [[name, text]];
   });
 }
 
@@ -85,5 +86,8 @@ function valueOf(frame: TraceFrame, written: PhpNode | undefined): boolean | und
   if (operator === '!') return left === undefined ? undefined : !left;
   if (operator === '&&' && (left === false || right === false)) return false;
   if (operator === '||' && (left === true || right === true)) return true;
-  return operator === '===' && left !== undefined && right !== undefined ? left === right : undefined;
+  if (operator !== '===') return undefined;
+  if (left === undefined) return undefined;
+  if (right === undefined) return undefined;
+  return left === right;
 }

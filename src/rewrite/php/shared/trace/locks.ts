@@ -65,7 +65,8 @@ export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall |
 function ownerOf({ project }: PhpCode, resolved: ResolvedCall | undefined): string | null {
   const [first] = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
   const method = first === undefined ? null : project.functionAt(first.span);
-  return method === null ? null : (classAround(method)?.name ?? null);
+  if (method === null) return null;
+  return classAround(method)?.name ?? null;
 }
 
 function useOfFunction(call: Located): LockUse | null {
@@ -75,7 +76,8 @@ function useOfFunction(call: Located): LockUse | null {
   if (name === 'sem_acquire') return 'lock';
   if (name === 'sem_release' || name === 'sem_remove') return 'unlock';
   if (name === 'fclose') return isTakenInFile(file, sourceOf(file, argumentValues(node)[0])) ? 'unlock' : null;
-  return removesLock(call) ? 'unlock' : null;
+  if (!removesLock(call)) return null;
+  return 'unlock';
 }
 
 function useOfMethod({ file, node }: Located, type: string | null): LockUse | null {
@@ -91,7 +93,8 @@ function useOfMethod({ file, node }: Located, type: string | null): LockUse | nu
   // `unlockAccount()` is no lock, and `releaseLock()` is one.
   const isAboutLock = isLock || namesLock(name.replace(/^\w+/, ''));
   if (RELEASES.test(name)) return isAboutLock || isTakenInFile(file, receiver) ? 'unlock' : null;
-  return isAboutLock && TAKES.test(name) ? 'lock' : null;
+  if (!isAboutLock || !TAKES.test(name)) return null;
+  return 'lock';
 }
 
 /** Whether a file acquires a lock through this variable or property. */

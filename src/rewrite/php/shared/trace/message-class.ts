@@ -24,7 +24,8 @@ export function messageClass(code: PhpCode, level: Level, index: number): string
     const position = parameterNames({ file, node: frame.fn }).indexOf(variable);
     return (position === -1 ? null : messageClass(code, frame.caller, position)) ?? type;
   });
-  return classes.every((each) => each === classes[0]) ? (classes[0] ?? null) : null;
+  if (!classes.every((each) => each === classes[0])) return null;
+  return classes[0] ?? null;
 }
 
 function readSources({ project }: PhpCode, { file, node: call }: Located, index: number): readonly Source[] {

@@ -23,7 +23,8 @@ export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] 
       .filter(({ file }) => !code.isGenerated(file.path))
       .flatMap((owner) => {
         const node = findMethod(owner, 'handle');
-        return node === undefined ? [] : { file: owner.file, node };
+        if (node === undefined) return [];
+        return { file: owner.file, node };
       }),
   );
 });

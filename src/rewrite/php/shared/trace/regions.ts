@@ -18,7 +18,9 @@ import { surveyOf } from './traces.js';
 export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publish | Write): PhpNode | undefined {
   const site = [...path.map((each) => each.span), span].find((each) => isWithin(each, spanOf(handler)));
   const node = site === undefined ? undefined : code.project.locate(site)?.node;
-  return node !== undefined && bodyOf(handler.node).some((each) => contains(each, node)) ? node : undefined;
+  if (node === undefined) return undefined;
+  if (!bodyOf(handler.node).some((each) => contains(each, node))) return undefined;
+  return node;
 }
 
 /** Whether a transaction is always open before a handler starts: that of the middleware, or of each caller. */
@@ -75,7 +77,9 @@ export function findRegions(code: PhpCode, handler: Located, findings: readonly 
     });
   });
   const isComplete = findings.every(({ publish }) => anchorOf(code, handler, publish) !== undefined);
-  return isComplete && regions.every((region) => region !== null) ? mergeRegions(regions) : null;
+  if (!isComplete) return null;
+  if (!regions.every((region) => region !== null)) return null;
+  return mergeRegions(regions);
 }
 
 function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
@@ -101,7 +105,8 @@ export function publishAnchors(
     const text = sourceOf(root.file, root.node);
     const isSameMessage =
       publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
-    return isSameWay && (isSameMessage || (rest.length > 1 && !/\bnew\s/.test(text))) ? root.node : [];
+    if (isSameWay && (isSameMessage || (rest.length > 1 && !/\bnew\s/.test(text)))) return root.node;
+    return [];
   });
   return [...new Set([shown, ...twins])];
 }
@@ -127,7 +132,8 @@ export function withOwnTransactions(
   const ends = openings.flatMap((opening) => {
     const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
     const next = later.findIndex(({ kind, isNested }) => kind === 'begin' && !isNested);
-    return controls.some(({ node }) => node === opening) ? later.slice(0, next === -1 ? undefined : next) : [];
+    if (!controls.some(({ node }) => node === opening)) return [];
+    return later.slice(0, next === -1 ? undefined : next);
   });
   return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];
 }

@@ -79,9 +79,8 @@ const tableOf = oncePerObject(({ file, name }: PhpClass) =>
 );
 
 function typeOf({ project }: PhpCode, { file, node }: Level): string | null {
-  return sourceOf(file, node) === '$this'
-    ? (classAround({ file, node })?.name ?? null)
-    : classOf(project, { file, node });
+  if (sourceOf(file, node) === '$this') return classAround({ file, node })?.name ?? null;
+  return classOf(project, { file, node });
 }
 
 function findEntity(code: PhpCode, name: string | null): PhpClass | null {
@@ -154,7 +153,8 @@ function criteriaOf({ file, node }: Level, text: string): readonly PhpNode[] {
   return list.children.slice(skipped).flatMap(({ children: [name, value] }) => {
     const isCriterion =
       at < 0 || value === undefined || text.includes(`:${sourceOf(file, name).replace(/\W/g, '')}`, at);
-    return isCriterion ? (value ?? name ?? []) : [];
+    if (!isCriterion) return [];
+    return value ?? name ?? [];
   });
 }
 

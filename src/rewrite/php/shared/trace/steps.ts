@@ -100,7 +100,8 @@ export function rootOf(step: Level): Level {
 
 /** Names the call of the region that leads to a step, for a message. */
 export function viaText(step: TraceStep): string {
-  return step.frame.caller === null ? '' : `, reached through ${describe(rootOf(step))},`;
+  if (step.frame.caller === null) return '';
+  return `, reached through ${describe(rootOf(step))},`;
 }
 
 /** Returns a function that finds the nodes of one sort around a step that are in the region or below it, innermost first. */

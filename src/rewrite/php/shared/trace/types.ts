@@ -36,7 +36,8 @@ function findClassOf(project: PhpProject, { file, node: written }: Located): str
     ...values.map((value) => createdClass({ file, node: unwrap(value) })),
     ...(parameter === undefined ? [] : [declaredClass({ file, node: parameter })]),
   ]);
-  return classes.size === 1 ? ([...classes][0] ?? null) : null;
+  if (classes.size !== 1) return null;
+  return [...classes][0] ?? null;
 }
 
 function propertyClass(project: PhpProject, place: Located, name: string): string | null {

@@ -80,7 +80,8 @@ function findCommitPoints(plan: ScopePlan, loop: Level): readonly CommitPoint[] 
   const writesLater = plan.steps.some((step) => isWrite(step) && rootOf(step).node.start >= loop.node.end);
   if (!round.some(isPublish) && !writesLater) return [];
   const ends = round.filter(isWrite).map((write) => findEndOfBatch(plan, round, { write, loop: loop.node }));
-  return ends.every((end) => end !== undefined) ? ends.map((statement) => ({ statement, side: 'after' })) : [];
+  if (!ends.every((end) => end !== undefined)) return [];
+  return ends.map((statement) => ({ statement, side: 'after' }));
 }
 
 /** Returns the last statement that writes or publishes, in the smallest block that holds a write and the publishes after it. */
@@ -101,7 +102,8 @@ function findEndOfBatch(
     if (!isComplete && /^(?:if_statement|else\w+)$/.test(block.parent?.type ?? '')) break;
     if (!isComplete) continue;
     const last = statementsOf(block).findLast((each) => effects.some((step) => contains(each, rootOf(step).node)));
-    return last === undefined || leavesFunction(last) ? undefined : last;
+    if (last === undefined || leavesFunction(last)) return undefined;
+    return last;
   }
   return undefined;
 }

@@ -125,7 +125,8 @@ function findSurvivor(search: Search, place: Located): Located | undefined {
   const writesIn = (clause: PhpNode): boolean => surveyOf(code, { file, node: clause }).some(isWrite);
   for (const node of ancestorsOf(place.node, method.node)) {
     if (closesManager({ file, node })) return undefined;
-    const body = node.type === 'try_statement' ? fieldOf(node, 'body') : undefined;
+    if (node.type !== 'try_statement') continue;
+    const body = fieldOf(node, 'body');
     if (body === undefined) continue;
     const catches = contains(body, place.node) ? childrenOfType(node, 'catch_clause') : [];
     const last = childOfType(node, 'finally_clause');

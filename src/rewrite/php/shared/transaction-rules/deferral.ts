@@ -75,7 +75,8 @@ function toDeferral(plan: ScopePlan, statement: PhpNode): Deferral | null {
   const mayThrow = steps.some((step) => step.kind === 'external' && !isContained(step));
   if ((mayThrow && isFailureHandled(plan, statement)) || seesOtherState(plan, statement)) return null;
   const uses = findUses(plan, statement);
-  return uses === null ? null : { statement, steps, uses, mayThrow };
+  if (uses === null) return null;
+  return { statement, steps, uses, mayThrow };
 }
 
 /** Whether a `catch` or a redelivery answers the failure of a statement. */

@@ -145,14 +145,16 @@ function findHolder(level: Level, value: PhpNode): Level | null {
   if (value.type !== 'variable_name') {
     if (isReturned(value)) return inCaller();
     const target = value.parent?.type === 'assignment_expression' ? fieldOf(value.parent, 'left') : undefined;
-    return target?.type === 'variable_name' ? findHolder(level, target) : null;
+    if (target?.type !== 'variable_name') return null;
+    return findHolder(level, target);
   }
   const name = sourceOf(file, value);
   const values = assignedValues({ file, node: value }).map((each) => sourceOf(file, each));
   if (values.length === 0) {
     const position = (fieldOf(frame.fn, 'parameters')?.children ?? []).findIndex((each) => nameOf(file, each) === name);
     const given = frame.caller === null ? undefined : argumentValues(frame.caller.node)[position];
-    return frame.caller === null || given === undefined ? null : findHolder(frame.caller, given);
+    if (frame.caller === null || given === undefined) return null;
+    return findHolder(frame.caller, given);
   }
   if (
     values.every((text) =>

@@ -98,7 +98,8 @@ function findPair(
 function findOpposedUpdates(changes: readonly RowChange[], points: readonly CommitPoint[]): string | null {
   const updates = changes.filter(({ kind }) => kind === 'update');
   const pair = findPair(updates, points, (one, other) => one.table === other.table && locksOtherRow(one, other));
-  return pair === null ? null : describeOpposedUpdates(...pair);
+  if (pair === null) return null;
+  return describeOpposedUpdates(...pair);
 }
 
 function findOpposedInserts(
@@ -146,7 +147,8 @@ function findChildBeforeParent(changes: readonly RowChange[], points: readonly C
       mayReferTo(one, other) &&
       !isLockedBy(one, other),
   );
-  return pair === null ? null : describeChildBeforeParent(...pair);
+  if (pair === null) return null;
+  return describeChildBeforeParent(...pair);
 }
 
 /** Doctrine inserts each mapped column, so a default applies only to one that the insert leaves out. */

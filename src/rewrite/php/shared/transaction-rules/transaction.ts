@@ -70,8 +70,9 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
 function guardsOwnRollback(steps: readonly TraceStep[], step: TraceStep): boolean {
   const clause = catchAround(step);
   const body = clause?.node.parent == null ? undefined : fieldOf(clause.node.parent, 'body');
-  if (clause === undefined || body === undefined || nameOf(step.file, step.node) !== 'isTransactionActive')
-    return false;
+  if (clause === undefined) return false;
+  if (body === undefined) return false;
+  if (nameOf(step.file, step.node) !== 'isTransactionActive') return false;
   const commit = steps.findLast(
     (each) => each.kind === 'commit' && each.frame === clause.frame && contains(body, each.node),
   );

@@ -19,13 +19,10 @@ export function testModules(
     .flatMap((test) => {
       const source = project.source(test);
       const text = source?.text ?? '';
-      if (
-        source === null ||
-        !text.includes('createTestingModule') ||
-        text.includes('TypeOrmModule.forRoot') ||
-        project.findType(test, name)?.file !== file
-      )
-        return [];
+      if (source === null) return [];
+      if (!text.includes('createTestingModule')) return [];
+      if (text.includes('TypeOrmModule.forRoot')) return [];
+      if (project.findType(test, name)?.file !== file) return [];
       const listed: number[] = [];
       walk(source, (node) => {
         if (ts.isIdentifier(node) && node.text === name && isListed(node)) listed.push(lineOf(node));

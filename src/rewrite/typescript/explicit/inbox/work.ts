@@ -50,9 +50,8 @@ function innerBlock(delivery: Delivery, statement: ts.Statement): ts.Block | nul
   if (ts.isTryStatement(statement)) return statement.tryBlock;
   if (!ts.isIfStatement(statement) || !ts.isBlock(statement.thenStatement)) return null;
   const read = delivery.declaration ?? delivery.inline;
-  return acknowledges(delivery, statement) || (read !== null && isInside(read, statement))
-    ? statement.thenStatement
-    : null;
+  if (acknowledges(delivery, statement) || (read !== null && isInside(read, statement))) return statement.thenStatement;
+  return null;
 }
 
 function databaseCallIn({ calls }: SubscriberCode, root: ts.Node, except?: ts.Node): ts.Node | undefined {
@@ -68,9 +67,8 @@ function isLeading(code: SubscriberCode, delivery: Delivery, statement: ts.State
     if (!ts.isExpressionStatement(node)) return false;
     // `message = JSON.parse(…);`
     const keepsValue = ts.isBinaryExpression(node.expression) && ts.isIdentifier(node.expression.left);
-    return node === statement
-      ? !isLogStatement(node)
-      : !keepsValue && !isLogStatement(node) && !acknowledges(delivery, node);
+    if (node === statement) return !isLogStatement(node);
+    return !keepsValue && !isLogStatement(node) && !acknowledges(delivery, node);
   };
   return databaseCallIn(code, statement) === undefined && findIn(statement, isWork) === undefined;
 }

@@ -37,7 +37,9 @@ function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly
   const functions = depth < MAX_DEPTH ? calleeFunctions(code, call).filter(isFunctionNode) : [];
   if (functions.length === 0) {
     if (ASSIGNERS.test(methodOf(call))) return [[...pathOf(call.arguments[0]), '*']];
-    return MUTATORS.test(methodOf(call)) && findChain(code, call) === null ? [[...receiver, '*']] : [];
+    if (!MUTATORS.test(methodOf(call))) return [];
+    if (findChain(code, call) !== null) return [];
+    return [[...receiver, '*']];
   }
   return functions.flatMap((fn) =>
     changesIn(code, fn, depth + 1).map(({ node, path }) => {
@@ -46,7 +48,8 @@ function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly
       if (name === 'this' && !ts.isArrowFunction(fn)) return [...receiver, ...fields];
       if (variable === null || !isInside(variable, fn)) return path;
       const index = fields.length > 0 ? fn.parameters.findIndex((each) => isInside(variable, each)) : -1;
-      return index < 0 ? [] : [...pathOf(call.arguments[index]), ...(ts.isParameter(variable) ? [] : ['*']), ...fields];
+      if (index < 0) return [];
+      return [...pathOf(call.arguments[index]), ...(ts.isParameter(variable) ? [] : ['*']), ...fields];
     }),
   );
 }
@@ -66,7 +69,8 @@ export function pathOf(given: ts.Node | undefined): readonly string[] {
 
 function below(object: ts.Node | undefined, field: string): readonly string[] {
   const path = pathOf(object);
-  return path.length > 0 ? [...path, field] : [];
+  if (path.length === 0) return [];
+  return [...path, field];
 }
 
 /** What a variable is another name for: its value, an element of a list, or a part of what is taken apart. */
@@ -78,7 +82,8 @@ function originOf(variable: ts.VariableDeclaration | ts.ParameterDeclaration | t
   const callee = ts.isCallExpression(owner) ? owner.expression : null;
   const isIteration =
     callee !== null && ts.isPropertyAccessExpression(callee) && /^(?:forEach|map)$/.test(callee.name.text);
-  return isIteration ? below(callee.expression, '*') : [];
+  if (!isIteration) return [];
+  return below(callee.expression, '*');
 }
 
 /** Returns the paths of the objects that an expression may hold: those that it names, and those that went into them. */
@@ -90,7 +95,8 @@ export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Chang
     const whole = ts.findAncestor(node, ({ parent }) => !ts.isPropertyAccessExpression(parent)) ?? node;
     const isCallee = ts.isCallExpression(whole.parent) && whole.parent.expression === whole;
     if (!isCallee || !isThis) held.push(pathOf(whole).slice(0, isCallee ? -1 : undefined));
-    const variable = isThis ? null : findVariable(node, node.getText());
+    if (isThis) return false;
+    const variable = findVariable(node, node.getText());
     if (variable === null || seen.has(variable)) return false;
     seen.add(variable);
     findIn(ts.findAncestor(variable, isFunctionNode) ?? variable, (each) => {

@@ -17,10 +17,10 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
   const isOfCall = (node: ts.Node): boolean => {
     if (ts.isAwaitExpression(node)) return true;
     // `emit(event.name, event)`: each kind of event knows where it goes.
-    const variable =
-      ts.isIdentifier(node) && isReference(node) && node.text !== message.node.getText()
-        ? findVariable(node, node.text)
-        : null;
+    if (!ts.isIdentifier(node)) return false;
+    if (!isReference(node)) return false;
+    if (node.text === message.node.getText()) return false;
+    const variable = findVariable(node, node.text);
     if (variable === null || !isInside(variable, fn) || seen.has(variable)) return false;
     seen.add(variable);
     const declaration = ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;

@@ -121,7 +121,8 @@ export function aggregateOf(
 
 /** The entity of a write; SQL names a table, which no entity need be called after. */
 function tableless({ operation, target }: Write): string | null {
-  return operation === 'query' || operation === 'sql' ? null : target;
+  if (operation === 'query' || operation === 'sql') return null;
+  return target;
 }
 
 /** Entity of `manager.save(item)` by what `item` is: `manager.create(Item, …)`, `manager.findOneOrFail(Item, …)`, `new Item()`. */
@@ -133,19 +134,17 @@ function classOfOperand(call: ts.CallExpression): string | null {
   if (declaration?.initializer === undefined && /^[A-Z]\w*$/.test(declared) && !/Dto$|Input$/.test(declared))
     return declared;
   const value = ts.isIdentifier(operand) ? declaration?.initializer : operand;
-  const made = value === undefined ? null : unwrap(ts.isAwaitExpression(value) ? value.expression : value);
+  if (value === undefined) return null;
+  const made = unwrap(ts.isAwaitExpression(value) ? value.expression : value);
   if (made === null) return null;
   if (ts.isNewExpression(made)) return ts.isIdentifier(made.expression) ? made.expression.text : null;
-  if (
-    !ts.isCallExpression(made) ||
-    !ts.isPropertyAccessExpression(made.expression) ||
-    !/^(?:create|findOne|findOneBy|findOneOrFail|findOneByOrFail)$/.test(made.expression.name.text)
-  )
-    return null;
+  if (!ts.isCallExpression(made)) return null;
+  if (!ts.isPropertyAccessExpression(made.expression)) return null;
+  if (!/^(?:create|findOne|findOneBy|findOneOrFail|findOneByOrFail)$/.test(made.expression.name.text)) return null;
   const [entity] = made.arguments;
-  return entity !== undefined && ts.isIdentifier(entity) && /^[A-Z]/.test(entity.text) && made.arguments.length > 1
-    ? entity.text
-    : null;
+  if (entity !== undefined && ts.isIdentifier(entity) && /^[A-Z]/.test(entity.text) && made.arguments.length > 1)
+    return entity.text;
+  return null;
 }
 
 function tellAggregate(
@@ -245,9 +244,9 @@ function isVisible(declaration: ts.VariableDeclaration | ts.ParameterDeclaration
 function operands(call: ts.CallExpression): readonly ts.Expression[] {
   const args = call.arguments.map((argument) => unwrap(argument));
   const [first] = args;
-  return first !== undefined && ts.isIdentifier(first) && /^[A-Z]/.test(first.text) && args.length > 1
-    ? args.slice(1)
-    : args;
+  if (first !== undefined && ts.isIdentifier(first) && /^[A-Z]/.test(first.text) && args.length > 1)
+    return args.slice(1);
+  return args;
 }
 
 function takesEntity(write: Write): boolean {
@@ -259,7 +258,8 @@ function isInstance(name: ts.Identifier, entity: string): boolean {
   const declaration = declarationOf(name);
   if (declaration === null) return false;
   if (declaration.type !== undefined) return declaration.type.getText() === entity;
-  const value = declaration.initializer === undefined ? null : unwrap(declaration.initializer);
+  if (declaration.initializer === undefined) return false;
+  const value = unwrap(declaration.initializer);
   if (value === null) return false;
   if (ts.isNewExpression(value)) return value.expression.getText() === entity;
   const call = ts.isAwaitExpression(value) ? unwrap(value.expression) : value;
@@ -271,7 +271,10 @@ function isInstance(name: ts.Identifier, entity: string): boolean {
 
 function declarationOf(name: ts.Identifier): ts.VariableDeclaration | ts.ParameterDeclaration | null {
   const found = findVariable(name, name.text);
-  return found === null || ts.isBindingElement(found) || ts.isForOfStatement(found.parent.parent) ? null : found;
+  if (found === null) return null;
+  if (ts.isBindingElement(found)) return null;
+  if (ts.isForOfStatement(found.parent.parent)) return null;
+  return found;
 }
 
 function isMany(node: ts.Expression): boolean {
@@ -294,7 +297,8 @@ function writtenId({ call, write }: AggregateSource, key: string): string | null
   if (criteria === undefined) return null;
   if ((hasCriteria && ts.isIdentifier(criteria)) || (hasCriteria && ts.isPropertyAccessExpression(criteria))) {
     const last = ts.isIdentifier(criteria) ? criteria.text : criteria.name.text;
-    return last === key || last.toLowerCase().endsWith(key.toLowerCase()) ? criteria.getText() : null;
+    if (last === key || last.toLowerCase().endsWith(key.toLowerCase())) return criteria.getText();
+    return null;
   }
   if (!ts.isObjectLiteralExpression(criteria)) return null;
   // A later spread may bring another.
@@ -385,13 +389,13 @@ function knownRoute(route: PublishRoute, context: CodemodContext): readonly (rea
       ['transport', 'amqp'],
       ['queue', route.queue],
     ];
-  return route.exchange !== null && route.routingKey !== null
-    ? [
-        ['transport', 'amqp'],
-        ['exchange', route.exchange],
-        ['routingKey', route.routingKey],
-      ]
-    : null;
+  if (route.exchange === null) return null;
+  if (route.routingKey === null) return null;
+  return [
+    ['transport', 'amqp'],
+    ['exchange', route.exchange],
+    ['routingKey', route.routingKey],
+  ];
 }
 
 /** Whether an injection token is that text, and not the name of a symbol, a class or a setting. */

@@ -21,7 +21,8 @@ export function fieldsOfValue(project: Project, given: ts.Expression): readonly 
     return value.properties.flatMap((each): readonly MessageField[] =>
       ts.isSpreadAssignment(each) ? (fieldsOfValue(project, each.expression) ?? []).filter(isData) : [each],
     );
-  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  if (!ts.isIdentifier(value)) return null;
+  const variable = findVariable(value, value.text);
   if (variable === null) return null;
   if (!ts.isBindingElement(variable)) return variable.type === undefined ? null : fieldsOfType(project, variable.type);
   const { type, initializer } = ts.walkUpBindingElementsAndPatterns(variable);
@@ -29,9 +30,8 @@ export function fieldsOfValue(project: Project, given: ts.Expression): readonly 
   const taken = [...variable.parent.elements]
     .filter(ts.isBindingElement)
     .map((each) => (each.propertyName ?? each.name).getText());
-  return variable.dotDotDotToken === undefined
-    ? null
-    : (whole?.filter((each) => !taken.includes(nameOf(each))) ?? null);
+  if (variable.dotDotDotToken === undefined) return null;
+  return whole?.filter((each) => !taken.includes(nameOf(each))) ?? null;
 }
 
 /** A spread copies no methods and no private fields. */
@@ -42,7 +42,8 @@ function isData(field: MessageField): boolean {
 /** Returns null if the type, or a class that it extends, is not part of the project. */
 function fieldsOfType(project: Project, type: ts.Node, depth = 0): readonly MessageField[] | null {
   if (ts.isTypeLiteralNode(type)) return type.members;
-  const declared = depth > 5 ? undefined : project.findType(fileOf(type), type.getText().replace(/<[^]*/, ''))?.node;
+  if (depth > 5) return null;
+  const declared = project.findType(fileOf(type), type.getText().replace(/<[^]*/, ''))?.node;
   if (declared === undefined) return null;
   const members: readonly MessageField[] = declared.members;
   const own = members.flatMap((each): readonly MessageField[] =>
@@ -50,7 +51,8 @@ function fieldsOfType(project: Project, type: ts.Node, depth = 0): readonly Mess
   );
   const base = declared.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0];
   const inherited = base === undefined ? [] : fieldsOfType(project, base.expression, depth + 1);
-  return inherited === null && ts.isClassDeclaration(declared) ? null : [...own, ...(inherited ?? [])];
+  if (inherited === null && ts.isClassDeclaration(declared)) return null;
+  return [...own, ...(inherited ?? [])];
 }
 
 /** Whether a field, by its type or its value, is known to hold something other than a Date or a string. */

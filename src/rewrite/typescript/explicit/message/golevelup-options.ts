@@ -48,7 +48,9 @@ function changingOption(node: ts.Node): string | null {
   const isAssigned = ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken;
   const name = isAssigned && ts.isPropertyAccessExpression(node.left) ? node.left.name.text : propertyNameOf(node);
   if (name === 'serializer') return isOfNestTransport(node) ? null : name;
-  return name === 'defaultPublishOptions' && !isOnlyPersistent(node) ? name : null;
+  if (name !== 'defaultPublishOptions') return null;
+  if (isOnlyPersistent(node)) return null;
+  return name;
 }
 
 /** `{ transport, options: { serializer } }` configures a client or server of @nestjs/microservices. */

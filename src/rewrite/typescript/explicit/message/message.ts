@@ -52,7 +52,8 @@ function madeByFactory(code: Code, value: ts.Expression): readonly Shape[] {
       body !== undefined && ts.isBlock(body) ? returnsIn(body).map(({ expression }) => expression) : [body];
     return values.map((each) => each && bare(each));
   });
-  return results.every(isShape) ? results : [];
+  if (!results.every(isShape)) return [];
+  return results;
 }
 
 /** Nest's records of a transport: the message is inside, with options beside it. */

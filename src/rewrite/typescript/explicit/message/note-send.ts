@@ -70,7 +70,8 @@ function clientOf(call: ts.CallExpression, file: string, { workspace, service }:
     client.kind === ts.SyntaxKind.SuperKeyword ||
     (callee.questionDotToken === undefined && ts.isOptionalChain(client)) ||
     (!isOurs && takenNames(call).has('noteSend'));
-  return isUnsafe ? null : client;
+  if (isUnsafe) return null;
+  return client;
 }
 
 /** Removes `noteSendIn` from a handler's calls of `store`, once it has no legacy publish. */

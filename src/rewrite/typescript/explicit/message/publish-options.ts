@@ -136,26 +136,23 @@ function isLiteral(value: ts.Expression): boolean {
 
 /** What a parameter stands for, up to where that is written: an argument on the way, or the default value. */
 function followed(written: Written, way: Way, isObject: boolean): Written {
-  const name = written.expression === null ? null : unwrap(written.expression);
+  if (written.expression === null) return written;
+  const name = unwrap(written.expression);
   if (name === null || !ts.isIdentifier(name)) return written;
   if (name.text === 'undefined') return { ...written, expression: null };
   const fn = calledFunction(written.depth, way);
   const index =
     fn?.parameters.findIndex((parameter) => ts.isIdentifier(parameter.name) && parameter.name.text === name.text) ?? -1;
   const parameter = fn?.parameters[index];
-  if (
-    fn === null ||
-    parameter === undefined ||
-    parameter.dotDotDotToken !== undefined ||
-    !isSteady(fn, name.text, isObject)
-  )
-    return written;
+  if (fn === null) return written;
+  if (parameter === undefined) return written;
+  if (parameter.dotDotDotToken !== undefined) return written;
+  if (!isSteady(fn, name.text, isObject)) return written;
   const args = way.calls[written.depth - 1]?.arguments ?? [];
   if (args.slice(0, index + 1).some((argument) => ts.isSpreadElement(argument))) return written;
   const given = followed({ expression: args[index] ?? null, depth: written.depth - 1 }, way, isObject);
-  return given.expression === null
-    ? followed({ expression: parameter.initializer ?? null, depth: written.depth }, way, isObject)
-    : given;
+  if (given.expression !== null) return given;
+  return followed({ expression: parameter.initializer ?? null, depth: written.depth }, way, isObject);
 }
 
 /** The function that makes the call of this number, where the one before is surely a call of it. */

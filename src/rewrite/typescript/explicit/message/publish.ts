@@ -99,7 +99,8 @@ function messageNode(source: ts.SourceFile, finding: Finding): ts.Expression | n
   const message = finding.publish.message;
   if (message === null || !isWithin(message.span, finding.handler.span)) return null;
   const node = findNode(source, message.span);
-  return node !== null && ts.isExpression(node) ? node : null;
+  if (node === null || !ts.isExpression(node)) return null;
+  return node;
 }
 
 /** The `if` without `else` that holds the publish, and logging at most. */
@@ -111,7 +112,8 @@ function ifAround(statement: ts.Statement): ts.IfStatement | null {
   const isAlone =
     branch === statement ||
     (ts.isBlock(branch) && branch.statements.every((other) => other === statement || isLogStatement(other)));
-  return isAlone ? around : null;
+  if (!isAlone) return null;
+  return around;
 }
 
 function isTransactionCallback(node: ts.Node): boolean {
@@ -176,13 +178,10 @@ function isPlainConfig(argument: ts.Expression): boolean {
 function ignoresResult(chained: ts.CallExpression, member: string): boolean {
   if (member === 'toPromise' || (member === 'subscribe' && chained.arguments.length === 0)) return true;
   const [handler] = chained.arguments;
-  if (
-    member !== 'catch' ||
-    chained.arguments.length !== 1 ||
-    handler === undefined ||
-    !(ts.isArrowFunction(handler) || ts.isFunctionExpression(handler))
-  )
-    return false;
+  if (member !== 'catch') return false;
+  if (chained.arguments.length !== 1) return false;
+  if (handler === undefined) return false;
+  if (!(ts.isArrowFunction(handler) || ts.isFunctionExpression(handler))) return false;
   let logsOnly = true;
   walk(handler, (node) => {
     if (ts.isCallExpression(node) && !isLogging(node)) logsOnly = false;

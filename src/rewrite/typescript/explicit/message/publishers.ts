@@ -103,8 +103,8 @@ export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: stri
     const around = (test: (node: ts.Node) => boolean): ts.Node | undefined =>
       ts.findAncestor(use, (node) => (node === fn ? 'quit' : test(node)));
     if (around((node) => isAssignment(node) && !isInside(next, node)) !== undefined) return false;
-    if (isInside(use, next) || around((node) => ts.isCallExpression(node) && isLogging(node)) !== undefined)
-      return true;
+    if (isInside(use, next)) return true;
+    if (around((node) => ts.isCallExpression(node) && isLogging(node)) !== undefined) return true;
     if (use.pos >= send.end && (isFieldRead(use) || around(ts.isCatchClause) !== undefined)) return true;
     const declaration = around((node) => ts.isVariableDeclaration(node) || ts.isBlock(node));
     if (declaration === undefined || !ts.isVariableDeclaration(declaration)) return false;

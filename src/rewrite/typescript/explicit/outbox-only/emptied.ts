@@ -38,7 +38,8 @@ function hostOf({ parent: call }: ts.ArrowFunction): ts.CallExpression | null {
   const { parent } = call;
   const isAwaitedTogether =
     ts.isCallExpression(parent) && /^Promise\.all(?:Settled)?$/.test(parent.expression.getText());
-  return callee.name.text === 'map' && isAwaitedTogether ? parent : null;
+  if (callee.name.text !== 'map' || !isAwaitedTogether) return null;
+  return parent;
 }
 
 /** Returns the outermost statements that go with the publishes: what prepared them, and each `if`, `try` or loop that is left empty. */
@@ -77,12 +78,17 @@ function emptiedAround(statement: ts.Statement, gone: ReadonlySet<ts.Statement>)
     const branches = [parent.thenStatement, ...(parent.elseStatement === undefined ? [] : [parent.elseStatement])];
     // An emptied `else if` keeps its braces: the branches before it are still needed.
     const canGo = !ts.isIfStatement(parent.parent) || isEmptied(parent.parent.thenStatement);
-    return canGo && branches.every(isEmptied) && !hasEffect(parent.expression) ? parent : null;
+    if (!canGo) return null;
+    if (!branches.every(isEmptied)) return null;
+    if (hasEffect(parent.expression)) return null;
+    return parent;
   }
   if (ts.isForOfStatement(parent) || ts.isForStatement(parent)) return onlyIterates(parent) ? parent : null;
   const host = ts.isArrowFunction(parent) ? hostOf(parent) : null;
   const outer = host === null ? undefined : ts.findAncestor(host.parent, (node) => !isPassingOn(node));
-  return outer !== undefined && ts.isExpressionStatement(outer) ? outer : null;
+  if (outer === undefined) return null;
+  if (!ts.isExpressionStatement(outer)) return null;
+  return outer;
 }
 
 /** Whether the head of a loop changes nothing but the loop's own variable. */

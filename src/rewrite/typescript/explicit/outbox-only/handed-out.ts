@@ -32,12 +32,9 @@ export function preparations(fn: FunctionNode, gone: readonly ts.Statement[]): r
 
 function isPreparation(fn: FunctionNode, { declarationList }: ts.VariableStatement, gone: readonly ts.Node[]): boolean {
   const [declaration] = declarationList.declarations;
-  if (
-    declaration?.initializer === undefined ||
-    declarationList.declarations.length > 1 ||
-    !ts.isIdentifier(declaration.name)
-  )
-    return false;
+  if (declaration?.initializer === undefined) return false;
+  if (declarationList.declarations.length > 1) return false;
+  if (!ts.isIdentifier(declaration.name)) return false;
   const { text } = declaration.name;
   return (
     onlyEncodes(declaration.initializer) &&
@@ -65,11 +62,8 @@ export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: Hand
     const declaration = findVariable(event, event.text);
     if (declaration === null || ts.isParameter(declaration)) continue;
     const holder = ts.isBindingElement(declaration) ? declaration.parent.parent : declaration;
-    if (
-      !ts.isVariableDeclaration(holder) ||
-      (holder.initializer !== undefined && mentions(fn, event.text, [...gone, holder]))
-    )
-      continue;
+    if (!ts.isVariableDeclaration(holder)) continue;
+    if (holder.initializer !== undefined && mentions(fn, event.text, [...gone, holder])) continue;
     byHolder.set(holder, (byHolder.get(holder) ?? new Set(onlyForGone(fn, holder, gone))).add(event.text));
   }
   for (const [holder, names] of byHolder) {
@@ -122,13 +116,10 @@ function dropVariable(edits: EditSet, file: string, transaction: ts.Expression, 
       ts.isVariableStatement(statement) && statement.declarationList.declarations.length === 1
         ? statement.declarationList.declarations[0]
         : undefined;
-    if (
-      declaration?.initializer === undefined ||
-      !ts.isIdentifier(declaration.name) ||
-      declaration.name.text !== name ||
-      mentions(last.parent, name, [declaration, last])
-    )
-      continue;
+    if (declaration?.initializer === undefined) continue;
+    if (!ts.isIdentifier(declaration.name)) continue;
+    if (declaration.name.text !== name) continue;
+    if (mentions(last.parent, name, [declaration, last])) continue;
     if (ts.isAwaitExpression(unwrap(declaration.initializer)))
       edits.replace(file, { start: statement.getStart(), end: declaration.initializer.getStart() }, '');
   }
@@ -142,12 +133,9 @@ function dropResult(
   last: ts.ReturnStatement,
 ): void {
   const statement = parent.parent;
-  if (
-    initializer === undefined ||
-    !ts.isVariableStatement(statement) ||
-    statement.declarationList.declarations.length > 1
-  )
-    return;
+  if (initializer === undefined) return;
+  if (!ts.isVariableStatement(statement)) return;
+  if (statement.declarationList.declarations.length > 1) return;
   edits.replace(file, { start: statement.getStart(), end: initializer.getStart() }, '');
   edits.replace(file, linesAround(edits.open(file).text, rangeOf(last)), '');
   walk(last.parent, (node) => {
@@ -176,14 +164,11 @@ function keepInside(
   });
   const [assignment] = assignments;
   const statement = holder.parent.parent;
-  if (
-    assignment === undefined ||
-    assignments.length > 1 ||
-    !ts.isVariableStatement(statement) ||
-    statement.declarationList.declarations.length > 1 ||
-    mentions(fn, holder.name.getText(), [...gone, assignment.parent.parent])
-  )
-    return;
+  if (assignment === undefined) return;
+  if (assignments.length > 1) return;
+  if (!ts.isVariableStatement(statement)) return;
+  if (statement.declarationList.declarations.length > 1) return;
+  if (mentions(fn, holder.name.getText(), [...gone, assignment.parent.parent])) return;
   edits.replace(file, linesAround(edits.open(file).text, rangeOf(statement)), '');
   edits.insert(file, assignment.getStart(), 'const ');
 }
@@ -192,7 +177,8 @@ function keepInside(
 function callbackReturn(initializer: ts.Expression): ts.ReturnStatement | null {
   const value = unwrap(initializer);
   const call = ts.isAwaitExpression(value) ? unwrap(value.expression) : value;
-  const callback = ts.isCallExpression(call) ? call.arguments[call.arguments.length - 1] : undefined;
+  if (!ts.isCallExpression(call)) return null;
+  const callback = call.arguments[call.arguments.length - 1];
   if (
     callback === undefined ||
     !(ts.isArrowFunction(callback) || ts.isFunctionExpression(callback)) ||
@@ -200,7 +186,8 @@ function callbackReturn(initializer: ts.Expression): ts.ReturnStatement | null {
   )
     return null;
   const last = callback.body.statements[callback.body.statements.length - 1];
-  return last !== undefined && ts.isReturnStatement(last) ? last : null;
+  if (last === undefined || !ts.isReturnStatement(last)) return null;
+  return last;
 }
 
 /** Whether a name is used in a node, besides in the parts left out. */

@@ -24,7 +24,8 @@ export function declarationsOnlyFor(
   const own = [...source.statements, ...[...owners].flatMap(({ members }) => [...members])].flatMap(
     (node): readonly { readonly node: Declaration; readonly name: string }[] => {
       const name = ownName(node);
-      return name === null || kept.has(name) ? [] : [{ node, name }];
+      if (name === null || kept.has(name)) return [];
+      return [{ node, name }];
     },
   );
   const found = new Set<Declaration>();
@@ -33,12 +34,9 @@ export function declarationsOnlyFor(
     before = found.size;
     for (const { node, name } of own) {
       const without = [...gone, ...found];
-      if (
-        found.has(node) ||
-        !without.some((other) => names(other, name, [])) ||
-        names(source, name, [...without, node])
-      )
-        continue;
+      if (found.has(node)) continue;
+      if (!without.some((other) => names(other, name, []))) continue;
+      if (names(source, name, [...without, node])) continue;
       if (
         !ts.isClassElement(node) ||
         !isNamedElsewhere(projectOf(workspace), file, { owner: enclosingClass(node)?.name?.text ?? '', name })
@@ -59,18 +57,18 @@ function ownName(node: ts.Node): string | null {
     const isInert = ts.isMethodDeclaration(node)
       ? decoratorNames(node).length === 0
       : decoratorNames(node).every((name) => name === 'Inject') && isHarmless(node.initializer);
-    return isPrivate && isInert ? node.name.getText() : null;
+    if (!isPrivate || !isInert) return null;
+    return node.name.getText();
   }
   if (has(ts.SyntaxKind.ExportKeyword) || has(ts.SyntaxKind.DeclareKeyword)) return null;
   if (ts.isFunctionDeclaration(node) || ts.isInterfaceDeclaration(node) || ts.isTypeAliasDeclaration(node))
     return node.name?.text ?? null;
   const [declaration, second] = ts.isVariableStatement(node) ? node.declarationList.declarations : [];
-  return declaration !== undefined &&
-    second === undefined &&
-    ts.isIdentifier(declaration.name) &&
-    isHarmless(declaration.initializer)
-    ? declaration.name.text
-    : null;
+  if (declaration === undefined) return null;
+  if (second !== undefined) return null;
+  if (!ts.isIdentifier(declaration.name)) return null;
+  if (!isHarmless(declaration.initializer)) return null;
+  return declaration.name.text;
 }
 
 /** Whether making a value does nothing else. */
@@ -139,7 +137,8 @@ function isNamedElsewhere(
 /** In TypeScript, only a cast or a value without a precise type gives access to a private member. */
 function mayBeInstance(value: ts.Expression, owner: string): boolean {
   if (ts.isParenthesizedExpression(value)) return true;
-  const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
+  if (!ts.isIdentifier(value)) return false;
+  const variable = findVariable(value, value.text);
   if (variable === null || ts.isBindingElement(variable)) return false;
   const type = variable.type?.getText();
   if (type !== undefined) return type === 'any' || type === owner;

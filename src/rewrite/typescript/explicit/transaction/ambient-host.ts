@@ -15,7 +15,9 @@ import { classOfThis, type EditedFunction } from './owner.js';
 export function ambientHost(queries: readonly QueryStep[], context: CodemodContext): Field | null {
   const hosts = queries.map(({ root }) => hostOf(root, context, 0));
   const [first = null] = hosts;
-  return first !== null && hosts.every((host) => host !== null && isSameHost(host, first)) ? first : null;
+  if (first === null) return null;
+  if (!hosts.every((host) => host !== null && isSameHost(host, first))) return null;
+  return first;
 }
 
 export function isSameHost(one: Field, other: Field): boolean {

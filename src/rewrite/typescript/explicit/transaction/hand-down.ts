@@ -156,10 +156,10 @@ function guardPlain(fn: FunctionNode, { workspace }: CodemodContext): asserts fn
   if (decorator !== undefined)
     refuse('helper-decorated', `${named} has the decorator '@${decorator}', which may change how it is called.`);
   // A function that is passed around may be called with more arguments than it declares: `map(save)` passes the index.
-  const isName = (node: ts.Node): boolean =>
-    ts.isMethodDeclaration(fn)
-      ? ts.isPropertyAccessExpression(node) && node.name.text === name
-      : ts.isIdentifier(node) && node.text === name;
+  const isName = (node: ts.Node): boolean => {
+    if (ts.isMethodDeclaration(fn)) return ts.isPropertyAccessExpression(node) && node.name.text === name;
+    return ts.isIdentifier(node) && node.text === name;
+  };
   const project = projectOf(workspace);
   for (const file of project.filesMentioning(name)) {
     const source = isTestFile(file) ? null : project.source(file);

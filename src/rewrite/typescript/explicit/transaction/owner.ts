@@ -58,19 +58,23 @@ export function findAmbientManager(edited: EditedFunction, nodes: readonly ts.No
 export function classOfThis(fn: FunctionNode | null): ts.ClassDeclaration | null {
   if (fn !== null && ts.isArrowFunction(fn)) return classOfThis(enclosingFunction(fn));
   const isMethod = fn !== null && ts.isMethodDeclaration(fn);
-  return isMethod && (ts.getCombinedModifierFlags(fn) & ts.ModifierFlags.Static) === 0 ? enclosingClass(fn) : null;
+  if (!isMethod) return null;
+  if ((ts.getCombinedModifierFlags(fn) & ts.ModifierFlags.Static) !== 0) return null;
+  return enclosingClass(fn);
 }
 
 function ownerOf({ call, node }: LocatedCall): string | null {
-  if (call.callee.kind === 'project' || !usesDatabase(call) || !ts.isPropertyAccessExpression(node.expression))
-    return null;
+  if (call.callee.kind === 'project') return null;
+  if (!usesDatabase(call)) return null;
+  if (!ts.isPropertyAccessExpression(node.expression)) return null;
   const receiver = unwrap(node.expression.expression);
   // `dataSource.getRepository(Order).save(…)`: what gives the repository opens the transaction, too.
   if (ts.isCallExpression(receiver))
     return /^([\w$.]+)\.getRepository$/.exec(receiver.expression.getText())?.[1] ?? null;
   const type = call.receiver?.type ?? '';
   if (type === 'Repository' || type === 'TreeRepository') return `${receiver.getText()}.manager`;
-  return /^(?:EntityManager|DataSource|Connection)$/.test(type) ? receiver.getText() : null;
+  if (!/^(?:EntityManager|DataSource|Connection)$/.test(type)) return null;
+  return receiver.getText();
 }
 
 /** The constant of a module, its own or an imported one, that holds a data source. */

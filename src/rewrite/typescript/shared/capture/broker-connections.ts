@@ -48,7 +48,8 @@ export function askForConnection(
       ? null
       : `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
   );
-  return answer === 'own' ? name : undefined;
+  if (answer !== 'own') return undefined;
+  return name;
 }
 
 /** Names a client after the place where it is kept, so that all of its publishes share one answer. */
@@ -99,13 +100,16 @@ function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression,
   const fn = enclosingFunction(cluster);
   const isCluster = (node: ts.Node): boolean =>
     ts.isCallOrNewExpression(node) && node.expression.getText().endsWith('Cluster');
-  if (!isCluster(cluster) || isCluster(other) || enclosingFunction(other) !== fn || runsPerElement(cluster))
-    return false;
+  if (!isCluster(cluster)) return false;
+  if (isCluster(other)) return false;
+  if (enclosingFunction(other) !== fn) return false;
+  if (runsPerElement(cluster)) return false;
   const targetOf = ({ parent }: ts.Node): unknown => {
     if (ts.isReturnStatement(parent)) return fn;
     if (ts.isConditionalExpression(parent)) return parent;
     const name = ts.isBinaryExpression(parent) && isAssignment(parent) ? parent.left : null;
-    return name !== null && ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+    if (name === null || !ts.isIdentifier(name)) return null;
+    return findVariable(name, name.text);
   };
   if (targetOf(cluster) === null || targetOf(cluster) !== targetOf(other)) return false;
   const [caller, second] = fn === null ? [cluster] : code.callersOf(fn);
@@ -232,9 +236,8 @@ function passedAs(code: Code, node: ts.Node): readonly ts.Node[] {
   const passed = calls.flatMap(
     (call) => call.arguments?.[fn.parameters.indexOf(parameter)] ?? parameter.initializer ?? [],
   );
-  return ts.isBindingElement(declaration)
-    ? passed.flatMap((each) => propertiesOf(code, each, (declaration.propertyName ?? declaration.name).getText()))
-    : passed;
+  if (!ts.isBindingElement(declaration)) return passed;
+  return passed.flatMap((each) => propertiesOf(code, each, (declaration.propertyName ?? declaration.name).getText()));
 }
 
 /** Whether a name, or the object of a property, is the element of a loop. */

@@ -56,7 +56,8 @@ function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: Te
     ...(hasCallback === true ? ['hasCallback: true'] : []),
     ...(hasHandle === true ? ['result: {}'] : []),
   ];
-  return fields.length === 0 ? '' : `, { ${fields.join(', ')} }`;
+  if (fields.length === 0) return '';
+  return `, { ${fields.join(', ')} }`;
 }
 
 function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: number): void {

@@ -59,7 +59,8 @@ function hintOf(code: Code, step: PublishStep, [pattern = '*', other]: readonly 
       ? node.name.text
       : '';
   const words = wordsOf(pattern === '*' ? setting : (pattern.split(/[/:]/).findLast((part) => /\w/.test(part)) ?? ''));
-  return other === undefined ? words.filter((word) => !GENERIC_WORDS.test(word)).join('-') || null : null;
+  if (other !== undefined) return null;
+  return words.filter((word) => !GENERIC_WORDS.test(word)).join('-') || null;
 }
 
 function routingKeysOf(code: Code, step: PublishStep): readonly string[] {
@@ -107,9 +108,11 @@ function clientsOf(code: Code, client: Bound): readonly Bound[] {
     (!(ts.isElementAccessExpression(use.parent) || ts.isPropertyAccessExpression(use.parent)) ||
       (ts.isBinaryExpression(use.parent.parent) && isAssignment(use.parent.parent)));
   const isExported = ts.isVariableStatement(list.parent) && list.parent.modifiers !== undefined;
-  const entries = table.node.properties.map((each) =>
-    ts.isPropertyAssignment(each) ? each.initializer : ts.isShorthandPropertyAssignment(each) ? each.name : null,
-  );
+  const entries = table.node.properties.map((each) => {
+    if (ts.isPropertyAssignment(each)) return each.initializer;
+    if (!ts.isShorthandPropertyAssignment(each)) return null;
+    return each.name;
+  });
   if (isExported || entries.length === 0 || findIn(name.getSourceFile(), mayChange) !== undefined) return [client];
   return entries.map((entry) => (entry === null ? client : { node: entry, frame: table.frame }));
 }
@@ -124,7 +127,8 @@ function clientArguments(code: Code, client: Bound): readonly (Bound | null)[] {
       if (call?.first === undefined) return null;
       const first = { node: call.first, frame: null };
       if (/Producer(?:\.create)?$/.test(call.callee.getText())) return fieldOf(code, first, 'queueUrl');
-      return /(?:Queue|Bull|createSender)$/.test(call.callee.getText()) ? first : null;
+      if (!/(?:Queue|Bull|createSender)$/.test(call.callee.getText())) return null;
+      return first;
     });
 }
 

@@ -44,5 +44,6 @@ const findOtherBackends = oncePerService((code, _: null) =>
 
 function exportOf(code: Code, callee: ts.Expression): string | null {
   const found = packageExportOf(code, callee);
-  return found?.module === 'bullmq' ? found.name : null;
+  if (found?.module !== 'bullmq') return null;
+  return found.name;
 }

@@ -32,7 +32,8 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
     askAboutPro(state, step);
     checkQueueBackend(state, step, node);
     const connection = askForConnection(state, step, node);
-    return connection === undefined ? {} : { connection };
+    if (connection === undefined) return {};
+    return { connection };
   }
   const written = isCall ? calledObject(code, step) : given.node;
   const tokens = isCall ? [] : findTokens(code, given).map((token) => token && toClient(code, token));
@@ -112,5 +113,6 @@ function toClient(code: Code, token: ts.Expression): NonNullable<NewRoute['clien
   const name = token.getText().split('.')[0] ?? '';
   const declaration = findVariable(token, name) ?? resolveTopLevel(code, fileOf(token), name);
   const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
-  return isExported ? { text: token.getText(), import: { name, file: fileOf(declaration) } } : null;
+  if (!isExported) return null;
+  return { text: token.getText(), import: { name, file: fileOf(declaration) } };
 }

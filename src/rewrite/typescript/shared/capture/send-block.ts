@@ -56,16 +56,18 @@ export function findSendBlock(state: ScopeState, step: PublishStep): SendBlock |
 /** Returns a block of nothing but the statement of a publish, or null if that cannot be awaited. */
 export function blockOfCall({ call, frame, client }: PublishStep): SendBlock | null {
   const statement = statementOf(call)?.statement;
-  if (statement === undefined || !isAsync(frame.fn) || ts.isOptionalChain(call) || ts.isOptionalChain(client))
-    return null;
+  if (statement === undefined) return null;
+  if (!isAsync(frame.fn)) return null;
+  if (ts.isOptionalChain(call)) return null;
+  if (ts.isOptionalChain(client)) return null;
   const isAlone =
     (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement)) &&
     statement.getText().replace(/^(?:return |await )+|;$/g, '') === call.getText();
   const canHoist = call.arguments.every((each) => !ts.isSpreadElement(each) && !isFunctionNode(each));
   const isReturned = ts.isReturnStatement(statement);
-  return isAlone && canHoist && !hasEffect(client) && (!isReturned || frame.parent !== null)
-    ? { moved: [], statements: [statement], isReturned, hasClient: true }
-    : null;
+  if (isAlone && canHoist && !hasEffect(client) && (!isReturned || frame.parent !== null))
+    return { moved: [], statements: [statement], isReturned, hasClient: true };
+  return null;
 }
 
 interface Place {
@@ -173,7 +175,8 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
     stays.every((each) => !each.getText().includes(step.client.getText())) &&
     !list.statements.some((each) => each.pos >= (all.at(-1) ?? statement).end && mentions(each)) &&
     !all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)));
-  return isSound ? { moved, statements: [statement, ...tail], isReturned, hasClient } : null;
+  if (!isSound) return null;
+  return { moved, statements: [statement, ...tail], isReturned, hasClient };
 }
 
 /** A pause before the connection is closed lets the client flush. */

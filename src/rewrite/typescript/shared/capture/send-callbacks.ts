@@ -14,7 +14,8 @@ const ANSWERS_CALLBACK = /^(?:amqplib|amqp-connection-manager|aws|node-rdkafka|p
 
 export function callbackOf({ call }: PublishStep): FunctionNode | undefined {
   const last = call.arguments.at(-1);
-  return last !== undefined && isFunctionNode(last) ? last : undefined;
+  if (last === undefined || !isFunctionNode(last)) return undefined;
+  return last;
 }
 
 /** A callback for the broker's confirmation runs before the commit, so it may only log and settle a promise. */

@@ -37,7 +37,9 @@ export function blockOf(state: ScopeState, step: PublishStep): SendBlock | null 
   const hasUpkeep = steps.some(
     (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame: step.frame, node })),
   );
-  return hasUpkeep || flowOfSend(step, block).reader === null ? block : null;
+  if (hasUpkeep) return block;
+  if (flowOfSend(step, block).reader === null) return block;
+  return null;
 }
 
 function needsOwnResult(code: Code, step: PublishStep, block: SendBlock): boolean {

@@ -94,7 +94,8 @@ function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
     id: handlerQuestionId(state, 'send-mode'),
     ...sendModeQuestion(describe(call)),
   });
-  return answer === 'log' ? 'caught' : answer === 'throw' ? 'awaited' : 'unawaited';
+  if (answer === 'log') return 'caught';
+  return answer === 'throw' ? 'awaited' : 'unawaited';
 }
 
 /** In a callback, TypeScript forgets what a condition has shown about a property or a variable that can change. */

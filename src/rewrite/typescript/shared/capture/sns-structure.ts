@@ -19,7 +19,8 @@ export function checkSnsStructure(state: PlanState, { bus, call, frame }: Publis
     const isJson =
       value !== null && ts.isCallExpression(value.node) && value.node.expression.getText() === 'JSON.stringify';
     const [node] = isJson ? (value.node as ts.CallExpression).arguments : [];
-    return value === null || node === undefined ? null : { node, frame: value.frame };
+    if (value === null || node === undefined) return null;
+    return { node, frame: value.frame };
   };
   const texts = serialized(propertyOf(code, request, 'Message'));
   const textFor = (protocol: string): Bound | null =>

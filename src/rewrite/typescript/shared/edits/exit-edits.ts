@@ -36,8 +36,10 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
   }
   const isObject = names.length > 0 || exits.some((exit) => valueOf(exit) !== null);
   const variable = freeName(isObject ? ['outcome', 'scopeOutcome'] : ['exit', 'scopeExit'], takenNames(fn));
-  const tagOf = (name: string): string =>
-    isObject ? `exit: ${quoted(style, name)}${/\.[cm]?tsx?$/.test(file) ? ' as const' : ''}` : quoted(style, name);
+  const tagOf = (name: string): string => {
+    if (isObject) return `exit: ${quoted(style, name)}${/\.[cm]?tsx?$/.test(file) ? ' as const' : ''}`;
+    return quoted(style, name);
+  };
   const toResult = (name: string, fields: readonly string[] = []): string =>
     `return ${isObject ? `{ ${[tagOf(name), ...fields].join(', ')} }` : tagOf(name)}`;
   const nameByStatement = new Map<string, string>();
@@ -57,11 +59,11 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
     }
   }
   const goesOn = !alwaysExits(statements.at(-1));
-  const jumps = [...nameByStatement].map(([statement, name], index) =>
-    goesOn || index < nameByStatement.size - 1
-      ? `if (${variable}${isObject ? '.exit' : ''} === ${quoted(style, name)}) ${statement}`
-      : statement,
-  );
+  const jumps = [...nameByStatement].map(([statement, name], index) => {
+    if (goesOn || index < nameByStatement.size - 1)
+      return `if (${variable}${isObject ? '.exit' : ''} === ${quoted(style, name)}) ${statement}`;
+    return statement;
+  });
   const fields = names.map((name) => (/^(?:exit|value)$/.test(name) ? `${name}Result: ${name}` : name));
   return {
     head: `const ${variable} = await `,
@@ -87,14 +89,16 @@ function onlyEndsRound({ list, statements }: StatementSpan, exit: Exit): boolean
 
 /** Returns what a `return` has to compute in the callback. A constant is returned after the scope, and keeps its type. */
 function valueOf(exit: Exit): ts.Expression | null {
-  const value = ts.isReturnStatement(exit) ? exit.expression : undefined;
+  if (!ts.isReturnStatement(exit)) return null;
+  const value = exit.expression;
   if (value === undefined) return null;
   const isConstant =
     !hasEffect(value) &&
     !value.getText().includes('\n') &&
     identifiersIn(value).every(({ text }) => text === 'undefined') &&
     findIn(value, ({ kind }) => kind === ts.SyntaxKind.ThisKeyword) === undefined;
-  return isConstant ? null : value;
+  if (isConstant) return null;
+  return value;
 }
 
 /** The scope waits for a returned promise. In a field, a literal would be widened beyond the declared return type. */

@@ -83,11 +83,9 @@ function isList(node: ts.Node): node is List {
 }
 
 function itemsOf(list: List): ts.NodeArray<ts.Node> {
-  return ts.isCallExpression(list)
-    ? list.arguments
-    : ts.isArrayLiteralExpression(list)
-      ? list.elements
-      : list.properties;
+  if (ts.isCallExpression(list)) return list.arguments;
+  if (ts.isArrayLiteralExpression(list)) return list.elements;
+  return list.properties;
 }
 
 /** An undo finds the wraps of clients, and imports, by their text. */

@@ -76,7 +76,8 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
   if (!ts.isIdentifier(call.expression)) return [];
   const explain = (option: ts.Node, name: string, value: ts.Node | undefined): readonly Option[] => {
     const meaning = MEANINGS.get(name) ?? MEANINGS.get(`${name}=${value?.getText().replace(/['"]/g, '')}`);
-    return meaning === undefined ? [] : [{ option, call, meaning }];
+    if (meaning === undefined) return [];
+    return [{ option, call, meaning }];
   };
   if (call.expression.text === 'sendAs') return explain(call, 'sendAs', call.arguments[0]);
   if (!/^(?:[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];

@@ -8,7 +8,8 @@ export function routesLiteral(source: ts.SourceFile): ts.ObjectLiteralExpression
     for (const declaration of statement.declarationList.declarations) {
       if (declaration.name.getText() !== 'routes' || declaration.initializer === undefined) continue;
       const value = unwrap(declaration.initializer);
-      return ts.isObjectLiteralExpression(value) ? value : null;
+      if (!ts.isObjectLiteralExpression(value)) return null;
+      return value;
     }
   }
   return null;

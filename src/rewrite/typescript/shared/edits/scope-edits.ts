@@ -339,11 +339,11 @@ export class ScopeEdits implements SpanEdits {
     const { workspace, service, tables } = this.code.context;
     const files = [...this.used.values()].flatMap(({ owner, stems }) => {
       const names = [...stems].map((stem) => `${stem}.ts`);
-      return owner === service
-        ? names
-            .filter((name) => !name.startsWith('routes/'))
-            .flatMap((name) => renderSupportFiles(workspace, service, tables, name))
-        : renderLibraryFiles(workspace, owner, tables, names);
+      if (owner === service)
+        return names
+          .filter((name) => !name.startsWith('routes/'))
+          .flatMap((name) => renderSupportFiles(workspace, service, tables, name));
+      return renderLibraryFiles(workspace, owner, tables, names);
     });
     return [...new Map(files.map((each) => [each.file, each])).values()];
   }

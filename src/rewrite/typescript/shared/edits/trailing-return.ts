@@ -15,23 +15,24 @@ export function findTrailingReturn(span: StatementSpan): ts.ReturnStatement | nu
     if (ts.isArrayLiteralExpression(node)) return node.elements.every(isFixed);
     if (!ts.isObjectLiteralExpression(node))
       return ts.isLiteralExpression(node) || /^(?:true|false|null)$/.test(node.getText());
-    return node.properties.every((each) =>
-      ts.isShorthandPropertyAssignment(each)
-        ? isFixed(each.name)
-        : ts.isPropertyAssignment(each) && !ts.isComputedPropertyName(each.name) && isFixed(each.initializer),
-    );
+    return node.properties.every((each) => {
+      if (ts.isShorthandPropertyAssignment(each)) return isFixed(each.name);
+      return ts.isPropertyAssignment(each) && !ts.isComputedPropertyName(each.name) && isFixed(each.initializer);
+    });
   };
   if (last.expression === undefined) return last;
   const value = unwrap(last.expression);
   // A variable from before the span may hold a promise, for which the transaction would then wait.
-  return isFixed(value) && (!ts.isIdentifier(value) || isDeclaredIn(span, value)) ? last : null;
+  if (isFixed(value) && (!ts.isIdentifier(value) || isDeclaredIn(span, value))) return last;
+  return null;
 }
 
 /** Takes in a `return` of the span's own variables, which would otherwise be declared and returned twice. */
 export function withTrailingReturn(span: StatementSpan): StatementSpan {
   const last = findTrailingReturn(span);
-  if (last === null || !identifiersIn(last).some((name) => isDeclaredIn(span, name)) || releasesOnReturn(span))
-    return span;
+  if (last === null) return span;
+  if (!identifiersIn(last).some((name) => isDeclaredIn(span, name))) return span;
+  if (releasesOnReturn(span)) return span;
   return { ...span, statements: [...span.statements, last], isReturned: true };
 }
 

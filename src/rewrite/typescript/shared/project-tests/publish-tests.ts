@@ -52,14 +52,13 @@ export function noteExactAssertions(findings: HandlerFindings, context: CodemodC
   const isExact = (node: ts.Node): boolean =>
     /called\w*With(?!Match)|(?:to|strict|deep\.?)Equal|\.eql\(/i.test(node.getText());
   const places = findAssertions(findings, context).filter(isExact).map(placeOf);
-  return places.length === 0
-    ? []
-    : [
-        note(
-          'task',
-          `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that, unless they mock both the client and the database of a 'withOutbox'.`,
-        ),
-      ];
+  if (places.length === 0) return [];
+  return [
+    note(
+      'task',
+      `These tests compare the arguments of the publish, which now has 'eventId' in its body and may have an id in its options: ${places.join(', ')}. Let them allow for that, unless they mock both the client and the database of a 'withOutbox'.`,
+    ),
+  ];
 }
 
 export function hasTests(file: string, workspace: Workspace): boolean {
@@ -82,7 +81,8 @@ function findAssertions(findings: HandlerFindings, context: CodemodContext): rea
     .filter(isTestFile)
     .flatMap((file) => {
       const source = project.source(file);
-      return source === null ? [] : assertionsIn(source, clues);
+      if (source === null) return [];
+      return assertionsIn(source, clues);
     });
 }
 
@@ -112,8 +112,9 @@ function assertionsIn(source: ts.SourceFile, { call, methods, events }: Clues): 
   walk(source, (node) => {
     if (!ts.isExpressionStatement(node)) return;
     const text = node.getText();
-    if (!ASSERTION.test(text.split('=>')[0] ?? '') || NEGATION.test(text) || /^(?:describe|it|test)\b/.test(text))
-      return;
+    if (!ASSERTION.test(text.split('=>')[0] ?? '')) return;
+    if (NEGATION.test(text)) return;
+    if (/^(?:describe|it|test)\b/.test(text)) return;
     const subject = text.split(/\)\s*\.(?:to|resolves|rejects)/)[0]?.toLowerCase() ?? '';
     const namesEvent = events.some((event) => [`'${event}'`, `"${event}"`].some((quoted) => text.includes(quoted)));
     const isAboutPublish = [...methods, 'publish', 'sent'].some((method) => subject.includes(method));

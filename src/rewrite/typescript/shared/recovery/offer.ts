@@ -50,7 +50,8 @@ export function findHome({ fn, nodes, before, client, after }: Recipe): Home | n
     // Each subclass may have a client of its own.
     const isInherited = isStatic && /\bprotected static\b/.test(inClass.getText()) && isAbstract(inClass);
     const isMember = inClass.members.some((each) => each === fn || each === fn.parent);
-    return isMember && !isInherited ? { statics: inClass, self } : null;
+    if (!isMember || isInherited) return null;
+    return { statics: inClass, self };
   }
   const declarations = own
     .flatMap(identifiersIn)
@@ -63,7 +64,8 @@ export function findHome({ fn, nodes, before, client, after }: Recipe): Home | n
         declarations.some((each) => isInside(each, node) || each.parent === node.parent)));
   const list = ts.findAncestor(owner ?? fn.parent, holds) as Statements;
   const isVisible = declarations.every((each) => findVariable(list, each.name.getText()) === each);
-  return isVisible ? { list, self } : null;
+  if (!isVisible) return null;
+  return { list, self };
 }
 
 function isAbstract(owner: ts.ClassLikeDeclaration): boolean {
@@ -79,7 +81,9 @@ function nameOf(owner: ts.Node): string | null {
   if (!ts.isObjectLiteralExpression(owner)) return null;
   const { parent } = owner;
   if (ts.isVariableDeclaration(parent) && ts.isIdentifier(parent.name)) return parent.name.text;
-  return ts.isBinaryExpression(parent) && parent.left.getText() === 'module.exports' ? 'module.exports' : null;
+  if (!ts.isBinaryExpression(parent)) return null;
+  if (parent.left.getText() !== 'module.exports') return null;
+  return 'module.exports';
 }
 
 /** Whether the source constructs a class only in functions that take arguments, as those of requests do. */

@@ -84,7 +84,8 @@ export function withLessRecovery(failed: CodemodResult, context: CodemodContext)
   if (context.recovery === undefined && (isBug || written.some((text) => text.includes('recoverWith('))))
     return { ...context, recovery: 'no-client' };
   const addsRoute = [...written, ...newFiles.map(({ content }) => content)].some(isRecovered);
-  return context.recovery !== 'none' && (isBug || addsRoute) ? { ...context, recovery: 'none' } : null;
+  if (context.recovery !== 'none' && (isBug || addsRoute)) return { ...context, recovery: 'none' };
+  return null;
 }
 
 /** Returns the place of an `acks: 0`, which can stand in a send or in the options of a client. */
@@ -118,9 +119,13 @@ function offerClients(
   const offers = publishes.flatMap((step) => {
     const recipe = findRecipe(code, steps, step);
     const home = recipe && findHome(recipe);
-    return recipe === null || home === null || !edits.canImportInto(recipe.fn) ? [] : [{ step, recipe, home }];
+    if (recipe === null) return [];
+    if (home === null) return [];
+    if (!edits.canImportInto(recipe.fn)) return [];
+    return [{ step, recipe, home }];
   });
-  const way = offers[0] === undefined ? null : throughClient(route, offers[0].step.bus);
+  if (offers[0] === undefined) return null;
+  const way = throughClient(route, offers[0].step.bus);
   if (way === null || offers.length < publishes.length) return null;
   for (const { recipe, home } of offers) {
     offered.push({ edits, name: clientName(route), recipe, home });

@@ -72,7 +72,8 @@ export function findRecipe(code: Code, steps: readonly TraceStep[], step: Publis
   }));
   const isMissed = (each: TraceStep): boolean => connects(each) && !recipe?.nodes.some((node) => leadsTo(node, each));
   // Nest's clients connect by themselves.
-  return step.bus.needsToken !== true && steps.slice(0, steps.indexOf(step)).some(isMissed) ? null : recipe;
+  if (step.bus.needsToken !== true && steps.slice(0, steps.indexOf(step)).some(isMissed)) return null;
+  return recipe;
 }
 
 /** After `if (!this.bus) return`, the source may write `this.bus.channel`. Recovery has no such guard. */
@@ -128,7 +129,8 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
     return isRepeated ? { ...body, before: [`const owner = ${owner};`, ...body.before] } : body;
   });
   const clashes = outer?.nodes.some((node) => identifiersIn(node).some(({ text }) => declared.includes(text)));
-  return outer === null || clashes === true ? null : { ...outer, nodes: [...outer.nodes, ...nodes] };
+  if (outer === null || clashes === true) return null;
+  return { ...outer, nodes: [...outer.nodes, ...nodes] };
 }
 
 /** Returns the statements of one function that the values need, and those that connect or close the client. */
@@ -141,8 +143,8 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   const kept = new Set<ts.Statement>();
   for (const statement of earlier.toReversed()) {
     if (![...declaredNames(statement), ...assignedNames(statement)].some(isNeeded)) continue;
-    if (hasExit(statement) || stepsIn(search, frame, statement).some((each) => isQuery(each) || isPublish(each)))
-      return null;
+    if (hasExit(statement)) return null;
+    if (stepsIn(search, frame, statement).some((each) => isQuery(each) || isPublish(each))) return null;
     kept.add(statement);
     for (const local of localsIn(statement, frame)) needed.add(local);
   }
@@ -201,8 +203,9 @@ function copyClient(search: Search, { frame, values }: Site, statements: readonl
   const [client] = values;
   if (frame !== search.step.frame || client === undefined || !ts.isIdentifier(client)) return null;
   const variable = findVariable(client, client.text);
-  if (variable === null || !ts.isVariableDeclaration(variable) || !ts.isSourceFile(variable.parent.parent.parent))
-    return null;
+  if (variable === null) return null;
+  if (!ts.isVariableDeclaration(variable)) return null;
+  if (!ts.isSourceFile(variable.parent.parent.parent)) return null;
   const made = variable.initializer && unwrap(variable.initializer);
   if (made === undefined || (variable.parent.flags & ts.NodeFlags.Const) === 0) return null;
   const isNew =
@@ -310,8 +313,11 @@ function substitute(root: ts.Node, names: ReadonlyMap<ts.Node, string>, owner: s
   const edits: { file: string; start: number; end: number; text: string }[] = [];
   const replace = (node: ts.Node, text: string): void =>
     void edits.push({ file: '', start: node.getStart() - root.getStart(), end: node.end - root.getStart(), text });
-  const asOperand = (text: string, { parent }: ts.Node): string =>
-    parent !== root.parent && /^(?:await |[^([]*\s[^\w\s])|\bas\b/.test(text) ? `(${text})` : text;
+  const asOperand = (text: string, { parent }: ts.Node): string => {
+    if (parent === root.parent) return text;
+    if (!/^(?:await |[^([]*\s[^\w\s])|\bas\b/.test(text)) return text;
+    return `(${text})`;
+  };
   for (const name of identifiersIn(root)) {
     const text = names.get(findVariable(name, name.text) ?? name);
     if (text !== undefined)

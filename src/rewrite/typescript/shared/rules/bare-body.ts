@@ -31,14 +31,16 @@ const ENCODING = /^(?:JSON\.stringify|Buffer\.from)$|\.encode$/;
 export function findBareBody(project: Project, publish: Publish): ts.Expression | null {
   const calls = [...publish.path, publish].map(({ span }) => {
     const source = project.source(span.file);
-    return source === null ? null : findCall(source, span);
+    if (source === null) return null;
+    return findCall(source, span);
   });
   const call = calls.at(-1) ?? null;
   const callee = call === null ? null : unwrap(call.expression);
   const index =
     callee !== null && ts.isPropertyAccessExpression(callee) ? BODY_AT[publish.bus]?.[callee.name.text] : undefined;
   const body = call === null || index === undefined ? undefined : argumentsOf(call)[index];
-  return body === undefined ? null : findNonObject(body, calls.slice(0, -1), publish.bus === 'nest-clientproxy');
+  if (body === undefined) return null;
+  return findNonObject(body, calls.slice(0, -1), publish.bus === 'nest-clientproxy');
 }
 
 /** Returns a publish call's arguments. Inside the `captureCall` wrapper of an earlier rewrite, they are in its `args` option. */
@@ -52,9 +54,9 @@ function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
     options !== undefined && ts.isObjectLiteralExpression(options)
       ? options.properties.find(({ name }) => name?.getText() === 'args')
       : undefined;
-  return list !== undefined && ts.isPropertyAssignment(list) && ts.isArrayLiteralExpression(list.initializer)
-    ? list.initializer.elements
-    : call.arguments;
+  if (list !== undefined && ts.isPropertyAssignment(list) && ts.isArrayLiteralExpression(list.initializer))
+    return list.initializer.elements;
+  return call.arguments;
 }
 
 /**
@@ -80,7 +82,9 @@ function findNonObject(
     const [callee, [argument]] = [node.expression.getText(), node.arguments];
     if (argument !== undefined && ENCODING.test(callee))
       return findNonObject(argument, callers, isUnserialized || callee === 'JSON.stringify', depth + 1);
-    return SCALAR_CALL.test(callee) && !/content|buffer|body|payload|\.value\b/i.test(callee) ? node : null;
+    if (!SCALAR_CALL.test(callee)) return null;
+    if (/content|buffer|body|payload|\.value\b/i.test(callee)) return null;
+    return node;
   }
   if (!ts.isIdentifier(node)) return null;
   const declaration = findVariable(node, node.text);
@@ -99,5 +103,6 @@ function findNonObject(
     const passed = callers.at(-1)?.arguments[enclosingFunction(declaration)?.parameters.indexOf(declaration) ?? -1];
     if (passed !== undefined) return findNonObject(passed, callers.slice(0, -1), isUnserialized, depth + 1);
   }
-  return SCALAR_NAME.test(node.text) ? node : null;
+  if (!SCALAR_NAME.test(node.text)) return null;
+  return node;
 }

@@ -26,9 +26,9 @@ const CHANGES_RECEIVER = /^(?:set\w*|update|reload|(?:in|de)crement|push|pop|shi
 export function changedBy(node: ts.Node): ts.Node | null {
   if (!ts.isCallExpression(node)) return assignedBy(node);
   if (/^(?:assign|merge|remove|refresh)$/.test(methodOf(node))) return node.arguments[0] ?? null;
-  return CHANGES_RECEIVER.test(methodOf(node)) && ts.isPropertyAccessExpression(node.expression)
-    ? node.expression.expression
-    : null;
+  if (!CHANGES_RECEIVER.test(methodOf(node))) return null;
+  if (!ts.isPropertyAccessExpression(node.expression)) return null;
+  return node.expression.expression;
 }
 
 /** Returns the argument that a called project function mutates, or null. */
@@ -94,5 +94,7 @@ export function assignedBy(node: ts.Node): ts.Expression | null {
   if (ts.isBinaryExpression(node)) return isAssignment(node) ? node.left : null;
   if (ts.isDeleteExpression(node)) return node.expression;
   const isUnary = ts.isPrefixUnaryExpression(node) || ts.isPostfixUnaryExpression(node);
-  return isUnary && /^(?:\+\+|--)|(?:\+\+|--)$/.test(node.getText()) ? node.operand : null;
+  if (!isUnary) return null;
+  if (!/^(?:\+\+|--)|(?:\+\+|--)$/.test(node.getText())) return null;
+  return node.operand;
 }

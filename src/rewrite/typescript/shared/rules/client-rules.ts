@@ -217,7 +217,8 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
         ? step.node.arguments[0]
         : undefined;
     const root = rootOf(code, { ...step, root: database ?? step.root });
-    return ts.isCallExpression(root) && isOnTransaction(root) ? [] : [root];
+    if (ts.isCallExpression(root) && isOnTransaction(root)) return [];
+    return [root];
   });
   const isMadeOnce = (place: ts.Node): boolean =>
     !runsPerElement(place) && (!isInMethod(place) || (kind !== 'subscriber' && enclosingFunction(place) === span.fn));

@@ -21,7 +21,8 @@ import type { PlanState, SendMode } from './plan-state.js';
 
 /** Returns how the legacy code treats a call: it does not await it, swallows its error (`caught`), or lets the error propagate. */
 export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
-  return isUnawaited ? 'unawaited' : swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
+  if (isUnawaited) return 'unawaited';
+  return swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
 }
 
 /** True for a retry wrapper such as `retry(() => send())`, which rethrows the last error. */
@@ -63,7 +64,9 @@ export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
 export function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier; readonly declaration: ts.Node }[] {
   return identifiersIn(node).flatMap((name) => {
     const declaration = findVariable(name, name.text);
-    return declaration !== null && enclosingFunction(declaration) !== null ? [{ name, declaration }] : [];
+    if (declaration === null) return [];
+    if (enclosingFunction(declaration) === null) return [];
+    return [{ name, declaration }];
   });
 }
 
@@ -96,11 +99,14 @@ export function sharesState({ span }: PlanState, step: ExternalStep): boolean {
 /** True if code does nothing but log, for each element of a list or under a condition. */
 export function onlyLogs(root: ts.Node): boolean {
   const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && (isLogging(node) || isTelemetry(node));
-  const hasSideEffect = (node: ts.Node): boolean =>
-    ts.isCallExpression(node)
-      ? !(/^(?:forEach|filter|some|entries)$/.test(methodOf(node)) && node.arguments.every(isFunctionNode)) &&
+  const hasSideEffect = (node: ts.Node): boolean => {
+    if (ts.isCallExpression(node))
+      return (
+        !(/^(?:forEach|filter|some|entries)$/.test(methodOf(node)) && node.arguments.every(isFunctionNode)) &&
         ts.findAncestor(node, isLog) === undefined
-      : assignedBy(node) !== null || ts.isThrowStatement(node);
+      );
+    return assignedBy(node) !== null || ts.isThrowStatement(node);
+  };
   return (
     !ts.isIdentifier(root) &&
     !ts.isVariableStatement(root) &&

@@ -54,7 +54,8 @@ export function findExpectation(
 
 function moduleOf(code: Code, call: ts.Node): string {
   const callee = code.resolved(call)?.callee;
-  return callee?.kind === 'external' ? callee.module : '';
+  if (callee?.kind !== 'external') return '';
+  return callee.module;
 }
 
 /** Whether the arguments of a call hold BullMQ's option `parent: { id, queue }`. */
@@ -85,7 +86,8 @@ const hasParentOption = oncePerView((code, site: ts.Node): boolean => {
 function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] {
   const hostOf = (site: ts.Node): readonly ts.Node[] => {
     const host = enclosingFunction(site)?.parent;
-    return host !== undefined && ts.isCallExpression(host) ? [host, ...hostOf(host)] : [];
+    if (host === undefined || !ts.isCallExpression(host)) return [];
+    return [host, ...hostOf(host)];
   };
   const found = new Set(sites.flatMap((site) => [site, ...hostOf(site)]));
   let outermost = [...found].slice(-1);
@@ -134,7 +136,9 @@ function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.Call
       ts.isCallExpression(receiver) && code.generatedName(receiver) !== null ? receiver.arguments.at(-1) : receiver;
     const [creation] = endsOf(code, client ?? receiver);
     const name = creation !== undefined && ts.isNewExpression(creation) ? creation.arguments?.[0] : undefined;
-    return name !== undefined && ts.isStringLiteralLike(name) ? name.text : null;
+    if (name === undefined) return null;
+    if (!ts.isStringLiteralLike(name)) return null;
+    return name.text;
   });
   return one !== null && other !== null && one !== other;
 }

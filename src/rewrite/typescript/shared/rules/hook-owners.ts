@@ -78,7 +78,8 @@ function isOfOtherEntity(code: Code, { parent }: FunctionNode, target: string | 
 
 /** True for `otherSchema.post(…)`, if that schema only makes a model of another name. */
 function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | null): boolean {
-  const schema = ts.isCallExpression(parent) ? /^(\w+)\.(?:pre|post)\b/.exec(parent.getText())?.[1] : undefined;
+  if (!ts.isCallExpression(parent)) return false;
+  const schema = /^(\w+)\.(?:pre|post)\b/.exec(parent.getText())?.[1];
   if (schema === undefined || target === null) return false;
   const { text } = parent.getSourceFile();
   const made = new RegExp(`\\bmodel(?:<[^(]*>)?\\(\\s*['"](\\w+)['"],\\s*${schema}\\b`).exec(text)?.[1];
@@ -93,7 +94,8 @@ function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | 
 
 /** True if a hook is a method of a model class that is neither `target`, the written model, nor a possible base class. */
 function isOfOtherClass(code: Code, { parent }: FunctionNode, target: string | null): boolean {
-  const owner = ts.isClassLike(parent) ? parent.name?.text : undefined;
+  if (!ts.isClassLike(parent)) return false;
+  const owner = parent.name?.text;
   if (owner === undefined || target === null || owner === target || !/^\w+$/.test(owner + target)) return false;
   return !mayInherit(code, target, owner, 0);
 }

@@ -36,7 +36,8 @@ export function listHooks(
     .filter(mayConcern)
     .flatMap(({ file }) => {
       const source = code.project.source(file);
-      return source === null ? [] : hooksIn(source, hooks);
+      if (source === null) return [];
+      return hooksIn(source, hooks);
     })
     .flatMap((node) => resolveHook(code, node));
 }
@@ -54,9 +55,8 @@ function resolveHook(code: Code, node: FunctionNode | ts.Expression): readonly F
 function isPassedReference(node: ts.Node): node is ts.Expression {
   if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
   const { parent } = node;
-  return ts.isCallExpression(parent)
-    ? parent.arguments.includes(node)
-    : ts.isPropertyAssignment(parent) && parent.initializer === node;
+  if (ts.isCallExpression(parent)) return parent.arguments.includes(node);
+  return ts.isPropertyAssignment(parent) && parent.initializer === node;
 }
 
 const hooksIn = oncePerPair((source: ts.SourceFile, names: RegExp): readonly (FunctionNode | ts.Expression)[] => {
@@ -109,7 +109,9 @@ const BEFORE_EVENT = String.raw`(?:<[^(]*>)?\([\s[]*(?:['"\x60]|\/[\^(?:]*)?`;
 function listEvents(call: ts.CallExpression, argument: ts.Expression): readonly string[] {
   if (ts.isStringLiteralLike(argument)) return [argument.text];
   if (ts.isArrayLiteralExpression(argument)) return argument.elements.flatMap((each) => listEvents(call, each));
-  return /schema\W*\.\w+$/i.test(call.expression.getText()) && !isFunctionNode(argument) ? ['any'] : [];
+  if (!/schema\W*\.\w+$/i.test(call.expression.getText())) return [];
+  if (isFunctionNode(argument)) return [];
+  return ['any'];
 }
 
 /** Returns the files with a word that `names` matches. `pre:save` stands for `.pre('save'`. */

@@ -45,7 +45,8 @@ function isInQuietScope(project: Project, { publish }: Finding): boolean {
     const source = project.source(span.file);
     const call = source === null ? null : findCall(source, span);
     const scope = call === null ? undefined : ts.findAncestor(call, (node) => scopeOptionsOf(node) !== undefined);
-    return scope === undefined ? [] : (scopeOptionsOf(scope) ?? []);
+    if (scope === undefined) return [];
+    return scopeOptionsOf(scope) ?? [];
   });
   return /\bquiet\s*:\s*true\b/.test(options.at(-1)?.getText() ?? '');
 }

@@ -16,11 +16,8 @@ export function checkIndirectWrites({ code, steps, verdict }: PlanState): void {
   const { workspace, service } = code.context;
   for (const call of steps.filter(isWrite).flatMap(({ node }) => callsIn(node))) {
     const callee = code.resolved(call)?.callee;
-    if (
-      callee?.kind !== 'external' ||
-      !INDIRECT_WRITES.has(`${callee.module}:${callee.type ?? ''}.${callee.member ?? ''}`)
-    )
-      continue;
+    if (callee?.kind !== 'external') continue;
+    if (!INDIRECT_WRITES.has(`${callee.module}:${callee.type ?? ''}.${callee.member ?? ''}`)) continue;
     if (!code.isJoined || !supports(workspace, service, 'indirectWrites'))
       verdict.refuse(
         'query-unsupported',

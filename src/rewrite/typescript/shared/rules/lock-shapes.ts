@@ -59,9 +59,8 @@ export const isAcquiredInSameFunction = oncePerObject((release: ts.Node): boolea
   const isAcquire = (node: ts.Node): boolean =>
     ts.isCallExpression(node) && node.end <= release.pos && ACQUIRE.test(methodOf(node));
   if (findIn(enclosingFunction(release) ?? release, isAcquire) !== undefined) return true;
-  return ts.isPropertyAccessExpression(callee)
-    ? findAcquireCall(release, unwrap(callee.expression)) !== null
-    : ts.isIdentifier(callee) && isReleaseCallback(callee);
+  if (ts.isPropertyAccessExpression(callee)) return findAcquireCall(release, unwrap(callee.expression)) !== null;
+  return ts.isIdentifier(callee) && isReleaseCallback(callee);
 });
 
 /** True for a release callback: `const done = await gate.enter()`, or `let done; new Promise((resolve) => (done = resolve))`. */
@@ -90,7 +89,8 @@ function findAcquireCall(call: ts.CallExpression, receiver: ts.Expression): ts.C
     return result?.getText() === text || (text !== 'this' && node.expression.getText() === `${text}.${methodOf(node)}`);
   };
   const found = fn === null ? undefined : findIn(fn, isOpening);
-  return found !== undefined && ts.isCallExpression(found) ? found : null;
+  if (found === undefined || !ts.isCallExpression(found)) return null;
+  return found;
 }
 
 /** True if the first arguments differ: the calls are then unrelated, such as two requests, and not an acquire and a release. */
@@ -130,7 +130,8 @@ export interface StateAccess {
 
 export function accessOf(node: ts.Node): StateAccess | null {
   const found = ts.isCallExpression(node) ? accessByCall(node) : accessByOperator(node);
-  return found === null ? null : toStateAccess(node, found);
+  if (found === null) return null;
+  return toStateAccess(node, found);
 }
 
 /** Returns the state that a loop polls, or the list in which a promise stores its `resolve`. The caller excludes loops that write. */
@@ -202,9 +203,8 @@ function accessByOperator(node: ts.Node): Access | null {
   const isKeyed = ts.isElementAccessExpression(changed);
   const target = isKeyed ? changed.expression : changed;
   if (!isKeyed && holdsTransaction(target)) return { action: 'put', target };
-  return isUsedAsLock(target)
-    ? { action: isDrop ? 'drop' : 'take', target, key: isKeyed ? changed.argumentExpression : undefined }
-    : null;
+  if (!isUsedAsLock(target)) return null;
+  return { action: isDrop ? 'drop' : 'take', target, key: isKeyed ? changed.argumentExpression : undefined };
 }
 
 const TRANSACTION = /transaction|\b_?(?:trx|txn?)\b|queryRunner|startSession/i;
@@ -238,7 +238,8 @@ function changeOf(node: ts.Node): { readonly changed: ts.Expression; readonly is
   if (ts.isDeleteExpression(node)) return { changed: node.expression, isDrop: true };
   if (ts.isPostfixUnaryExpression(node) || ts.isPrefixUnaryExpression(node)) {
     const isDrop = node.operator === ts.SyntaxKind.MinusMinusToken;
-    return isDrop || node.operator === ts.SyntaxKind.PlusPlusToken ? { changed: node.operand, isDrop } : null;
+    if (isDrop || node.operator === ts.SyntaxKind.PlusPlusToken) return { changed: node.operand, isDrop };
+    return null;
   }
   if (!ts.isBinaryExpression(node) || !/^[-+]?=$/.test(node.operatorToken.getText())) return null;
   const isDrop =
@@ -249,16 +250,17 @@ function changeOf(node: ts.Node): { readonly changed: ts.Expression; readonly is
 /** The variable or `this` that a path of properties starts from. */
 function rootOf(target: ts.Expression): ts.Expression | null {
   if (ts.isPropertyAccessExpression(target) || ts.isNonNullExpression(target)) return rootOf(target.expression);
-  return ts.isIdentifier(target) || target.kind === ts.SyntaxKind.ThisKeyword ? target : null;
+  if (ts.isIdentifier(target)) return target;
+  if (target.kind === ts.SyntaxKind.ThisKeyword) return target;
+  return null;
 }
 
 /** Whether a call's result decides a branch, at once or through a variable. */
 function isTested(call: ts.CallExpression): boolean {
   const holder = ts.findAncestor(call, (node) => ts.isStatement(node) || ts.isVariableDeclaration(node));
   if (holder === undefined || ts.isExpressionStatement(holder) || ts.isReturnStatement(holder)) return false;
-  return ts.isVariableDeclaration(holder)
-    ? /^(?:add|sadd)$/i.test(methodOf(call)) && isUsedAsLock(holder.name)
-    : conditionOf(holder) !== undefined;
+  if (ts.isVariableDeclaration(holder)) return /^(?:add|sadd)$/i.test(methodOf(call)) && isUsedAsLock(holder.name);
+  return conditionOf(holder) !== undefined;
 }
 
 /** True if a branch on this state throws, waits or exits, as in `if (busy) return`. Returning the state itself suggests a cache instead. */
@@ -296,7 +298,8 @@ const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => 
 
 function conditionOf(node: ts.Node): ts.Expression | undefined {
   if (ts.isForStatement(node)) return node.incrementor === undefined ? node.condition : undefined;
-  return ts.isIfStatement(node) || ts.isWhileStatement(node) || ts.isDoStatement(node) ? node.expression : undefined;
+  if (ts.isIfStatement(node) || ts.isWhileStatement(node) || ts.isDoStatement(node)) return node.expression;
+  return undefined;
 }
 
 const PROGRESS =

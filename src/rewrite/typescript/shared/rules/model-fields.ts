@@ -44,7 +44,8 @@ function toStem(name: string): string {
 
 function typeOf(node: ts.Node): ts.TypeNode | undefined {
   const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  return variable === null || ts.isBindingElement(variable) ? undefined : variable.type;
+  if (variable === null || ts.isBindingElement(variable)) return undefined;
+  return variable.type;
 }
 
 function hasType(node: ts.Node): boolean {
@@ -53,7 +54,8 @@ function hasType(node: ts.Node): boolean {
 
 function typeNamesOf(node: ts.Node): readonly string[] {
   const type = typeOf(node)?.getText() ?? '';
-  return /^(?:Pick|Omit)<|\{|\['/.test(type) ? [] : (type.match(/\w+/g) ?? []);
+  if (/^(?:Pick|Omit)<|\{|\['/.test(type)) return [];
+  return type.match(/\w+/g) ?? [];
 }
 
 /** Returns the names that may be the model of a query: `User` in `User.create()`, or `user` in `prisma.user.update()`. */
@@ -125,7 +127,10 @@ function toModel(code: Code, node: ts.ClassDeclaration | ts.CallExpression, stem
 
 function definedNameOf({ expression, arguments: [name] }: ts.CallExpression): string | undefined {
   const isDefinition = /^(?:define|model)$/.test(lastNameOf(expression));
-  return isDefinition && name !== undefined && ts.isStringLiteralLike(name) ? name.text : undefined;
+  if (!isDefinition) return undefined;
+  if (name === undefined) return undefined;
+  if (!ts.isStringLiteralLike(name)) return undefined;
+  return name.text;
 }
 
 function fieldsOfClass(code: Code, owner: ts.ClassDeclaration, depth: number): readonly string[] {

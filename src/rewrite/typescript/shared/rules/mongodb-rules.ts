@@ -83,7 +83,8 @@ function modelsOf(code: Code, query: ts.Node, root: ts.Node, depth = 0): readonl
       return namesIn(code, end.arguments[0]);
     if (ts.isBinaryExpression(end)) return modelsOf(code, end.right, end.right, depth + 1);
     const isLink = ts.isCallOrNewExpression(end) || ts.isPropertyAccessExpression(end);
-    return isLink ? modelsOf(code, end.expression, end.expression, depth + 1) : [];
+    if (!isLink) return [];
+    return modelsOf(code, end.expression, end.expression, depth + 1);
   });
 }
 
@@ -106,8 +107,10 @@ const SPECIAL = /\b(?:timeseries|capped)\b/;
 /** Finds `capped` or `timeseries` in `new Schema(…, options)`, `@Schema(options)`, `schema.set(…)` and `createCollection(…)`. */
 const findSpecialCollections = oncePerService((code, _: null): readonly SpecialCollection[] => {
   const isOn = (node: ts.Node): boolean => node.kind !== ts.SyntaxKind.FalseKeyword;
-  const optionsIn = (given: ts.Node | undefined): readonly ts.Node[] =>
-    given === undefined ? [] : ['timeseries', 'capped'].flatMap((name) => propertiesOf(code, given, name)).filter(isOn);
+  const optionsIn = (given: ts.Node | undefined): readonly ts.Node[] => {
+    if (given === undefined) return [];
+    return ['timeseries', 'capped'].flatMap((name) => propertiesOf(code, given, name)).filter(isOn);
+  };
   if (!isInSources(code, SPECIAL)) return [];
   return findInSources(code, /Schema\b|createCollection/, ts.isCallOrNewExpression).flatMap(
     (call): readonly SpecialCollection[] => {

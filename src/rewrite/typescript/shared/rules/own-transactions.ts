@@ -134,9 +134,8 @@ export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: TraceSt
   // A batch holds what is written in it. A transaction without a callback lasts until its commit.
   const hasList = ts.isCallExpression(open.node) && open.node.arguments.some(ts.isArrayLiteralExpression);
   const isBatch = hasList || open.orm.id === 'prisma';
-  return isBatch
-    ? isUnder(write, open) && isUnder(step, open)
-    : [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
+  if (isBatch) return isUnder(write, open) && isUnder(step, open);
+  return [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
 }
 
 /** Refuses a query on an explicit connection or transaction, unless the span opens that handle. */

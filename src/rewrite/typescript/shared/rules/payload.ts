@@ -44,7 +44,8 @@ function partsOf(code: Code, publish: Publish): readonly Part[] {
   let site: ts.CallExpression | null = null;
   for (const { span } of [...publish.path, publish]) {
     const call = code.callAt(span);
-    const fn = call === null ? null : enclosingFunction(call);
+    if (call === null) continue;
+    const fn = enclosingFunction(call);
     if (fn === null) continue;
     frame = { parent: frame, site, fn, kind: site === null ? 'root' : 'call' };
     site = call;
@@ -81,7 +82,8 @@ function findRecords(code: Code, part: Part, depth: number): readonly EmbeddedRe
   const model = findModelOf(code, node, part.node);
   if (model !== null) return [{ node: part.node, model }];
   if (ts.isNewExpression(node)) return node.arguments?.flatMap((each) => within(each, false)) ?? [];
-  return part.isWhole || isRecord(part.node) || isRecord(node) ? [{ node: part.node, model }] : [];
+  if (part.isWhole || isRecord(part.node) || isRecord(node)) return [{ node: part.node, model }];
+  return [];
 }
 
 /** Returns `row` for an expression that copies all its fields, such as `row.toJSON()` or `JSON.stringify(row)`. */
@@ -89,7 +91,8 @@ function findCopiedRow(node: ts.Node): ts.Expression | null {
   if (ts.isPropertyAccessExpression(node)) return node.name.text === 'dataValues' ? node.expression : null;
   if (!ts.isCallExpression(node) || !ts.isPropertyAccessExpression(node.expression)) return null;
   if (/^(?:JSON\.stringify|Buffer\.from)$/.test(node.expression.getText())) return node.arguments[0] ?? null;
-  return /^to(?:JSON|Object)$/.test(node.expression.name.text) ? node.expression.expression : null;
+  if (!/^to(?:JSON|Object)$/.test(node.expression.name.text)) return null;
+  return node.expression.expression;
 }
 
 /** Whether the value of a field appears to have fields of its own, as a row or the body of a request does. */
@@ -125,12 +128,11 @@ function hashingNotes(code: Code, findings: readonly Finding[]): readonly Note[]
   const isDigest = (node: ts.Node): boolean =>
     ts.isCallExpression(node) && /\bcreate(?:Hash|Hmac|Sign|Verify)$/.test(node.expression.getText());
   const [digest] = [...senders, ...receivers].flatMap((fn) => (fn && findIn(fn, isDigest)) ?? []);
-  return digest === undefined
-    ? []
-    : [
-        note(
-          'task',
-          `A stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
-        ),
-      ];
+  if (digest === undefined) return [];
+  return [
+    note(
+      'task',
+      `A stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
+    ),
+  ];
 }

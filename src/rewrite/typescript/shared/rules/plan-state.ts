@@ -113,9 +113,10 @@ function findCallId(state: PlanState, kind: string, call: ts.Node, choices: read
     (!isTaken() || (hasValidAnswer(handlerId) && !hasValidAnswer(sharedId)))
   )
     return handlerId;
-  return verdict.answerTo(sharedId) === undefined || hasValidAnswer(sharedId) || sharedId in verdict.answered
-    ? sharedId
-    : handlerId;
+  if (verdict.answerTo(sharedId) === undefined) return sharedId;
+  if (hasValidAnswer(sharedId)) return sharedId;
+  if (sharedId in verdict.answered) return sharedId;
+  return handlerId;
 }
 
 /** Returns the question id for a call. Calls of one function share it, unless its answer is not among this call's `choices`. */

@@ -54,8 +54,11 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
   const { service } = code.context;
   const queries = steps.filter(isQuery);
   const serviceOrm = ormRewriters.find(({ id }) => id === service.orm);
-  const ormOf = (step: QueryStep): OrmRewriter | undefined =>
-    step.orm.id === service.orm || usesMongooseClient(state, step) ? serviceOrm : step.orm;
+  const ormOf = (step: QueryStep): OrmRewriter | undefined => {
+    if (step.orm.id === service.orm) return serviceOrm;
+    if (usesMongooseClient(state, step)) return serviceOrm;
+    return step.orm;
+  };
   const [orm = state.kind === 'subscriber' ? serviceOrm : undefined] = steps.filter(isWrite).map(ormOf);
   if (orm === undefined) return null;
   const foreign = queries.find((step) => ormOf(step) !== serviceOrm && state.edits.isEnlisted(step));
@@ -222,9 +225,7 @@ function filesOfPools(code: Code, orm: OrmRewriter): readonly string[] {
   const { chosen, others, isSingle } = choosePool(code);
   const files = [...chosen, ...(isSingle ? [] : chosen), ...others].map(({ at }) => fileOf(at));
   // The extensions of a joined Prisma client are joined with it.
-  return files.length > 1
-    ? files
-    : orm.clientClass === undefined
-      ? findPools(code, orm)
-      : findClients(code, orm.clientClass);
+  if (files.length > 1) return files;
+  if (orm.clientClass === undefined) return findPools(code, orm);
+  return findClients(code, orm.clientClass);
 }

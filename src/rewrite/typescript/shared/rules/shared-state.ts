@@ -63,7 +63,8 @@ function roleOf({ action, state, key }: StateAccess, beforeWrite: readonly State
   if (action !== 'test' && earlier.some((each) => each.action === 'wait')) return 'release';
   if (action === 'drop') return earlier.some((each) => each.action === 'take') ? 'release' : null;
   const isTested = key !== '' && earlier.some((each) => each.action === 'test' && each.key === key);
-  return action !== 'test' && isTested ? 'mark' : null;
+  if (action === 'test' || !isTested) return null;
+  return 'mark';
 }
 
 export function releaseMessage(release: ts.Node): string {
@@ -164,13 +165,11 @@ function eventsForCaller(events: readonly Event[]): readonly Event[] {
 
 /** Shortens a summary: keeps the first and last occurrence of each event, and merges consecutive writes. */
 function condense(events: readonly Event[]): readonly Event[] {
-  const nodes = events.map((event) =>
-    event.kind === 'write'
-      ? null
-      : event.kind === 'access' && event.access.action === 'wait'
-        ? event.access.state
-        : event.node,
-  );
+  const nodes = events.map((event) => {
+    if (event.kind === 'write') return null;
+    if (event.kind === 'access' && event.access.action === 'wait') return event.access.state;
+    return event.node;
+  });
   return events
     .filter(
       (_, at) =>

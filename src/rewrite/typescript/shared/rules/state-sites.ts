@@ -92,7 +92,8 @@ function callEventOf(code: Code, node: ts.CallExpression, runsCallback: boolean)
 
 function accessEventOf(node: ts.Node): Event | null {
   const access = accessOf(node);
-  return access === null ? null : { kind: 'access', node, calls: NONE, access };
+  if (access === null) return null;
+  return { kind: 'access', node, calls: NONE, access };
 }
 
 /** True for `save().finally(release)`. */

@@ -35,7 +35,8 @@ export function findHeaderObstacle(
   // Earlier run times read headers already, but not a job's options.
   const needsNewRuntime = subscriber.bus === 'bullmq' || subscriber.via !== undefined;
   if (needsNewRuntime && !supports(workspace, service, 'quietScope')) return 'older-inbox';
-  return lacksAttributes(project, service, subscriber) ? 'no-attributes' : null;
+  if (!lacksAttributes(project, service, subscriber)) return null;
+  return 'no-attributes';
 }
 
 /** True for an SQS service that never lists `eventId` or all in `MessageAttributeNames`. SQS returns only requested attributes. */
@@ -63,12 +64,14 @@ function findMessageOption(project: Project, span: Span): ts.Expression | undefi
     options !== undefined && ts.isObjectLiteralExpression(options)
       ? options.properties.find(({ name }) => name?.getText() === 'message')
       : undefined;
-  return option === undefined ? undefined : valueOf(option);
+  if (option === undefined) return undefined;
+  return valueOf(option);
 }
 
 function valueOf(property: ts.ObjectLiteralElementLike): ts.Expression | undefined {
   if (ts.isShorthandPropertyAssignment(property)) return property.name;
-  return ts.isPropertyAssignment(property) ? unwrap(property.initializer) : undefined;
+  if (!ts.isPropertyAssignment(property)) return undefined;
+  return unwrap(property.initializer);
 }
 
 function partsOf(message: ts.Expression): readonly ts.Expression[] {
@@ -80,7 +83,8 @@ function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>):
   if (isFromMessage(node)) return true;
   if (ts.isPropertyAccessExpression(node))
     return node.name.text === 'message' && bus === 'kafkajs' && isClientMessage(node.expression, { bus });
-  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (!ts.isIdentifier(node)) return false;
+  const declaration = findVariable(node, node.text);
   if (declaration === null) return false;
   if (ts.isBindingElement(declaration))
     return /^(?:message|headers|properties)$/.test((declaration.propertyName ?? declaration.name).getText());
@@ -88,9 +92,8 @@ function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>):
   const decorators = decoratorNames(declaration);
   if (bus === 'nest-clientproxy') return decorators.includes('Ctx');
   if (bus !== 'golevelup-rabbitmq') return true;
-  return decorators.length === 0
-    ? declaration.parent.parameters[1] === declaration
-    : decorators.includes('RabbitRequest');
+  if (decorators.length === 0) return declaration.parent.parameters[1] === declaration;
+  return decorators.includes('RabbitRequest');
 }
 
 function passesClientMessage(project: Project, via: Span): boolean {

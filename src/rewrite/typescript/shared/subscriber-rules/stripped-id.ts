@@ -11,7 +11,8 @@ export function parameterDecorator(parameter: ts.ParameterDeclaration, name: str
       (ts.isCallExpression(expression) ? expression.expression.getText() : expression.getText()) === name,
   );
   if (decorator === undefined) return undefined;
-  return ts.isCallExpression(decorator.expression) ? (decorator.expression.arguments[0] ?? null) : null;
+  if (!ts.isCallExpression(decorator.expression)) return null;
+  return decorator.expression.arguments[0] ?? null;
 }
 
 /** Returns the parameter's class if a `ValidationPipe` with `whitelist: true` would strip `eventId` from the payload. */
@@ -21,12 +22,9 @@ export function findStrippedClass(
   context: CodemodContext,
 ): ts.ClassDeclaration | null {
   const file = fn.getSourceFile().fileName;
-  if (
-    type === undefined ||
-    !ts.isTypeReferenceNode(type) ||
-    !isValidatedWithoutId(context, file, type.typeName.getText())
-  )
-    return null;
+  if (type === undefined) return null;
+  if (!ts.isTypeReferenceNode(type)) return null;
+  if (!isValidatedWithoutId(context, file, type.typeName.getText())) return null;
   const project = projectOf(context.workspace);
   const hasWhitelist = (text: string): boolean => /whitelist\s*:\s*true/.test(text);
   const decorators = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
@@ -41,7 +39,9 @@ export function findStrippedClass(
     decorators.some((each) => hasWhitelist(each.getText())) ||
     project.filesMentioning('ValidationPipe', context.service.root).some(hasGlobalWhitelist);
   const declared = applies ? project.findType(file, type.typeName.getText())?.node : undefined;
-  return declared !== undefined && ts.isClassDeclaration(declared) ? declared : null;
+  if (declared === undefined) return null;
+  if (!ts.isClassDeclaration(declared)) return null;
+  return declared;
 }
 
 function pipeDecoratorsIn(source: ts.SourceFile | null): readonly string[] {

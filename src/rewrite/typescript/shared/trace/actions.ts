@@ -47,9 +47,10 @@ function isDefinition(node: ts.Node): boolean {
 export const actionsBelow = outlineOf(isAction, isDefinition);
 
 /** Returns the outermost actions in a node, or the node itself if it is an action. */
-export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] =>
-  isDefinition(node) ? [] : isAction(node) ? [node] : actionsBelow(node),
-);
+export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] => {
+  if (isDefinition(node)) return [];
+  return isAction(node) ? [node] : actionsBelow(node);
+});
 
 /** Returns a call's callee and effects (`call`), its ORM query (`chain`), and the name of the outboxify function that it runs (`generated`). */
 export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
@@ -73,9 +74,9 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     const [tracked] =
       ts.isCallExpression(argument) && code.generatedName(argument) === 'waitFor' ? argument.arguments : [];
     const callback = tracked ?? argument;
-    return hasEffects || isFunctionNode(callback) || callbackKind(code, node, index) !== null
-      ? { index, written: callback }
-      : [];
+    if (hasEffects || isFunctionNode(callback) || callbackKind(code, node, index) !== null)
+      return { index, written: callback };
+    return [];
   });
   const role = continuesPromise(code, node) ? null : externalRole(node, call);
   const isLocal =

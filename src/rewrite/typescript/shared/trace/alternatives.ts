@@ -52,8 +52,8 @@ function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
   const declaration = findVariable(name, name.text);
   const fn = declaration === null ? null : enclosingFunction(declaration);
   if (declaration === null || fn === null || !ts.isVariableDeclaration(declaration)) return [];
-  if (!ts.isVariableStatement(declaration.parent.parent) || (declaration.parent.flags & ts.NodeFlags.Let) === 0)
-    return [];
+  if (!ts.isVariableStatement(declaration.parent.parent)) return [];
+  if ((declaration.parent.flags & ts.NodeFlags.Let) === 0) return [];
   const values = declaration.initializer === undefined ? [] : [declaration.initializer];
   const other = findIn(fn, (node) => {
     if (ts.isForOfStatement(node) || ts.isForInStatement(node)) return node.initializer.getText() === name.text;
@@ -61,7 +61,8 @@ function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
     values.push(node.right);
     return !ts.isIdentifier(node.left) || node.operatorToken.kind !== ts.SyntaxKind.EqualsToken;
   });
-  return other === undefined ? values : [];
+  if (other !== undefined) return [];
+  return values;
 }
 
 /** Resolves an expression to its definition like `follow`, and also through CommonJS, namespaces, destructuring, `freeze` and class constants. */
@@ -81,7 +82,9 @@ export function fieldOf(code: Code, object: Bound, name: string, depth = 0): Bou
   const whole = wholeExportOf(source);
   if (whole !== null) return depth > MAX_DEPTH ? null : fieldOf(code, whole, name, depth + 1);
   const declaration = resolveTopLevel(code, source.fileName, name, 1);
-  return declaration !== null && ts.isIdentifier(declaration.name) ? { node: declaration.name, frame: null } : null;
+  if (declaration === null) return null;
+  if (!ts.isIdentifier(declaration.name)) return null;
+  return { node: declaration.name, frame: null };
 }
 
 function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | null {
@@ -89,7 +92,8 @@ function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | 
     return node.arguments[0] === undefined ? null : { node: node.arguments[0], frame };
   if (ts.isPropertyAccessExpression(node))
     return classConstantOf(node) ?? fieldOf(code, { node: node.expression, frame }, node.name.text, depth);
-  const element = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (!ts.isIdentifier(node)) return null;
+  const element = findVariable(node, node.text);
   if (element === null || !ts.isBindingElement(element) || !ts.isObjectBindingPattern(element.parent)) return null;
   const owner = element.parent.parent;
   const isConstant = ts.isVariableDeclaration(owner) && (owner.parent.flags & ts.NodeFlags.Const) !== 0;
@@ -110,7 +114,8 @@ function classConstantOf(node: ts.PropertyAccessExpression): Bound | null {
     (ts.getCombinedModifierFlags(member) & needed) === needed &&
     ts.getDecorators(member) === undefined &&
     assignmentsIn(owner, [node.getText()]).length === 0;
-  return isFixed ? { node: member.initializer, frame: null } : null;
+  if (!isFixed) return null;
+  return { node: member.initializer, frame: null };
 }
 
 /** Returns the project file behind `require('./topics')`, or behind the `topics` of `import * as topics`. Otherwise null. */
@@ -118,24 +123,28 @@ function moduleOf(code: Code, node: ts.Expression): ts.SourceFile | null {
   const source = node.getSourceFile();
   if (ts.isIdentifier(node)) {
     const imported = findVariable(node, node.text) === null ? importOf(code, source, node.text) : null;
-    return imported !== null && 'file' in imported && imported.exported === '*'
-      ? code.project.source(imported.file)
-      : null;
+    if (imported !== null && 'file' in imported && imported.exported === '*') return code.project.source(imported.file);
+    return null;
   }
   const specifier = requiredModule(node);
   const file = specifier === null ? null : code.project.resolve(specifier, source.fileName);
-  return file === null ? null : code.project.source(file);
+  if (file === null) return null;
+  return code.project.source(file);
 }
 
 /** Returns the values assigned to `exports.<name>`, then any assigned to `module.exports`, which may replace them. */
 function exportsIn(source: ts.SourceFile, name: string): readonly ts.Expression[] {
   const named = assignmentsIn(source, [`exports.${name}`, `module.exports.${name}`]);
-  return named.length === 0 ? [] : [...named, ...assignmentsIn(source, ['module.exports'])];
+  if (named.length === 0) return [];
+  return [...named, ...assignmentsIn(source, ['module.exports'])];
 }
 
 function wholeExportOf(source: ts.SourceFile): Bound | null {
   const [only, other] = assignmentsIn(source, ['module.exports']);
-  return only !== undefined && other === undefined && isAtTop(only) ? { node: unwrap(only), frame: null } : null;
+  if (only === undefined) return null;
+  if (other !== undefined) return null;
+  if (!isAtTop(only)) return null;
+  return { node: unwrap(only), frame: null };
 }
 
 function isAtTop(value: ts.Expression): boolean {

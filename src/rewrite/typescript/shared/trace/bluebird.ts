@@ -28,7 +28,8 @@ export function readMethodCall(node: ts.Node): { readonly receiver: ts.Expressio
 export function findStaticName(node: ts.Node): string | null {
   const method = readMethodCall(node);
   if (method === null || ts.isCallExpression(method.receiver)) return null;
-  return CLASS.test(method.receiver.getText()) ? method.name : null;
+  if (!CLASS.test(method.receiver.getText())) return null;
+  return method.name;
 }
 
 /** True for a call such as `promise.tap(…)`, whose promise waits for its receiver and for its callback. */

@@ -34,7 +34,8 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
   const isOnRows = module !== null && findOrmRewriter(module) !== undefined;
   if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
-  return ITERATORS.test(method) ? 'for-each' : null;
+  if (!ITERATORS.test(method)) return null;
+  return 'for-each';
 }
 
 /** True for a link of Bluebird. On a query that nothing has awaited, `map` and `each` are such links too. */
@@ -97,7 +98,8 @@ function isLocalLimiter({ expression }: ts.CallExpression): boolean {
 /** True for `list.push(x)` where `list = []` is declared in a function on the current call stack. */
 export function fillsLocalList(node: ts.CallExpression, frame: TraceFrame): boolean {
   const name = /^([\w$]+)\.push$/.exec(node.expression.getText())?.[1];
-  const list = name === undefined || node.arguments.length !== 1 ? null : findVariable(node, name);
+  if (name === undefined || node.arguments.length !== 1) return false;
+  const list = findVariable(node, name);
   if (list === null || !ts.isVariableDeclaration(list) || list.initializer?.getText() !== '[]') return false;
   return levelsOf({ node, frame }).some((level) => level.frame.fn === enclosingFunction(list));
 }

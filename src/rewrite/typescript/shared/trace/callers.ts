@@ -56,7 +56,8 @@ function openersOf(code: Code, call: ts.CallExpression, depth: number): readonly
     .filter(ts.isParameter)
     .map(({ parent }) => parent)
     .findLast(isFunctionNode);
-  return forwarder === undefined ? null : findOpeningCallers(code, forwarder, depth + 1);
+  if (forwarder === undefined) return null;
+  return findOpeningCallers(code, forwarder, depth + 1);
 }
 
 /** True for a call on an ORM's object (`findChain`) that opens a transaction. */

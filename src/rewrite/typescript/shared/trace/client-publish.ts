@@ -14,8 +14,9 @@ export function findClientPublish(
 ): TraceStep | null {
   const resolved = code.resolved(call);
   const callee = unwrap(call.expression);
-  if (resolved?.callee.kind !== 'external' || !resolved.effects.publish || !ts.isPropertyAccessExpression(callee))
-    return null;
+  if (resolved?.callee.kind !== 'external') return null;
+  if (!resolved.effects.publish) return null;
+  if (!ts.isPropertyAccessExpression(callee)) return null;
   const method = callee.name.text;
   const bus = findBusRewriter(`${resolved.callee.module}:${resolved.callee.type ?? ''}`, method);
   if (bus === undefined) return null;

@@ -35,12 +35,14 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
   ): string | null => {
     const token = tokenOf(member);
     const owner = ts.findAncestor(member, ts.isClassLike);
-    if (token === null || owner === undefined || !decoratorNames(owner).some((name) => NEST_CLASSES.test(name)))
-      return null;
+    if (token === null) return null;
+    if (owner === undefined) return null;
+    if (!decoratorNames(owner).some((name) => NEST_CLASSES.test(name))) return null;
     // Inside a larger expression the type matters, and `find` has one only if the token is the member's class.
     if (!isWhole && token.getText() !== member.type?.getText()) return null;
     const [name = ''] = token.getText().split('.');
-    return ts.isStringLiteralLike(token) || addImport(name, member) ? `find(${token.getText()})` : null;
+    if (ts.isStringLiteralLike(token) || addImport(name, member)) return `find(${token.getText()})`;
+    return null;
   };
 
   const renderField = (node: ts.PropertyAccessExpression, depth: number): string | null => {
@@ -50,7 +52,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     if (options !== undefined) {
       imports.set('ClientProxyFactory', { name: 'ClientProxyFactory', package: '@nestjs/microservices' });
       const text = render(options, depth + 1);
-      return text === null ? null : `ClientProxyFactory.create(${text})`;
+      if (text === null) return null;
+      return `ClientProxyFactory.create(${text})`;
     }
     const values = [...(ts.isParameter(member) ? [] : [member.initializer]), ...assignmentsTo(node)].flatMap(
       (each) => each ?? [],
@@ -58,7 +61,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     const [value] = values;
     if (value === undefined) return renderInjected(member, depth === 0 && node === unwrap(client));
     const isSetOnce = values.length === 1 && !ts.isParameter(member) && runsAtStart(value);
-    return isSetOnce && needsNoSetup(node, value) ? render(value, depth + 1) : null;
+    if (!isSetOnce || !needsNoSetup(node, value)) return null;
+    return render(value, depth + 1);
   };
 
   const renderName = (node: ts.Identifier, depth: number): string | null => {
@@ -69,7 +73,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     if (ts.findAncestor(declaration, isFunctionNode) === undefined && addImport(node.text, node)) return node.text;
     const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
     const value = isConstant ? declaration.initializer : undefined;
-    return value !== undefined && needsNoSetup(node, value) ? render(value, depth + 1) : null;
+    if (value === undefined || !needsNoSetup(node, value)) return null;
+    return render(value, depth + 1);
   };
 
   const render = (root: ts.Expression, depth: number): string | null => {
@@ -96,7 +101,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
   };
 
   const text = render(unwrap(client), 0);
-  return text === null ? null : { text, imports: [...imports.values()] };
+  if (text === null) return null;
+  return { text, imports: [...imports.values()] };
 }
 
 /** Returns the replacement for a node, expanding a shorthand property: `{ url }` becomes `{ url: text }`. */
@@ -161,7 +167,8 @@ export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration
       : null;
   const isInject = other === undefined && ts.isCallExpression(decorator) && decorator.expression.getText() === 'Inject';
   const token = isInject ? decorator.arguments[0] : undefined;
-  return token === undefined || ts.isCallExpression(token) ? null : token;
+  if (token === undefined || ts.isCallExpression(token)) return null;
+  return token;
 }
 
 /** Returns the import that another file needs to use the top-level `name` of `source`, or null if it cannot be imported. */
@@ -178,9 +185,8 @@ function findImport(code: Code, source: ts.SourceFile, name: string): RouteImpor
     if (specifier === undefined || !ts.isStringLiteralLike(specifier)) return null;
     const file = code.project.resolve(specifier.text, fileOf(source));
     if (file === null) return specifier.text.startsWith('.') ? null : { name, exported, package: specifier.text };
-    return /^[./#~]|^src\//.test(specifier.text)
-      ? { name, exported, file }
-      : { name, exported, package: specifier.text };
+    if (/^[./#~]|^src\//.test(specifier.text)) return { name, exported, file };
+    return { name, exported, package: specifier.text };
   };
   for (const { importClause, moduleSpecifier } of source.statements.filter(ts.isImportDeclaration)) {
     const bindings = importClause?.namedBindings;
@@ -198,7 +204,8 @@ function findImport(code: Code, source: ts.SourceFile, name: string): RouteImpor
   if (value !== undefined && isRequire(value)) {
     if (declaration === variable) return from(value.arguments[0], '*');
     const isFlat = ts.isBindingElement(declaration) && declaration.parent === variable.name;
-    return isFlat ? from(value.arguments[0], declaration.propertyName?.getText() ?? name) : null;
+    if (!isFlat) return null;
+    return from(value.arguments[0], declaration.propertyName?.getText() ?? name);
   }
   const isConstant = (variable.parent.flags & ts.NodeFlags.Const) !== 0;
   const isExported =
@@ -208,5 +215,6 @@ function findImport(code: Code, source: ts.SourceFile, name: string): RouteImpor
         .exec(source.text)?.[1]
         ?.split(/\s*,\s*/)
         .some((each) => each.trim() === name) === true);
-  return isExported ? { name, file: fileOf(source) } : null;
+  if (!isExported) return null;
+  return { name, file: fileOf(source) };
 }

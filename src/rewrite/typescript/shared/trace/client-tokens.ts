@@ -86,9 +86,9 @@ function sourceOf(lineage: readonly Class[], field: string): Member | null {
       : (declared ?? null);
   const parameter = parameterOf(value);
   const isUnconditional = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
-  return isUnconditional && (declared === undefined || declared === parameter)
-    ? followSuperCalls(lineage, parameter)
-    : null;
+  if (isUnconditional && (declared === undefined || declared === parameter))
+    return followSuperCalls(lineage, parameter);
+  return null;
 }
 
 /** Follows a base constructor's parameter through each subclass's `super(…)` to the most derived constructor. Null if one does not forward it. */
@@ -111,17 +111,17 @@ export function argumentFor(
   call: ts.CallExpression | ts.NewExpression,
   parameter: ts.ParameterDeclaration,
 ): ts.Expression | undefined {
-  return call.arguments?.some(ts.isSpreadElement) === false
-    ? call.arguments[parameter.parent.parameters.indexOf(parameter)]
-    : undefined;
+  if (call.arguments?.some(ts.isSpreadElement) !== false) return undefined;
+  return call.arguments[parameter.parent.parameters.indexOf(parameter)];
 }
 
 function parameterOf(value: ts.Expression): ts.ParameterDeclaration | null {
   const name = unwrap(value);
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
-  return declaration !== null && ts.isParameter(declaration) && ts.isConstructorDeclaration(declaration.parent)
-    ? declaration
-    : null;
+  if (declaration === null) return null;
+  if (!ts.isParameter(declaration)) return null;
+  if (!ts.isConstructorDeclaration(declaration.parent)) return null;
+  return declaration;
 }
 
 function assignmentsTo(owner: Class, field: string): readonly ts.Expression[] {
@@ -174,5 +174,6 @@ export function classNamed(code: Code, name: ts.Node): Class | undefined {
   const direct = 'file' in imported ? declaredIn(code.project.source(imported.file), exported) : undefined;
   if (direct !== undefined) return direct;
   const [only, other] = classesOf(code, null).filter((each) => each.name?.text === exported);
-  return other === undefined ? only : undefined;
+  if (other !== undefined) return undefined;
+  return only;
 }

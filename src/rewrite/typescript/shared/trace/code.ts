@@ -38,7 +38,8 @@ const resolverOf = oncePerObject((analysis: Analysis) =>
 const functionsOf = oncePerObject((project: Project) =>
   oncePerObject((span: Span) => {
     const source = project.source(span.file);
-    return source === null ? null : findFunction(source, span);
+    if (source === null) return null;
+    return findFunction(source, span);
   }),
 );
 
@@ -113,7 +114,8 @@ export class Code {
 
   callAt(span: Span): ts.CallExpression | null {
     const source = this.project.source(span.file);
-    return source === null ? null : findCall(source, span);
+    if (source === null) return null;
+    return findCall(source, span);
   }
 
   callersOf(fn: FunctionNode): readonly ts.CallExpression[] {
@@ -129,11 +131,11 @@ export class Code {
   generatedName(node: ts.Node): string | null {
     const callee = this.resolved(node)?.callee;
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
-    return fn !== undefined &&
-      this.isGenerated(fn.file) &&
-      /(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/.test(fn.file)
-      ? fn.name
-      : null;
+    if (fn === undefined) return null;
+    if (!this.isGenerated(fn.file)) return null;
+    if (!/(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/.test(fn.file))
+      return null;
+    return fn.name;
   }
 
   isGenerated(file: string): boolean {

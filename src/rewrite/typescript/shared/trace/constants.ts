@@ -49,14 +49,17 @@ export function propertyOf(code: Code, object: Bound, name: string, depth = 0): 
   if (literal !== undefined && ts.isObjectLiteralExpression(literal)) {
     const property = literal.properties.findLast((each) => ts.isSpreadAssignment(each) || each.name.getText() === name);
     if (property !== undefined && ts.isShorthandPropertyAssignment(property)) return { node: property.name, frame };
-    return property !== undefined && ts.isPropertyAssignment(property) ? { node: property.initializer, frame } : null;
+    if (property === undefined) return null;
+    if (!ts.isPropertyAssignment(property)) return null;
+    return { node: property.initializer, frame };
   }
   const declaration = ts.isIdentifier(node) ? resolveTopLevel(code, fileOf(node), node.text) : null;
   const member =
     declaration !== null && ts.isEnumDeclaration(declaration)
       ? declaration.members.find((each) => each.name.getText() === name)
       : undefined;
-  return member?.initializer === undefined ? null : { node: member.initializer, frame: null };
+  if (member?.initializer === undefined) return null;
+  return { node: member.initializer, frame: null };
 }
 
 /** Returns the initializer of a `const`, or the argument passed for a parameter that is never reassigned. Otherwise null. */
@@ -66,21 +69,21 @@ function variableOf(code: Code, name: ts.Identifier, frame: TraceFrame | null): 
   if (ts.isParameter(declaration)) {
     let declaringFrame = frame;
     while (declaringFrame !== null && declaringFrame.fn !== declaration.parent) declaringFrame = declaringFrame.parent;
-    if (
-      declaringFrame?.kind !== 'call' ||
-      declaringFrame.site === null ||
-      !ts.isCallExpression(declaringFrame.site) ||
-      assignedNames(declaringFrame.fn).has(name.text)
-    )
-      return null;
+    if (declaringFrame?.kind !== 'call') return null;
+    if (declaringFrame.site === null) return null;
+    if (!ts.isCallExpression(declaringFrame.site)) return null;
+    if (assignedNames(declaringFrame.fn).has(name.text)) return null;
     const leadingArgs = declaringFrame.site.arguments.slice(0, declaringFrame.fn.parameters.indexOf(declaration) + 1);
     const argument = leadingArgs[declaringFrame.fn.parameters.indexOf(declaration)];
-    return argument === undefined || leadingArgs.some(ts.isSpreadElement) || declaration.dotDotDotToken
-      ? null
-      : { node: argument, frame: declaringFrame.parent };
+    if (argument === undefined) return null;
+    if (leadingArgs.some(ts.isSpreadElement)) return null;
+    if (declaration.dotDotDotToken) return null;
+    return { node: argument, frame: declaringFrame.parent };
   }
   const isConstant = ts.isVariableDeclaration(declaration) && (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
-  return isConstant && declaration.initializer !== undefined ? { node: declaration.initializer, frame } : null;
+  if (!isConstant) return null;
+  if (declaration.initializer === undefined) return null;
+  return { node: declaration.initializer, frame };
 }
 
 /** For `this.x`: the decorators of the constructor parameter or field, such as `@Inject(TOKEN)`. */

@@ -40,9 +40,8 @@ function directConditions(node: ts.Node): readonly Condition[] {
   const ends = ({ statements }: ts.CaseOrDefaultClause): boolean =>
     statements.some((each) => ts.isBreakStatement(each) || alwaysExits(each));
   const entries = upToHere.slice(upToHere.slice(0, -1).findLastIndex(ends) + 1);
-  return entries.every(ts.isCaseClause)
-    ? [{ test: node.parent.parent.expression, cases: entries.map(({ expression }) => expression) }]
-    : [];
+  if (!entries.every(ts.isCaseClause)) return [];
+  return [{ test: node.parent.parent.expression, cases: entries.map(({ expression }) => expression) }];
 }
 
 function constantOf(wrapped: ts.Expression, frame: TraceFrame): Constant {
@@ -57,7 +56,8 @@ function constantOf(wrapped: ts.Expression, frame: TraceFrame): Constant {
   if (ts.isPropertyAccessChain(node)) {
     // `options?.notify` is `undefined` if `options` is, and otherwise unknown.
     const holder = constantOf(node.expression, frame);
-    return holder?.value === undefined ? holder : null;
+    if (holder?.value !== undefined) return null;
+    return holder;
   }
   if (!ts.isBinaryExpression(node)) return argumentFor(node, frame);
   const operator = node.operatorToken.getText();
@@ -65,28 +65,27 @@ function constantOf(wrapped: ts.Expression, frame: TraceFrame): Constant {
   if (left === null) return null;
   const right = constantOf(node.right, frame);
   if (operator === '&&') return left.value ? right : left;
-  return right !== null && /^[=!]==$/.test(operator)
-    ? { value: (left.value === right.value) === (operator === '===') }
-    : null;
+  if (right === null || !/^[=!]==$/.test(operator)) return null;
+  return { value: (left.value === right.value) === (operator === '===') };
 }
 
 /** Returns the constant passed for a parameter. Only a direct call by name is certain to pass its arguments unchanged. */
 function argumentFor(name: ts.Expression, { fn, site, parent, kind }: TraceFrame): Constant {
   const parameter = parameterOf(name);
-  if (parameter?.parent !== fn || kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site))
-    return null;
+  if (parameter?.parent !== fn) return null;
+  if (kind !== 'call') return null;
+  if (parent === null) return null;
+  if (site === null) return null;
+  if (!ts.isCallExpression(site)) return null;
   const isDirect =
     methodOf(site) === ts.getNameOfDeclaration(fn)?.getText() &&
     decoratorsOf(fn).length === 0 &&
     fn.parameters[0]?.name.getText() !== 'this' &&
     !site.arguments.some(ts.isSpreadElement);
-  if (
-    !isDirect ||
-    !ts.isIdentifier(parameter.name) ||
-    parameter.dotDotDotToken ||
-    assignedNames(fn).has(name.getText())
-  )
-    return null;
+  if (!isDirect) return null;
+  if (!ts.isIdentifier(parameter.name)) return null;
+  if (parameter.dotDotDotToken) return null;
+  if (assignedNames(fn).has(name.getText())) return null;
   const argument = site.arguments[fn.parameters.indexOf(parameter)];
   const passed = argument === undefined ? { value: undefined } : constantOf(argument, parent);
   if (passed === null || passed.value !== undefined || parameter.initializer === undefined) return passed;

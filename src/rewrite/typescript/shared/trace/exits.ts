@@ -25,10 +25,11 @@ export function findExits(fn: FunctionNode, statements: readonly ts.Node[]): rea
 }
 
 export function targetOf(jump: ts.BreakOrContinueStatement): ts.Node {
-  const isTarget = (node: ts.Node): boolean =>
-    jump.label === undefined
-      ? ts.isIterationStatement(node, false) || (ts.isBreakStatement(jump) && ts.isSwitchStatement(node))
-      : ts.isLabeledStatement(node) && node.label.text === jump.label.text;
+  const isTarget = (node: ts.Node): boolean => {
+    if (jump.label === undefined)
+      return ts.isIterationStatement(node, false) || (ts.isBreakStatement(jump) && ts.isSwitchStatement(node));
+    return ts.isLabeledStatement(node) && node.label.text === jump.label.text;
+  };
   return ts.findAncestor(jump, isTarget) ?? jump.getSourceFile();
 }
 
@@ -68,8 +69,9 @@ function mayBePromise(code: Code, expression: ts.Expression, helpers: readonly t
 function callMayBePromise(code: Code, node: ts.CallExpression, helpers: readonly ts.Node[]): boolean {
   const callee = code.resolved(node)?.callee;
   const text = node.expression.getText();
-  if (/^(?:Promise|Bluebird)\./.test(text) || isContinuation(methodOf(node)) || findChain(code, node) !== null)
-    return true;
+  if (/^(?:Promise|Bluebird)\./.test(text)) return true;
+  if (isContinuation(methodOf(node))) return true;
+  if (findChain(code, node) !== null) return true;
   // Any library call may return a promise, except those on the HTTP response or on a class or global such as `JSON`, conversions and `next`.
   if (callee?.kind !== 'project')
     return !/^(?:(?:res|response|reply|[A-Z]\w*)\.|(?:String|Number|Boolean|next)$)/.test(text);

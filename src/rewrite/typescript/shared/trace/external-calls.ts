@@ -76,7 +76,8 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (callee.kind === 'external' || isStarted) return 'other';
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
-  return kind === 'discarded' && isLocalMutation(node, method) ? null : 'other';
+  if (kind === 'discarded' && isLocalMutation(node, method)) return null;
+  return 'other';
 }
 
 /** True for a parameter of a promise's executor. */
@@ -216,7 +217,8 @@ export function isAssertion({ expression }: ts.CallExpression): boolean {
 
 /** True for `resolve(…)` of a `new Promise` around the code that moves into the transaction: it lets the handler's caller continue. */
 export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: TraceFrame): boolean {
-  const parameter = ts.isIdentifier(expression) ? findVariable(expression, expression.text) : null;
+  if (!ts.isIdentifier(expression)) return false;
+  const parameter = findVariable(expression, expression.text);
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
   const creation = parameter.parent.parent;
   const isInSpan = levelsOf({ frame, node: expression }).some((level) => level.frame.site === creation);
@@ -230,7 +232,9 @@ export function isTelemetry({ expression }: ts.CallExpression): boolean {
 /** Returns the called name: `save` for both `repo.save()` and `save()`, or '' if the callee has no name. */
 export function methodOf({ expression }: ts.CallExpression): string {
   const callee = unwrap(expression);
-  return ts.isPropertyAccessExpression(callee) ? callee.name.text : ts.isIdentifier(callee) ? callee.text : '';
+  if (ts.isPropertyAccessExpression(callee)) return callee.name.text;
+  if (!ts.isIdentifier(callee)) return '';
+  return callee.text;
 }
 
 /** True for `list.push(x)` on any receiver, and for `set`, `add` and `delete` only on a variable, since a field may be a cache's client. */

@@ -104,10 +104,15 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
 
 /** Returns where the span awaits the list that a callback of `forEach` fills with promises, or null. */
 function gatheredAfter({ fn, site, parent }: TraceFrame, use: Use): Use | null {
-  if (site === null || parent === null || fn.parent !== site || !(isForEach(site) || returnsList(site)) || isAsync(fn))
-    return null;
+  if (site === null) return null;
+  if (parent === null) return null;
+  if (fn.parent !== site) return null;
+  if (!(isForEach(site) || returnsList(site))) return null;
+  if (isAsync(fn)) return null;
   const later = useOfList(use, site);
-  return later !== null && /^(?:awaited|returned)$/.test(kindIn(parent, later)) ? later : null;
+  if (later === null) return null;
+  if (!/^(?:awaited|returned)$/.test(kindIn(parent, later))) return null;
+  return later;
 }
 
 /** True if a promise is stored in a field or a collection, where other requests can reach it. */

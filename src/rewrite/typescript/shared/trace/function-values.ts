@@ -25,7 +25,9 @@ export function functionsOf(code: Code, value: ts.Expression, frame: TraceFrame)
 export const parameterOf = oncePerObject((expression: ts.Expression): ts.ParameterDeclaration | null => {
   const node = unwrap(expression);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  return declaration !== null && ts.isParameter(declaration) ? declaration : null;
+  if (declaration === null) return null;
+  if (!ts.isParameter(declaration)) return null;
+  return declaration;
 });
 
 /** True for `undefined`, `null`, or a parameter without a default that the current call site omits. */
@@ -63,12 +65,13 @@ export function calleesOf(
 /** True for `work(outer)` in `outer ? work(outer) : db.transaction(work)` if the current caller omits `outer`. */
 function isSkipped(code: Code, call: ts.CallExpression, frame: TraceFrame): boolean {
   const [outer] = call.arguments;
-  const isGuard = (node: ts.Node): boolean =>
-    ts.isIfStatement(node)
-      ? isInside(call, node.thenStatement) && node.expression.getText() === outer?.getText()
-      : ts.isConditionalExpression(node) &&
-        isInside(call, node.whenTrue) &&
-        node.condition.getText() === outer?.getText();
+  const isGuard = (node: ts.Node): boolean => {
+    if (ts.isIfStatement(node))
+      return isInside(call, node.thenStatement) && node.expression.getText() === outer?.getText();
+    return (
+      ts.isConditionalExpression(node) && isInside(call, node.whenTrue) && node.condition.getText() === outer?.getText()
+    );
+  };
   return outer !== undefined && isOmitted(code, outer, frame) && ts.findAncestor(call, isGuard) !== undefined;
 }
 

@@ -81,8 +81,10 @@ export function isUnresolved(call: ResolvedCall | undefined): boolean {
 /** True for `sql.file(…)` on the service's only Postgres.js client, which must then be the joined client that its ORM uses. */
 function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
   const callee = code.resolved(node)?.callee;
-  if (!code.isJoined || callee?.kind !== 'external' || callee.module !== 'postgres' || methodOf(node) !== 'file')
-    return false;
+  if (!code.isJoined) return false;
+  if (callee?.kind !== 'external') return false;
+  if (callee.module !== 'postgres') return false;
+  if (methodOf(node) !== 'file') return false;
   const clients = sourcesWith(code, POSTGRES_CLIENT).flatMap(({ text }) => text.split(POSTGRES_CLIENT).slice(1));
   return clients.length === 1 && sourcesWith(code, ORM_ON_SQL).length > 0;
 }

@@ -48,13 +48,16 @@ function isPrismaModel({ context }: Code, node: ts.Node): boolean {
 function findDeclaredType(node: ts.Node): string {
   if (ts.isIdentifier(node)) {
     const declaration = findVariable(node, node.text);
-    return declaration === null || ts.isBindingElement(declaration) ? '' : (declaration.type?.getText() ?? '');
+    if (declaration === null) return '';
+    if (ts.isBindingElement(declaration)) return '';
+    return declaration.type?.getText() ?? '';
   }
   if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return '';
   const members = ts.findAncestor(node, ts.isClassLike)?.members ?? [];
   const fields = members.flatMap((member): readonly (ts.ParameterDeclaration | ts.PropertyDeclaration)[] => {
     if (ts.isConstructorDeclaration(member)) return member.parameters;
-    return ts.isPropertyDeclaration(member) ? [member] : [];
+    if (!ts.isPropertyDeclaration(member)) return [];
+    return [member];
   });
   return fields.find(({ name }) => name.getText() === node.name.text)?.type?.getText() ?? '';
 }

@@ -24,24 +24,19 @@ export function listenerKind(code: Code, node: ts.CallExpression): FrameKind {
  * next turn of the event loop, and with `promisify` gives its promise to `emitAsync`.
  */
 export function asyncOptionOf(code: Code, { fn, site, kind }: TraceFrame): ts.Node | null {
-  if (
-    (kind !== 'call' && kind !== 'awaited-listener') ||
-    site === null ||
-    !['emit', 'emitAsync'].some((method) => callsEventEmitter2(code, site, method))
-  )
-    return null;
+  if (kind !== 'call' && kind !== 'awaited-listener') return null;
+  if (site === null) return null;
+  if (!['emit', 'emitAsync'].some((method) => callsEventEmitter2(code, site, method))) return null;
   const [only, other] = otherDecoratorsOf(fn).map(({ expression }) => expression);
-  if (
-    only === undefined ||
-    other !== undefined ||
-    !ts.isCallExpression(only) ||
-    only.expression.getText() !== 'OnEvent'
-  )
-    return null;
+  if (only === undefined) return null;
+  if (other !== undefined) return null;
+  if (!ts.isCallExpression(only)) return null;
+  if (only.expression.getText() !== 'OnEvent') return null;
   const [, options] = only.arguments;
   const all = options !== undefined && ts.isObjectLiteralExpression(options) ? [...options.properties] : [];
   const isPlain = all.every((each) => /^(?:(?:async|promisify):\s*true$|suppressErrors\b)/.test(each.getText()));
-  return isPlain ? (all.find((each) => each.name?.getText() === 'async') ?? null) : null;
+  if (!isPlain) return null;
+  return all.find((each) => each.name?.getText() === 'async') ?? null;
 }
 
 function callsEventEmitter2(code: Code, node: ts.Node, method: string): boolean {

@@ -49,8 +49,10 @@ function isRead(code: Code, step: ExternalStep): boolean {
 
 /** True if `call` reads a cache in memory, or an object that `step` also uses. Such reads are synchronous, so the trace has no steps for them. */
 function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): boolean {
-  const receiverOf = ({ expression }: ts.CallExpression): string | null =>
-    ts.isPropertyAccessExpression(expression) ? expression.expression.getText() : null;
+  const receiverOf = ({ expression }: ts.CallExpression): string | null => {
+    if (!ts.isPropertyAccessExpression(expression)) return null;
+    return expression.expression.getText();
+  };
   const receivers = callsOf(step)
     .flatMap((each) => receiverOf(each) ?? [])
     .filter((each) => each !== 'this');
@@ -77,9 +79,8 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
       .filter((call) => {
         if (isInside(node, call) || frame.statements?.some((each) => isInside(call, each)) === false) return false;
         const inner = externals.all.filter((each) => isUnder(each, { frame, node: call }));
-        return inner.length === 0
-          ? mayEvict && readsMemory(code, call, step)
-          : inner.some((each) => isRead(code, each));
+        if (inner.length === 0) return mayEvict && readsMemory(code, call, step);
+        return inner.some((each) => isRead(code, each));
       })
       .map((call) => ({ frame, node: call }));
   });
@@ -104,7 +105,8 @@ function conditionOf(node: ts.Node): ts.Node | undefined {
     return /^(?:&&|\|\||\?\?)/.test(node.operatorToken.getText()) ? node.left : undefined;
   const isLoop =
     ts.isForOfStatement(node) || ts.isForInStatement(node) || ts.isWhileStatement(node) || ts.isDoStatement(node);
-  return isLoop || ts.isIfStatement(node) || ts.isSwitchStatement(node) ? node.expression : undefined;
+  if (isLoop || ts.isIfStatement(node) || ts.isSwitchStatement(node)) return node.expression;
+  return undefined;
 }
 
 /** Returns `start`, and transitively the values assigned to its local variables and the conditions of those assignments. */

@@ -50,7 +50,8 @@ export function baseCallOf(
     });
   }
   const callee = lineage.at(-1)?.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0];
-  return callee === undefined ? null : { callee: callee.expression, first: args[0] };
+  if (callee === undefined) return null;
+  return { callee: callee.expression, first: args[0] };
 }
 
 /** A node that a value may come from. `undefined` stands for an unknown source, and stops the search. */
@@ -71,7 +72,8 @@ function directSourcesOf(code: Code, node: ts.Expression): readonly Source[] {
   if (parameter !== null) return argumentsFor(code, parameter);
   const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   const isPlain = variable !== null && ts.isVariableStatement(variable.parent.parent);
-  return isPlain ? valuesOf(code, node).map(bare) : [];
+  if (!isPlain) return [];
+  return valuesOf(code, node).map(bare);
 }
 
 function resultsOf(fn: ts.Node): readonly Source[] {
@@ -93,7 +95,8 @@ function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly
   const assigned = assignmentsOf(code, field.name.text).flatMap(({ left, right }): readonly Source[] => {
     // `other.queue = …` may or may not assign this field.
     if (!left.getText().startsWith('this.')) return [undefined];
-    return family.some((each) => each === ts.findAncestor(left, ts.isClassLike)) ? [right] : [];
+    if (!family.some((each) => each === ts.findAncestor(left, ts.isClassLike))) return [];
+    return [right];
   });
   return [
     ...declared.flatMap((each) => (ts.isParameter(each) ? argumentsFor(code, each) : (each.initializer ?? []))),
@@ -109,9 +112,12 @@ const assignmentsOf = oncePerService((code, field: string) =>
 
 /** Returns the constructor parameter that an identifier refers to, or null if it is reassigned. */
 function parameterNamed(node: ts.Node): ts.ParameterDeclaration | null {
-  const found = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (!ts.isIdentifier(node)) return null;
+  const found = findVariable(node, node.text);
   if (found === null || !ts.isParameter(found) || !ts.isConstructorDeclaration(found.parent)) return null;
-  return found.dotDotDotToken || assignedNames(found.parent).has(node.getText()) ? null : found;
+  if (found.dotDotDotToken) return null;
+  if (assignedNames(found.parent).has(node.getText())) return null;
+  return found;
 }
 
 /** Returns the arguments for a constructor parameter at every `new`. Undefined means unknown: the class is decorated, extended, renamed or passed on. */

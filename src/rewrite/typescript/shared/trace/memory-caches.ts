@@ -25,7 +25,8 @@ export const clearedObjectOf = oncePerObject((node: ts.Node): string | null => {
 export const filledObjectOf = oncePerObject((node: ts.Node): string | null => {
   if (ts.isCallExpression(node)) return findSharedHolder(node, /^(.*?)\??\.set$/.exec(node.expression.getText())?.[1]);
   const isStore = ts.isBinaryExpression(node) && isAssignment(node) && ts.isElementAccessExpression(node.left);
-  return isStore ? findSharedHolder(node, node.left.getText()) : null;
+  if (!isStore) return null;
+  return findSharedHolder(node, node.left.getText());
 });
 
 function findSharedHolder(node: ts.Node, target: string | undefined): string | null {
@@ -34,19 +35,22 @@ function findSharedHolder(node: ts.Node, target: string | undefined): string | n
   if (holder === undefined || name === undefined) return null;
   const variable = findVariable(node, name);
   const isShared = variable === null ? name === 'this' || /^[A-Z]/.test(name) : enclosingFunction(variable) === null;
-  return isShared ? holder : null;
+  if (!isShared) return null;
+  return holder;
 }
 
 /** Returns the functions that fill the object that `eviction` clears, and read the database without writing. If any exist, it caches rows. */
 export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
   const holder = clearedObjectOf(eviction) ?? filledObjectOf(eviction) ?? '';
-  const fills = (node: ts.Node): boolean =>
-    ts.isCallExpression(node)
-      ? methodOf(node) === 'set' && node.expression.getText() === `${holder}.set`
-      : ts.isBinaryExpression(node) &&
-        isAssignment(node) &&
-        node.left.getText().replace(/\[[^]*/, '') === holder &&
-        clearedObjectOf(node) === null;
+  const fills = (node: ts.Node): boolean => {
+    if (ts.isCallExpression(node)) return methodOf(node) === 'set' && node.expression.getText() === `${holder}.set`;
+    return (
+      ts.isBinaryExpression(node) &&
+      isAssignment(node) &&
+      node.left.getText().replace(/\[[^]*/, '') === holder &&
+      clearedObjectOf(node) === null
+    );
+  };
   const found: FunctionNode[] = [];
   walk(eviction.getSourceFile(), (node) => {
     const fn = fills(node) ? enclosingFunction(node) : null;
@@ -64,11 +68,13 @@ export const findFillers = oncePerView((code, eviction: ts.Node): readonly Funct
 /** True if the object that `change` clears or fills is read by key, as in `users.get(id)`, or is named like a cache. */
 export const looksLikeCache = oncePerObject((change: ts.Node): boolean => {
   const holder = clearedObjectOf(change) ?? filledObjectOf(change) ?? '';
-  const isLookup = (node: ts.Node): boolean =>
-    ts.isCallExpression(node)
-      ? node.expression.getText() === `${holder}.get`
-      : ts.isElementAccessExpression(node) &&
-        node.expression.getText() === holder &&
-        (ts.isReturnStatement(node.parent) || ts.isArrowFunction(node.parent));
+  const isLookup = (node: ts.Node): boolean => {
+    if (ts.isCallExpression(node)) return node.expression.getText() === `${holder}.get`;
+    return (
+      ts.isElementAccessExpression(node) &&
+      node.expression.getText() === holder &&
+      (ts.isReturnStatement(node.parent) || ts.isArrowFunction(node.parent))
+    );
+  };
   return /cache|memo/i.test(holder) || findIn(change.getSourceFile(), isLookup) !== undefined;
 });

@@ -17,7 +17,10 @@ export function findMessageType(
   if (destination === null || !/^[\w.:/-]+$/.test(destination) || !takesMessageType(workspace, service)) return null;
   const decorators = ts.canHaveDecorators(fn) ? (ts.getDecorators(fn) ?? []) : [];
   const [pattern, second] = decorators.flatMap(({ expression }) => patternOf(expression) ?? []);
-  return pattern === undefined || second !== undefined || ts.isArrayLiteralExpression(pattern) ? null : destination;
+  if (pattern === undefined) return null;
+  if (second !== undefined) return null;
+  if (ts.isArrayLiteralExpression(pattern)) return null;
+  return destination;
 }
 
 /** Returns the `x` of `@EventPattern(x)` or `@RabbitSubscribe({ routingKey: x })`. */

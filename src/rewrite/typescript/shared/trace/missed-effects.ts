@@ -23,5 +23,7 @@ export function findMissedEffect(
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
   const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
-  return lacksQuery ? 'query' : lacksPublish ? 'publish' : null;
+  if (lacksQuery) return 'query';
+  if (!lacksPublish) return null;
+  return 'publish';
 }

@@ -73,14 +73,16 @@ const findModelClasses = oncePerService(
 
 /** Returns the list whose elements a name stands for, in `for…of` or in the callback of `map`. */
 export function iteratedBy(name: ts.Node): ts.Expression | null {
-  const variable = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
+  if (!ts.isIdentifier(name)) return null;
+  const variable = findVariable(name, name.text);
   if (variable === null || !(ts.isVariableDeclaration(variable) || ts.isParameter(variable))) return null;
   const host = variable.parent.parent;
   if (ts.isForOfStatement(host)) return host.expression;
-  if (!ts.isParameter(variable) || variable.parent.parameters[0] !== variable || !ts.isCallExpression(host))
-    return null;
+  if (!ts.isParameter(variable)) return null;
+  if (variable.parent.parameters[0] !== variable) return null;
+  if (!ts.isCallExpression(host)) return null;
   const callee = host.expression;
-  return ts.isPropertyAccessExpression(callee) && /^(?:map|flatMap|forEach)$/.test(callee.name.text)
-    ? callee.expression
-    : null;
+  if (!ts.isPropertyAccessExpression(callee)) return null;
+  if (!/^(?:map|flatMap|forEach)$/.test(callee.name.text)) return null;
+  return callee.expression;
 }

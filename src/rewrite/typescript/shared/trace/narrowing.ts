@@ -13,7 +13,8 @@ import { fileOf } from './trace.js';
  * of a callback: earlier guards and assignments that the span relies on, and later code that relies on the span's narrowings.
  */
 export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Node[] {
-  return hasStrictNullChecks(code, fileOf(span.fn)) ? [...narrowingsBefore(code, span), ...usesAfter(span)] : [];
+  if (!hasStrictNullChecks(code, fileOf(span.fn))) return [];
+  return [...narrowingsBefore(code, span), ...usesAfter(span)];
 }
 
 /** True if a node uses a property whose type an earlier check has narrowed, which it would lose in a callback. */
@@ -99,13 +100,16 @@ function guardedPaths(node: ts.Node): readonly string[] {
   if (ts.isIfStatement(node)) return narrowedPaths(node.expression);
   const call = ts.isExpressionStatement(node) && ts.isCallExpression(node.expression) ? node.expression : null;
   const isAssertion = call !== null && /^(?:assert|invariant)/.test(call.expression.getText());
-  return isAssertion ? call.arguments.slice(0, 1).flatMap(narrowedPaths) : [];
+  if (!isAssertion) return [];
+  return call.arguments.slice(0, 1).flatMap(narrowedPaths);
 }
 
 function assignedPaths(node: ts.Node): readonly string[] {
-  const assignment = ts.isExpressionStatement(node) ? node.expression : null;
+  if (!ts.isExpressionStatement(node)) return [];
+  const assignment = node.expression;
   if (assignment === null || !ts.isBinaryExpression(assignment)) return [];
-  return /^(?:\?\?|\|\|)?=$/.test(assignment.operatorToken.getText()) ? [assignment.left.getText()] : [];
+  if (!/^(?:\?\?|\|\|)?=$/.test(assignment.operatorToken.getText())) return [];
+  return [assignment.left.getText()];
 }
 
 function narrowedPaths(condition: ts.Expression): readonly string[] {
@@ -118,7 +122,8 @@ function narrowedPaths(condition: ts.Expression): readonly string[] {
   if (operator === '&&' || operator === '||') return [...narrowedPaths(node.left), ...narrowedPaths(node.right)];
   const narrows =
     operator === 'instanceof' || ts.isTypeOfExpression(node.left) || /^(?:null|undefined)$/.test(node.right.getText());
-  return narrows ? narrowedPaths(node.left) : [];
+  if (!narrows) return [];
+  return narrowedPaths(node.left);
 }
 
 /** True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file. */

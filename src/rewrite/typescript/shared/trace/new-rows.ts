@@ -29,9 +29,11 @@ export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowC
 
 /** Of `const [row] = list`, returns `list`. */
 function destructuredListOf(name: ts.Node): ts.Node | undefined {
-  const pattern = ts.isIdentifier(name) ? findVariable(name, name.text)?.parent : undefined;
+  if (!ts.isIdentifier(name)) return undefined;
+  const pattern = findVariable(name, name.text)?.parent;
   if (pattern === undefined || !ts.isArrayBindingPattern(pattern)) return undefined;
-  return (ts.getCombinedNodeFlags(pattern.parent) & ts.NodeFlags.Const) !== 0 ? pattern.parent.initializer : undefined;
+  if ((ts.getCombinedNodeFlags(pattern.parent) & ts.NodeFlags.Const) === 0) return undefined;
+  return pattern.parent.initializer;
 }
 
 /** Returns the id expression in criteria such as `row`, `row.id`, `'id', row.id`, `{ id: row.id }` or `where: { id: row.id }`. */
@@ -41,5 +43,6 @@ function idAmong([first, ...rest]: readonly ts.Node[]): ts.Expression | undefine
   if (ts.isPropertyAssignment(first)) return idAmong([first.initializer]);
   if (ts.isShorthandPropertyAssignment(first)) return first.name;
   if (ts.isObjectLiteralExpression(first)) return idAmong(first.properties.filter((each) => keyOf(each) === 'id'));
-  return ts.isExpression(first) ? first : undefined;
+  if (!ts.isExpression(first)) return undefined;
+  return first;
 }

@@ -57,7 +57,9 @@ export function canFollowSettling(continuation: ts.CallExpression, frame: TraceF
 /** Returns which parameter of the frame's `new Promise` a node names. */
 export function settlerOf(node: ts.Node, { kind, fn }: TraceFrame): 'resolve' | 'reject' | null {
   const declaration = kind === 'executor' && ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  return declaration === fn.parameters[0] ? 'resolve' : declaration === fn.parameters[1] ? 'reject' : null;
+  if (declaration === fn.parameters[0]) return 'resolve';
+  if (declaration !== fn.parameters[1]) return null;
+  return 'reject';
 }
 
 export function isNullish(node: ts.Node | undefined): boolean {

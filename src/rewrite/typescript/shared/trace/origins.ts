@@ -142,7 +142,8 @@ export function packageExportOf(
   if (joined !== undefined) return packageExportOf(code, joined);
   if (ts.isPropertyAccessExpression(node)) {
     const object = packageExportOf(code, node.expression);
-    return object === null ? null : { module: object.module, name: node.name.text };
+    if (object === null) return null;
+    return { module: object.module, name: node.name.text };
   }
   if (isRequire(node)) return { module: node.arguments[0]?.getText().slice(1, -1) ?? '', name: 'default' };
   if (!ts.isIdentifier(node)) return null;
@@ -151,7 +152,8 @@ export function packageExportOf(
     return { module: imported.package, name: (imported.exported ?? imported.name).replace('*', 'default') };
   const declaration = findVariable(node, node.text);
   const alias = declaration !== null && ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
-  return alias !== undefined && alias.end < node.pos ? packageExportOf(code, alias) : null;
+  if (alias !== undefined && alias.end < node.pos) return packageExportOf(code, alias);
+  return null;
 }
 
 function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): readonly ts.Node[] {
@@ -163,7 +165,8 @@ function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): rea
   const imported = isLocal ? null : importOf(code, source, name);
   if (imported !== null && 'package' in imported) {
     const file = code.hasLibraries ? code.project.resolve(imported.package, fileOf(source)) : null;
-    return file === null || code.isGenerated(file) ? [] : exportsOf(code, file, imported.exported ?? name, depth + 1);
+    if (file === null || code.isGenerated(file)) return [];
+    return exportsOf(code, file, imported.exported ?? name, depth + 1);
   }
   if (imported !== null && imported.file !== fileOf(source))
     return code.isGenerated(imported.file) ? [] : exportsOf(code, imported.file, imported.exported ?? name, depth + 1);
@@ -175,9 +178,8 @@ function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): rea
   if (ts.isBindingElement(declaration)) {
     const owner = declaration.parent.parent;
     const object = ts.isVariableDeclaration(owner) ? owner.initializer : undefined;
-    return object === undefined
-      ? []
-      : propertiesOf(code, object, declaration.propertyName?.getText() ?? name, depth + 1);
+    if (object === undefined) return [];
+    return propertiesOf(code, object, declaration.propertyName?.getText() ?? name, depth + 1);
   }
   const isConstant = (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
   const assigned = isConstant
@@ -205,7 +207,8 @@ function valuesOfField(field: ts.PropertyAccessExpression): readonly ts.Node[] {
 }
 
 function exportsOf(code: Code, file: string, name: string, depth: number): readonly ts.Node[] {
-  const source = depth > MAX_DEPTH ? null : code.project.source(file);
+  if (depth > MAX_DEPTH) return [];
+  const source = code.project.source(file);
   if (source === null) return [];
   const whole = assignedTo(source, 'module.exports');
   if (name === 'default' || name === '*') {

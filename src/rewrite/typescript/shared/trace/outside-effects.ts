@@ -80,7 +80,8 @@ export function findPackage(code: Code, node: ts.Node, depth = 0): string | unde
   const found = new Set(ends.map((end) => findPackage(code, end, depth + 1)));
   if (found.size > 0) return found.size === 1 ? [...found][0] : undefined;
   const isChain = ts.isCallOrNewExpression(node) || ts.isPropertyAccessExpression(node);
-  return isChain ? findPackage(code, unwrap(node.expression), depth) : undefined;
+  if (!isChain) return undefined;
+  return findPackage(code, unwrap(node.expression), depth);
 }
 
 /** Returns the names that say what a call does: its method, an AWS command, or the verb of a request. */

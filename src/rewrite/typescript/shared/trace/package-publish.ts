@@ -44,7 +44,8 @@ export function findPackagePublish(
     return { ...step, repeated: { at: 'client', client: knownClient } };
   if (hasCallBus || findings.some(isBound)) return step;
   const repeated = allFindings.length === 0 ? null : findPublishWrapper(code, call, trace);
-  return repeated === null ? null : { ...step, repeated };
+  if (repeated === null) return null;
+  return { ...step, repeated };
 }
 
 function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean {

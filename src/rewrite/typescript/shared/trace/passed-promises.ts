@@ -16,8 +16,11 @@ const wrappersIn = oncePerObject((_: TraceFrame) => new Map<ts.Node, ts.CallExpr
 export function followArgument(code: Code, node: ts.AwaitExpression, frame: TraceFrame): boolean {
   const { fn, site, parent, kind } = frame;
   const name = unwrap(node.expression);
-  if (kind !== 'call' || parent === null || site === null || !ts.isCallExpression(site) || !ts.isIdentifier(name))
-    return false;
+  if (kind !== 'call') return false;
+  if (parent === null) return false;
+  if (site === null) return false;
+  if (!ts.isCallExpression(site)) return false;
+  if (!ts.isIdentifier(name)) return false;
   const argument = site.arguments[fn.parameters.findIndex((each) => each === findVariable(name, name.text))];
   const passed = argument === undefined ? undefined : unwrap(argument);
   if (argument === undefined || passed === undefined || !isInvocation(passed)) return false;
@@ -37,7 +40,8 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Trac
 /** Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded wrappers. */
 export function useIn({ frame, node }: Level): Use {
   const use = useOf(node);
-  const wrapper = use.kind === 'value' ? wrappersIn(frame).get(use.node) : undefined;
+  if (use.kind !== 'value') return use;
+  const wrapper = wrappersIn(frame).get(use.node);
   if (wrapper === undefined) return use;
   const outer = useIn({ frame, node: wrapper });
   return { ...outer, swallowers: [...use.swallowers, ...outer.swallowers], isStarted: true };

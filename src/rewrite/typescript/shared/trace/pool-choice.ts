@@ -173,7 +173,8 @@ function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
   // The clients of one schema and address share a scope's transaction.
   const [base = ''] = (ts.isClassLike(maker) ? baseOf(maker) : maker.expression)?.getText().split('.') ?? [];
   const imported = importOf(code, maker.getSourceFile(), base);
-  return imported === null ? `${fileOf(maker)} ${base}` : 'file' in imported ? imported.file : imported.package;
+  if (imported === null) return `${fileOf(maker)} ${base}`;
+  return 'file' in imported ? imported.file : imported.package;
 }
 
 /** True if every call of the helper around a maker gets the same pool. */

@@ -59,9 +59,8 @@ function instancesAt(code: Code, maker: Maker, at: ts.Node, depth: number): read
     const callers = code
       .callersOf(fn)
       .filter((call) => isProductionCode(code, call) && sourcesOf(code).some(({ file }) => file === fileOf(call)));
-    return callers.length === 0 || depth >= MAX_DEPTH
-      ? withLifetime('unknown')
-      : callers.flatMap((call) => instancesAt(code, maker, call, depth + 1));
+    if (callers.length === 0 || depth >= MAX_DEPTH) return withLifetime('unknown');
+    return callers.flatMap((call) => instancesAt(code, maker, call, depth + 1));
   }
   // A `pool.end()` in a `catch` does not count: without an error, the pool stays open.
   const isClosed = has(
@@ -89,9 +88,9 @@ function valueAround(node: ts.Node): ts.Node {
 
 function targetOf({ parent }: ts.Node): ts.Node | null {
   if (ts.isBinaryExpression(parent)) return parent.left;
-  return ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertyAssignment(parent)
-    ? parent.name
-    : null;
+  if (ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertyAssignment(parent))
+    return parent.name;
+  return null;
 }
 
 /** Whether an assignment's target outlives a call of the function. */
@@ -110,12 +109,11 @@ export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
   // An application calls either `forRoot` or `forRootAsync` of a Nest module, never both. The same goes for `register`.
   const methods = [one, other].map((node) => ts.findAncestor(node, ts.isMethodDeclaration)?.name.getText()).sort();
   if (/^(forRoot|register) \1Async$/.test(methods.join(' '))) return true;
-  const branchesOf = (node: ts.Node): readonly (ts.Node | undefined)[] =>
-    ts.isIfStatement(node)
-      ? [node.thenStatement, node.elseStatement]
-      : ts.isConditionalExpression(node)
-        ? [node.whenTrue, node.whenFalse]
-        : [];
+  const branchesOf = (node: ts.Node): readonly (ts.Node | undefined)[] => {
+    if (ts.isIfStatement(node)) return [node.thenStatement, node.elseStatement];
+    if (!ts.isConditionalExpression(node)) return [];
+    return [node.whenTrue, node.whenFalse];
+  };
   const separates = (node: ts.Node): boolean =>
     isInside(one, branchesOf(node)[0]) && isInside(other, branchesOf(node)[1]);
   return ts.findAncestor(one, separates) !== undefined || (mine !== null && mine === theirs);

@@ -104,7 +104,8 @@ export function isProductionCode({ context: { service } }: Code, node: ts.Node):
 }
 
 function patternsOf({ context: { service } }: Code): PoolPatterns | undefined {
-  return service.orm === null ? undefined : makersByOrm[service.orm];
+  if (service.orm === null) return undefined;
+  return makersByOrm[service.orm];
 }
 
 export function findMakers(code: Code): readonly Maker[] {
@@ -147,7 +148,8 @@ export function nameOf(code: Code, node: Maker): string {
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
   const isMethodOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
   const found = isMethodOfResult ? null : packageExportOf(code, callee);
-  return found === null || isRequire(node) ? '' : `${found.module}:${found.name}`;
+  if (found === null || isRequire(node)) return '';
+  return `${found.module}:${found.name}`;
 }
 
 /** Returns the pool's injection token if the node sets up the ORM's Nest module, as `TypeOrmModule.forRoot(…)` does. Otherwise null. */
@@ -178,7 +180,9 @@ function findOption(call: ts.Node, key: RegExp): ts.Expression | undefined {
     .flatMap(({ properties }) => [...properties])
     .find((each) => key.test(keyOf(each)));
   if (option !== undefined && ts.isShorthandPropertyAssignment(option)) return option.name;
-  return option !== undefined && ts.isPropertyAssignment(option) ? option.initializer : undefined;
+  if (option === undefined) return undefined;
+  if (!ts.isPropertyAssignment(option)) return undefined;
+  return option.initializer;
 }
 
 /** True for a named Nest connection, which has a different injection token from the default one. */

@@ -36,12 +36,9 @@ export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
   const firstFiles = new Map<string, string>();
   return (node) => {
     const creation = ts.findAncestor(node, ts.isCallOrNewExpression);
-    if (
-      creation === undefined ||
-      creation.arguments?.some(readsVariable) === true ||
-      isImported(code, fileOf(creation))
-    )
-      return false;
+    if (creation === undefined) return false;
+    if (creation.arguments?.some(readsVariable) === true) return false;
+    if (isImported(code, fileOf(creation))) return false;
     const first = firstFiles.get(creation.getText()) ?? fileOf(creation);
     firstFiles.set(creation.getText(), first);
     return first !== fileOf(creation);
@@ -99,7 +96,8 @@ export function findClients(code: Code, className: string): readonly string[] {
     ];
     const isAlias = path.length === 0 && aliases.some(([, alias]) => alias === base);
     if (!isAlias && (path.at(-1) ?? base) !== className) return null;
-    return imported === null ? `${fileOf(node)} ${base}` : 'file' in imported ? imported.file : imported.package;
+    if (imported === null) return `${fileOf(node)} ${base}`;
+    return 'file' in imported ? imported.file : imported.package;
   };
   const places = new Map<unknown, readonly string[]>();
   const isDuplicate = toDuplicatePoolTest(code);
@@ -107,7 +105,8 @@ export function findClients(code: Code, className: string): readonly string[] {
     ts.isNewExpression(node) || ts.isClassLike(node);
   for (const node of findInSources(code, new RegExp(className), isPlace)) {
     const base = ts.isNewExpression(node) ? node.expression : baseOf(node);
-    const from = base === undefined ? null : importedFrom(base);
+    if (base === undefined) continue;
+    const from = importedFrom(base);
     if (from === null || isDuplicate(node)) continue;
     const file = fileOf(node);
     // Without arguments, the clients of one schema have one address and share a transaction, so they count once.
@@ -176,7 +175,9 @@ function findOuterAssignment(fn: FunctionNode): string | null {
     const declaration = findVariable(node, node.left.getText().split('.')[0] ?? '');
     return declaration === null || !isInside(declaration, fn);
   });
-  return found !== undefined && ts.isBinaryExpression(found) ? found.left.getText() : null;
+  if (found === undefined) return null;
+  if (!ts.isBinaryExpression(found)) return null;
+  return found.left.getText();
 }
 
 /** Estimates the number of instances. A class that no code constructs counts as one, created by dependency injection. */

@@ -103,7 +103,10 @@ function toLink(code: Code, node: Invocation): Link {
 /** Objection's `transaction(Model, work)` is a function of the package. No ORM lists this type as a root, so it needs a joined pool. */
 function typeOfOpener({ callee, effects }: ResolvedCall): string | null {
   const isOfObjection = callee.kind === 'external' && callee.module === 'objection';
-  return isOfObjection && callee.member === 'transaction' && effects.transaction ? 'Objection' : null;
+  if (!isOfObjection) return null;
+  if (callee.member !== 'transaction') return null;
+  if (!effects.transaction) return null;
+  return 'Objection';
 }
 
 /** Statements that cannot run in a scope: PostgreSQL refuses them in a transaction, they make MySQL commit, or they change the transaction. */
@@ -210,8 +213,9 @@ export function readQuery(
 
 /** `db.raw(…)` among the arguments of another query is a part of that query's SQL. */
 function isRawFragment(code: Code, { node, orm, links }: Chain): boolean {
-  if (orm.id !== 'knex' || links[0].method !== 'raw' || !/^(?:raw|wrap)$/.test(links.at(-1)?.method ?? ''))
-    return false;
+  if (orm.id !== 'knex') return false;
+  if (links[0].method !== 'raw') return false;
+  if (!/^(?:raw|wrap)$/.test(links.at(-1)?.method ?? '')) return false;
   const isArgument = (value: ts.Node): boolean => {
     const holder = ts.findAncestor(value.parent, (each) => !isContainer(each));
     if (holder === undefined) return false;
@@ -255,7 +259,8 @@ function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boole
   const isRun = kind === 'awaited' || kind === 'returned' || isStarted;
   if (orm.local.test(method) || (isLazy && !isRun)) return null;
   const isRead = links.some((link) => link.call?.effects.read === true || orm.reads?.test(link.method) === true);
-  return isRead || kind === 'awaited' || (isLazy && isRun) ? 'read' : null;
+  if (isRead || kind === 'awaited' || (isLazy && isRun)) return 'read';
+  return null;
 }
 
 const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): boolean => {
@@ -291,9 +296,8 @@ export function sqlOf(code: Code, statement: ts.Node, depth = 0): readonly strin
     const parts = ts.isCallExpression(end)
       ? end.arguments.slice(0, 1)
       : ['text', 'sql'].flatMap((name) => propertiesOf(code, end, name));
-    return ts.isStringLiteralLike(end) || ts.isTemplateExpression(end)
-      ? [end.getText()]
-      : parts.flatMap((each) => sqlOf(code, each, depth + 1));
+    if (ts.isStringLiteralLike(end) || ts.isTemplateExpression(end)) return [end.getText()];
+    return parts.flatMap((each) => sqlOf(code, each, depth + 1));
   });
   return [statement.getText(), ...inner];
 }
@@ -328,14 +332,16 @@ function rootOf({ orm, receiver, links: [first] }: Chain): ts.Expression | null 
   const root = owner === undefined ? receiver : findNode(receiver.getSourceFile(), owner);
   if (root === null || (owner === undefined && !orm.roots.test(first.type ?? ''))) return null;
   const cannotWrap = root.kind === ts.SyntaxKind.SuperKeyword || findIn(root, ts.isOptionalChain) !== undefined;
-  return cannotWrap ? null : (root as ts.Expression);
+  if (cannotWrap) return null;
+  return root as ts.Expression;
 }
 
 /** Whether an expression starts at the parameter of a transaction's callback, or at a variable that holds a session. */
 function isHandle(code: Code, root: ts.Expression): boolean {
   let base = unwrap(root);
   while (ts.isPropertyAccessExpression(base)) base = unwrap(base.expression);
-  const declaration = ts.isIdentifier(base) ? findVariable(base, base.text) : null;
+  if (!ts.isIdentifier(base)) return false;
+  const declaration = findVariable(base, base.text);
   if (declaration === null) return false;
   if (ts.isParameter(declaration)) {
     const host = declaration.parent.parent;
@@ -350,8 +356,11 @@ function isHandle(code: Code, root: ts.Expression): boolean {
 export function sessionOf(code: Code, declaration: ts.Node): ts.CallExpression | null {
   const initializer = ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
   const value = initializer && unwrap(ts.isAwaitExpression(initializer) ? initializer.expression : initializer);
-  const chain = value !== undefined && ts.isCallExpression(value) ? findChain(code, value) : null;
+  if (value === undefined || !ts.isCallExpression(value)) return null;
+  const chain = findChain(code, value);
   if (chain === null || value === undefined || !ts.isCallExpression(value)) return null;
   const opens = value.arguments.length === 0 && code.resolved(value)?.effects.transaction === true;
-  return opens || chain.orm.opensSession?.test(chain.links.at(-1)?.method ?? '') === true ? value : null;
+  if (opens) return value;
+  if (chain.orm.opensSession?.test(chain.links.at(-1)?.method ?? '') === true) return value;
+  return null;
 }

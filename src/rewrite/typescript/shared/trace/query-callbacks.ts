@@ -14,7 +14,10 @@ export function callbackOfQuery(code: Code, { node, orm, links }: Chain): Functi
   const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
   const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
   const keepsTransaction = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
-  return keepsTransaction && last !== undefined && isFunctionNode(last) ? last : null;
+  if (!keepsTransaction) return null;
+  if (last === undefined) return null;
+  if (!isFunctionNode(last)) return null;
+  return last;
 }
 
 /** True for `new Promise((resolve, reject) => pool.query(sql, (error, rows) => error ? reject(error) : resolve(rows)))`, or the same with `if`. */
@@ -27,7 +30,8 @@ export function settlesPromise(callback: FunctionNode, frame: TraceFrame): boole
 export function findExecutor({ kind, fn, site, parent }: TraceFrame): FunctionNode | null {
   if (kind === 'executor') return fn;
   const isOfQuery = kind === 'then' && site !== null && QUERY_METHOD.test(readMethodCall(site)?.name ?? '');
-  return isOfQuery && parent !== null ? findExecutor(parent) : null;
+  if (!isOfQuery || parent === null) return null;
+  return findExecutor(parent);
 }
 
 /** Returns the `new Promise` that waits for a function: its executor, or a callback of a query in that. Otherwise null. */
@@ -39,7 +43,10 @@ export function findWaitingPromise(code: Code, fn: FunctionNode): ts.NewExpressi
   if (chain === null || outer === null || callbackOfQuery(code, chain) !== fn) return null;
   const promise = findWaitingPromise(code, outer);
   const executor = promise?.arguments?.find(isFunctionNode);
-  return executor !== undefined && isFunctionNode(executor) && settles(fn, executor) ? promise : null;
+  if (executor === undefined) return null;
+  if (!isFunctionNode(executor)) return null;
+  if (!settles(fn, executor)) return null;
+  return promise;
 }
 
 function settles(callback: FunctionNode, executor: FunctionNode): boolean {
@@ -63,5 +70,6 @@ function findFailureBranch(node: ts.Node, error: string): ts.Node | undefined {
       ? [node.condition, node.whenTrue, node.whenFalse]
       : [];
   if (test?.getText() === error) return whenTrue;
-  return test?.getText() === `!${error}` ? whenFalse : undefined;
+  if (test?.getText() !== `!${error}`) return undefined;
+  return whenFalse;
 }

@@ -44,12 +44,17 @@ export function repeatedClientOf(
     .slice(client.bodyAt + 1)
     .some((each) => /\b(?:db|parentCtx)\s*[:,}]/.test(each.getText()));
   const lacksName = client.needsName === true && toPatterns(code, { node: first, frame }).includes('*');
-  return body === undefined || isFunctionNode(body) || hasLiveOption || lacksName ? undefined : client;
+  if (body === undefined) return undefined;
+  if (isFunctionNode(body)) return undefined;
+  if (hasLiveOption) return undefined;
+  if (lacksName) return undefined;
+  return client;
 }
 
 function clientTypeOf(code: Code, call: ts.CallExpression): string {
   const callee = code.resolved(call)?.callee;
-  return callee?.kind === 'external' ? `${callee.module}:${callee.type ?? ''}` : '';
+  if (callee?.kind !== 'external') return '';
+  return `${callee.module}:${callee.type ?? ''}`;
 }
 
 /** Recognises a call of a project wrapper, such as `publishEvent(order)`, that only publishes and whose broker call cannot be captured. */
@@ -82,7 +87,8 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   if (send !== undefined && inner.every((step) => sends.includes(step.call)))
     return { at: 'entry', holdsBack: connectionAround(send) ?? (isLeftRunning(code, send) ? send : null) };
   const buffers = inner.map(filledBuffer);
-  return buffers[0] === undefined || buffers.includes(null) ? null : { at: 'entry', holdsBack: buffers[0] };
+  if (buffers[0] === undefined || buffers.includes(null)) return null;
+  return { at: 'entry', holdsBack: buffers[0] };
 }
 
 const publishesByFile = oncePerPair(({ findings }: ScanResult, file: string) =>
@@ -137,7 +143,8 @@ function filledBuffer(step: PublishStep): ts.Node | null {
   const buffer = findBuffer(step);
   const wrapperText = levelsOf(step).at(-1)?.frame.fn.getText() ?? '';
   const fills = (method: string): boolean => wrapperText.includes(`${buffer?.getText() ?? ''}.${method}(`);
-  return ['push', 'unshift', 'add', 'set'].some(fills) ? buffer : null;
+  if (!['push', 'unshift', 'add', 'set'].some(fills)) return null;
+  return buffer;
 }
 
 /** True if `fn` calls an argument, or a method of one that JSON values lack. That would fail after storage in an outbox row. */

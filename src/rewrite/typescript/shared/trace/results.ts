@@ -353,7 +353,9 @@ function isSafelyLogged(field: ts.Node): boolean {
 }
 
 function callOf(callee: ts.Node): ts.CallExpression | null {
-  return ts.isCallExpression(callee.parent) && callee.parent.expression === callee ? callee.parent : null;
+  if (!ts.isCallExpression(callee.parent)) return null;
+  if (callee.parent.expression !== callee) return null;
+  return callee.parent;
 }
 
 /** Returns a frame without a caller for the function around `node`, for code outside the traced call stack. */

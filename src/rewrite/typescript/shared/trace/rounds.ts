@@ -18,8 +18,8 @@ export interface Rounds {
 /** Splits a handler at its loops. Returns null if no loop qualifies, or if a publish would be separated from its write. */
 export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Rounds | null {
   const bodies = [...new Set(findings.flatMap((finding) => roundOf(fn, finding) ?? []))];
-  if (bodies.length === 0 || !findings.every(({ writes }) => writes.every((each) => commitsByItself(fn, each))))
-    return null;
+  if (bodies.length === 0) return null;
+  if (!findings.every(({ writes }) => writes.every((each) => commitsByItself(fn, each)))) return null;
   // A key that says for each loop whether the effect is before, inside or after it.
   const sectionOf = (effect: Publish | Write): string =>
     bodies.map((body) => sideOf(rangeOf(siteOf(fn, effect)), rangeOf(body))).join();
@@ -65,7 +65,8 @@ function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
     .flatMap((variable) => ts.findAncestor(variable, ts.isVariableDeclaration) ?? [])
     .filter((holder) => isInside(holder, fn) && writes.some((write) => isInside(write, holder)));
   // Writes before the loop exist too. A message that carries only their results is their event, and does not belong to the round.
-  return (results.length > 0 ? results : variables).some((each) => isInside(each, body.parent)) ? body : undefined;
+  if (!(results.length > 0 ? results : variables).some((each) => isInside(each, body.parent))) return undefined;
+  return body;
 }
 
 /** Whether each path from the start of a node to the publish has one of the finding's writes. */

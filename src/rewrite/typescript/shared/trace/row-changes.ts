@@ -117,7 +117,8 @@ type Invocation = ts.CallExpression | ts.TaggedTemplateExpression;
 function callsOf(node: ts.Expression): readonly Invocation[] {
   const inner = unwrap(node);
   if (isInvocation(inner)) return [...callsOf(ts.isCallExpression(inner) ? inner.expression : inner.tag), inner];
-  return ts.isPropertyAccessExpression(inner) ? callsOf(inner.expression) : [];
+  if (!ts.isPropertyAccessExpression(inner)) return [];
+  return callsOf(inner.expression);
 }
 
 function criteriaOf(calls: readonly Invocation[]): readonly ts.Node[] {
@@ -139,14 +140,11 @@ function parametersAfterWhere(calls: readonly Invocation[], statements: readonly
   const [statement, values] = args;
   const text = statements.at(-1) ?? '';
   const at = text.search(/\bWHERE\b/i);
-  if (
-    at < 0 ||
-    statement === undefined ||
-    ts.isTemplateExpression(statement) ||
-    values === undefined ||
-    !ts.isArrayLiteralExpression(values)
-  )
-    return args;
+  if (at < 0) return args;
+  if (statement === undefined) return args;
+  if (ts.isTemplateExpression(statement)) return args;
+  if (values === undefined) return args;
+  if (!ts.isArrayLiteralExpression(values)) return args;
   return [...text.matchAll(/\$(\d+)|\?/g)].flatMap(({ index, 1: number }, order) =>
     index < at ? [] : (values.elements[number === undefined ? order : Number(number) - 1] ?? values),
   );

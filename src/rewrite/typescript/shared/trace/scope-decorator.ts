@@ -16,5 +16,6 @@ function optionsOf({ expression }: ts.Decorator): ts.ObjectLiteralExpression | n
   const [options] =
     ts.isCallExpression(expression) && expression.expression.getText() === 'WithOutbox' ? expression.arguments : [];
   if (options === undefined || !ts.isObjectLiteralExpression(options)) return null;
-  return options.properties.some(({ name }) => name?.getText() === 'stage') ? options : null;
+  if (!options.properties.some(({ name }) => name?.getText() === 'stage')) return null;
+  return options;
 }

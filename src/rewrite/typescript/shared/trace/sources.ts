@@ -76,8 +76,8 @@ export function isInSources(code: Code, mention: RegExp | string): boolean {
 /** True if the service loads the file at run time. A connection file that no source imports only configures the migration tool. */
 export function isLoadedAtRunTime(code: Code, file: string): boolean {
   const { findings, subscribers } = code.context.analysis.result;
-  if (findings.some(({ handler }) => handler.file === file) || subscribers.some((each) => each.file === file))
-    return true;
+  if (findings.some(({ handler }) => handler.file === file)) return true;
+  if (subscribers.some((each) => each.file === file)) return true;
   const stem = stemOf(file);
   if (/^(?:main|app|server|src)$/.test(stem) || !file.includes('/'))
     return !/data-?source|config/i.test(stem) || isImported(code, file);

@@ -94,7 +94,8 @@ export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonl
     const targets = findExits(fn, statements).flatMap((exit) => (ts.isReturnStatement(exit) ? [] : targetOf(exit)));
     if (targets.length > 0) return targets;
     if (statements.at(-1) !== list.statements.at(-1)) return list.statements.slice(-1);
-    return endsFunction(span) ? [] : [list];
+    if (endsFunction(span)) return [];
+    return [list];
   });
 }
 
@@ -144,7 +145,8 @@ function growSpan(
 function laterAwaitsOf(anchor: ts.Node, { fn }: StatementSpan): readonly ts.Node[] {
   const call = ts.findAncestor(anchor, (each) => ts.isCallExpression(each) && enclosingFunction(each) === fn);
   const use = call === undefined ? null : useOf(call);
-  return use?.kind === 'awaited' || (use?.kind === 'returned' && use.isStarted) ? [use.node] : [];
+  if (use?.kind === 'awaited' || (use?.kind === 'returned' && use.isStarted)) return [use.node];
+  return [];
 }
 
 export function covers({ statements }: Region, node: ts.Node): boolean {
@@ -163,7 +165,8 @@ export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): 
 const findEntry = oncePerPair((handler: FunctionNode, effect: Write | Finding['publish']): ts.Node | null => {
   const body = rangeOfBody(handler);
   const entry = [...effect.path, effect].find(({ span }) => isWithin(span, body));
-  return entry === undefined ? null : findInBody(handler, entry.span);
+  if (entry === undefined) return null;
+  return findInBody(handler, entry.span);
 });
 
 /** A decorator that opens the transaction stays outside. */

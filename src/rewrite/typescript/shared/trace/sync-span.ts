@@ -51,7 +51,8 @@ export interface ExpressionSpan extends Region {
 export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionSpan | null {
   if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
   const chain = linksAround(fn.body, anchors).at(-1) ?? (isAsync(fn) || isPromise(fn.body) ? fn.body : null);
-  return chain === null ? null : { fn, statements: [chain], isReturned: true, chain };
+  if (chain === null) return null;
+  return { fn, statements: [chain], isReturned: true, chain };
 }
 
 /** Returns the steps of a span, such as its queries and publishes, in execution order. */
@@ -79,7 +80,8 @@ function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.
   const found = links.pop();
   // A failed commit must not become an unhandled rejection.
   const isHandled = links.some((link) => methodOf(link) === 'catch' || link.arguments.length === 2);
-  return found !== undefined && (methodOf(found) === 'then' || isBluebirdLink(found)) && isHandled ? found : null;
+  if (found !== undefined && (methodOf(found) === 'then' || isBluebirdLink(found)) && isHandled) return found;
+  return null;
 }
 
 /** Returns the links of a chain that contain all anchors, outermost first. Only native ones may follow the last. */
@@ -155,9 +157,8 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     if (promise === null || !isPlain(host, promise) || onError?.getText() !== name || other !== undefined) return false;
     parts.push({ ...rootFrame(host, [promise]), chain: promise });
     failures.push(onError);
-    return ts.isBlock(next.body)
-      ? readBlock(next, next.body.statements)
-      : ts.isCallExpression(next.body) && readCallbackCall(next, next.body, null);
+    if (ts.isBlock(next.body)) return readBlock(next, next.body.statements);
+    return ts.isCallExpression(next.body) && readCallbackCall(next, next.body, null);
   };
 
   const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
@@ -175,17 +176,20 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   };
 
   const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
-  return isWork ? { name, parts, failures, successes } : null;
+  if (!isWork) return null;
+  return { name, parts, failures, successes };
 }
 
 function receiverOf({ expression }: ts.CallExpression): ts.Expression | null {
-  return ts.isPropertyAccessExpression(expression) ? expression.expression : null;
+  if (!ts.isPropertyAccessExpression(expression)) return null;
+  return expression.expression;
 }
 
 function callOf(statement: ts.Statement | undefined): ts.CallExpression | null {
   const hasValue = statement !== undefined && (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement));
   const value = hasValue ? statement.expression : undefined;
-  return value !== undefined && ts.isCallExpression(value) ? value : null;
+  if (value === undefined || !ts.isCallExpression(value)) return null;
+  return value;
 }
 
 /** Returns the call of `if (…) return call();` or `if (…) { call(); return; }`. */
@@ -193,7 +197,8 @@ function findGuardedCall({ thenStatement, elseStatement }: ts.IfStatement): ts.C
   const [first, ...rest] = ts.isBlock(thenStatement) ? thenStatement.statements : [thenStatement];
   if (first === undefined || elseStatement !== undefined) return null;
   const end = rest.map((each) => each.getText().replace(/;$/, '')).join();
-  return end === (ts.isReturnStatement(first) ? '' : 'return') ? callOf(first) : null;
+  if (end !== (ts.isReturnStatement(first) ? '' : 'return')) return null;
+  return callOf(first);
 }
 
 /** Returns the async function behind `const save = callbackify(saveAsync)`. It calls back once, when its work is done. */
@@ -206,5 +211,9 @@ function findCallbackified(code: Code, call: ts.CallExpression): FunctionNode | 
   const isCallbackified =
     definition !== undefined && ts.isCallExpression(definition) && methodOf(definition) === 'callbackify';
   const isSimple = fn?.parameters.every(({ initializer }) => initializer === undefined || !hasEffect(initializer));
-  return fn !== null && isAsync(fn) && isCallbackified && isSimple === true ? fn : null;
+  if (fn === null) return null;
+  if (!isAsync(fn)) return null;
+  if (!isCallbackified) return null;
+  if (isSimple !== true) return null;
+  return fn;
 }

@@ -69,14 +69,16 @@ function isStoredByKey(code: Code, pool: ts.Node): boolean {
     value !== undefined &&
     !isConstant(key) &&
     findIn(value.parent, (node) => isInside(node, value) && (node === pool || node.getText() === name)) !== undefined;
-  const store = findIn(fn, (node) =>
-    ts.isCallExpression(node)
-      ? node.expression.getText().endsWith('.set') && storesPool(node.arguments[0], node.arguments[1])
-      : ts.isBinaryExpression(node) &&
-        isAssignment(node) &&
-        ts.isElementAccessExpression(node.left) &&
-        storesPool(node.left.argumentExpression, node.right),
-  );
+  const store = findIn(fn, (node) => {
+    if (ts.isCallExpression(node))
+      return node.expression.getText().endsWith('.set') && storesPool(node.arguments[0], node.arguments[1]);
+    return (
+      ts.isBinaryExpression(node) &&
+      isAssignment(node) &&
+      ts.isElementAccessExpression(node.left) &&
+      storesPool(node.left.argumentExpression, node.right)
+    );
+  });
   const callers = store === undefined ? [] : code.callersOf(fn);
   const hasConstantKeys =
     fn.parameters.length > 0 && callers.length > 0 && callers.every((call) => call.arguments.every(isConstant));

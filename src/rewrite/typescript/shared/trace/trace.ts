@@ -131,9 +131,8 @@ export function levelsOf(step: Level): readonly Level[] {
 
 /** Returns the nodes around a level's node, innermost first, up to its function or the span. */
 export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonly ts.Node[] {
-  return statements === undefined
-    ? ancestorsInFunction(fn, node)
-    : getOrMake(ancestorsInSpan(statements), node, () => listAncestors(fn, node, statements));
+  if (statements === undefined) return ancestorsInFunction(fn, node);
+  return getOrMake(ancestorsInSpan(statements), node, () => listAncestors(fn, node, statements));
 }
 
 const ancestorsInFunction = oncePerPair((fn: ts.Node, node: ts.Node) => listAncestors(fn, node, []));
@@ -209,7 +208,8 @@ const findOutermostLoop = oncePerObject(
     const { frame } = level;
     const isRepeated = ['map', 'for-each', 'retry'].includes(frame.kind) || frame.isRecursive === true;
     const node = isRepeated ? frame.fn : ancestorsOf(level).findLast((each) => ts.isIterationStatement(each, false));
-    return node === undefined ? null : { frame, node };
+    if (node === undefined) return null;
+    return { frame, node };
   }),
 );
 

@@ -115,14 +115,11 @@ export class Tracer {
 
   /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
   private skips(node: ts.Node, frame: TraceFrame): boolean {
-    if (
-      this.skipped === null ||
-      !this.code.isJoined ||
-      this.isSubscriber ||
-      this.findings.length === 0 ||
-      !isRuledOut(node, frame)
-    )
-      return false;
+    if (this.skipped === null) return false;
+    if (!this.code.isJoined) return false;
+    if (this.isSubscriber) return false;
+    if (this.findings.length === 0) return false;
+    if (!isRuledOut(node, frame)) return false;
     const leadsToEffect = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some((each) => leadsTo(node, each));
     if (this.ask((findings) => findings.some(leadsToEffect))) return false;
@@ -174,12 +171,9 @@ export class Tracer {
     this.visitCall(node, frame);
     if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
     const inner = this.steps.slice(before.steps);
-    if (
-      !this.code.isJoined ||
-      this.awaited.includes(node) ||
-      inner.some((step) => step.frame === frame && isQuery(step))
-    )
-      return;
+    if (!this.code.isJoined) return;
+    if (this.awaited.includes(node)) return;
+    if (inner.some((step) => step.frame === frame && isQuery(step))) return;
     if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
     const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
     const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
@@ -231,7 +225,8 @@ export class Tracer {
   /** Returns the call chain of a lazy query builder, such as `knex('orders').where(…)`, or null. */
   private builderOf(node: ts.Node): Chain | null {
     const chain = isInvocation(node) ? findChain(this.code, node) : null;
-    return chain?.links.some(({ type }) => chain.orm.lazy?.test(type ?? '')) === true ? chain : null;
+    if (chain?.links.some(({ type }) => chain.orm.lazy?.test(type ?? '')) !== true) return null;
+    return chain;
   }
 
   /** Records a query builder in a variable at the `await` that runs it. Calls added since its creation may have made it a write. */

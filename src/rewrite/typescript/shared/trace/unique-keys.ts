@@ -53,5 +53,6 @@ function keyKindOfTable(code: Code, table: string): KeyKind {
   const { hasUniqueKey, hasGeneratedKey, primaryKeys } = findTables(code, null)(table);
   if (hasUniqueKey) return 'unique';
   if (primaryKeys.some((columns) => columns.length > 1)) return 'natural';
-  return hasGeneratedKey ? 'generated' : primaryKeys.length > 0 ? 'natural' : 'unknown';
+  if (hasGeneratedKey) return 'generated';
+  return primaryKeys.length > 0 ? 'natural' : 'unknown';
 }

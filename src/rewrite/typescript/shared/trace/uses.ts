@@ -79,9 +79,8 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
 function findFollowingPromiseAll(assignment: ts.Node): ts.Node | null {
   const { parent: statement } = assignment;
   if (!ts.isBinaryExpression(assignment) || assignment.operatorToken.kind !== ts.SyntaxKind.EqualsToken) return null;
-  const next = ts.isBlock(statement.parent)
-    ? statement.parent.statements.find(({ pos }) => pos >= statement.end)
-    : undefined;
+  if (!ts.isBlock(statement.parent)) return null;
+  const next = statement.parent.statements.find(({ pos }) => pos >= statement.end);
   if (next === undefined || !(ts.isExpressionStatement(next) || ts.isVariableStatement(next))) return null;
   const gathering = `Promise.all(${assignment.left.getText()})`;
   return (
@@ -104,7 +103,8 @@ function continuationOf(node: ts.Node): { readonly call: ts.CallExpression; read
   const call = parent.parent;
   const name = parent.name.text;
   if (!ts.isCallExpression(call) || call.expression !== parent) return null;
-  return isContinuation(name) || isBluebirdLink(call) ? { call, name } : null;
+  if (isContinuation(name) || isBluebirdLink(call)) return { call, name };
+  return null;
 }
 
 /** True for a promise that Bluebird's `join`, `props`, `map` or the like waits for. */
@@ -142,14 +142,16 @@ function takesValue(callback: ts.Expression | undefined): boolean {
 function pushedInto(push: ts.CallExpression): ts.Node | null {
   const list = (push.expression as ts.PropertyAccessExpression).expression;
   const reference = onlyReference(list, push);
-  return reference !== null && useOf(reference).isStarted ? reference : null;
+  if (reference === null || !useOf(reference).isStarted) return null;
+  return reference;
 }
 
 /** For a promise that the callback of `loop` pushes onto a list, returns the use of that list after the loop, or null. */
 export function useOfList({ node: { parent: push } }: Use, loop: ts.Node): Use | null {
   if (!ts.isCallExpression(push) || !ts.isPropertyAccessExpression(push.expression)) return null;
   const reference = push.expression.name.text === 'push' ? onlyReference(push.expression.expression, loop) : null;
-  return reference !== null && useOf(reference).isStarted ? useOf(reference) : null;
+  if (reference === null || !useOf(reference).isStarted) return null;
+  return useOf(reference);
 }
 
 /** Returns the only use of a variable after a node, not counting `.push` and `.length`. Null for none, several, or one in a closure. */
@@ -164,7 +166,10 @@ function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
       !/\.(?:push|length)$/.test(node.parent.getText()),
   );
   const [only] = references;
-  return only !== undefined && references.length === 1 && enclosingFunction(only) === fn ? only : null;
+  if (only === undefined) return null;
+  if (references.length !== 1) return null;
+  if (enclosingFunction(only) !== fn) return null;
+  return only;
 }
 
 /** True if a rejection handler always rethrows or rejects. */
@@ -196,7 +201,8 @@ export function isRejection(node: ts.Node): boolean {
 /** True for `Promise.reject`, and for the second parameter of a promise's executor, whatever its name. */
 function isReject(node: ts.Expression): boolean {
   if (/^(?:Promise\.)?reject$/.test(node.getText())) return true;
-  const parameter = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
+  if (!ts.isIdentifier(node)) return false;
+  const parameter = findVariable(node, node.text);
   if (parameter === null || !ts.isParameter(parameter)) return false;
   return parameter.parent.parameters[1] === parameter && isNewPromise(parameter.parent.parent);
 }

@@ -35,7 +35,9 @@ function findPromiseMembers(code: Code, property: ts.PropertyAccessExpression): 
 export function findGetters(code: Code, operand: ts.Node): readonly ts.GetAccessorDeclaration[] {
   if (!ts.isPropertyAccessExpression(operand)) return [];
   const members = findPromiseMembers(code, operand).filter((member) => !ts.isSetAccessor(member));
-  return members.every(ts.isGetAccessor) && members.every(startsItsPromise) ? members : [];
+  if (!members.every(ts.isGetAccessor)) return [];
+  if (!members.every(startsItsPromise)) return [];
+  return members;
 }
 
 /** False for a getter that hands out a promise which other code has started. */

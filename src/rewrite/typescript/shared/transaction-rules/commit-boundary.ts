@@ -61,5 +61,6 @@ export function findEarlyCommit(
     isUndoneWith(state, each, step) ||
     flowOf(each, true).isUnawaited ||
     (useOf(each.node).isStarted && useOf(each.node).node.end > statement.pos && !sharesLoop(each, step));
-  return followsWrite(state, step, isUnfinished) ? null : statement;
+  if (followsWrite(state, step, isUnfinished)) return null;
+  return statement;
 }

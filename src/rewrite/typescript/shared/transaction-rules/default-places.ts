@@ -154,9 +154,9 @@ function justifyMove(state: PlanState, move: Move): string | null {
   const isContained = caughtBy.every((each) => each !== undefined);
   if (effect === 'cache-clear') {
     const reads = calls.length > 1 ? ', with the reads that decide it' : '';
-    return isContained || !isErrorCaught(places[0])
-      ? `${named} clears a cache, so it runs after the commit${reads}. ${RELAY_NOTE}`
-      : null;
+    if (isContained || !isErrorCaught(places[0]))
+      return `${named} clears a cache, so it runs after the commit${reads}. ${RELAY_NOTE}`;
+    return null;
   }
   if (effect === 'notice' && isContained)
     return `${named} is a notice, so it is sent after the commit, in the old order.`;
@@ -168,9 +168,8 @@ function justifyMove(state: PlanState, move: Move): string | null {
   const isLast = indexOf(steps)
     .queries.after(subject)
     .every((query) => cannotFollow(subject, query));
-  return isOnlyLogged && isLast
-    ? `The outcome of ${named} is at most logged, so it runs after the commit. ${RELAY_NOTE}`
-    : null;
+  if (!isOnlyLogged || !isLast) return null;
+  return `The outcome of ${named} is at most logged, so it runs after the commit. ${RELAY_NOTE}`;
 }
 
 const RELAY_NOTE = 'The relay does not wait for it.';
@@ -182,11 +181,10 @@ function isAllSettled(node: ts.Node): boolean {
 /** True if a `catch` or a retry in the span would receive an error thrown at `place`. */
 export function isErrorCaught(place: Level): boolean {
   const catches = (level: Level): boolean =>
-    ancestorsOf(level).some((node) =>
-      ts.isTryStatement(node)
-        ? node.catchClause !== undefined && isInside(level.node, node.tryBlock)
-        : ts.isPropertyAccessExpression(node) && node.name.text === 'catch',
-    );
+    ancestorsOf(level).some((node) => {
+      if (ts.isTryStatement(node)) return node.catchClause !== undefined && isInside(level.node, node.tryBlock);
+      return ts.isPropertyAccessExpression(node) && node.name.text === 'catch';
+    });
   return levelsOf(place).some((level) => level.frame.kind === 'retry' || catches(level));
 }
 
@@ -222,8 +220,9 @@ function isOnlyGuard(read: ts.Node): boolean {
 /** True if a call may synchronously mutate something that the span uses later. Only a call of unknown code with no such sign gives false. */
 function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
   const { node, frame } = step;
-  if (!ts.isCallExpression(node) || calleeFunctions(code, node).length > 0 || mainEffectOf(code, step) !== 'unknown')
-    return true;
+  if (!ts.isCallExpression(node)) return true;
+  if (calleeFunctions(code, node).length > 0) return true;
+  if (mainEffectOf(code, step) !== 'unknown') return true;
   const receiver = node.expression.getText().replace(/\??\.\w+$/, '');
   const objects = [node.expression, ...node.arguments]
     .flatMap(localsIn)

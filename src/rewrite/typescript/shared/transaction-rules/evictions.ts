@@ -53,9 +53,11 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
     (each) => findIn(enclosingFunction(each) ?? each, usesSameCache) !== undefined,
   );
   const isPlain = isStatementList(statement.parent) && findIn(statement, isOtherWork) === undefined;
-  return isPlain && !isSeenElsewhere && !seesOtherValues(state, place) && !readsChangingVariable(place)
-    ? statement
-    : null;
+  if (!isPlain) return null;
+  if (isSeenElsewhere) return null;
+  if (seesOtherValues(state, place)) return null;
+  if (readsChangingVariable(place)) return null;
+  return statement;
 }
 
 /** Asks about `if (!ids[name]) ids[name] = await insert(name)`, where the cache entry survives a rollback of its row. */

@@ -118,5 +118,6 @@ export function recommend(
     },
   ];
   const recommended = ranked.find(({ value }) => choices.some((each) => each.value === value));
-  return recommended === undefined || choices.length === 1 ? {} : { recommended };
+  if (recommended === undefined || choices.length === 1) return {};
+  return { recommended };
 }

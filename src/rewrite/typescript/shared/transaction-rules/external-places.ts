@@ -179,9 +179,9 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
 }
 
 function unplaceableMessage({ node, role }: ExternalStep): string {
-  return role === 'loader'
-    ? `${describe(node)} queries through a loader, on another connection. It would miss the transaction's writes, and enough calls at once would wait for ever for that connection. Run the query directly.`
-    : `${describe(node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`;
+  if (role === 'loader')
+    return `${describe(node)} queries through a loader, on another connection. It would miss the transaction's writes, and enough calls at once would wait for ever for that connection. Run the query directly.`;
+  return `${describe(node)} can neither run inside the transaction nor wait for the commit. Move it before the write or after the publish.`;
 }
 
 /** Refuses a lock that is released before the commit. Returns the external calls that record progress and so must wait for the commit. */

@@ -41,7 +41,8 @@ export function keepChoice({ kind }: PlanState): Choice {
 /** Returns a write or publish that must survive an error, as in `catch (e) { await markFailed(); throw e; }`, if the scope can keep it. */
 export function findFailureRecord(state: PlanState): TraceStep | undefined {
   const isKept = (step: TraceStep): boolean => (isPublish(step) ? !needsNoCapture(state, step) : isWrite(step));
-  return canCommitSoFar(state) ? state.steps.find((step) => isKept(step) && precedesError(step)) : undefined;
+  if (!canCommitSoFar(state)) return undefined;
+  return state.steps.find((step) => isKept(step) && precedesError(step));
 }
 
 /** True if an inbox need not capture a publish before a `throw`: a redelivery repeats it, and no earlier write is kept. */

@@ -90,7 +90,8 @@ function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lo
   const isSelfContained =
     inner.length === calls.length && reads.every(isInBlock) && guardedCalls.every((each) => lookups.has(each));
   const block = subject === undefined || !isSelfContained ? null : { frame, statements, subject, calls };
-  return block === null || sharesVariables(block) ? null : block;
+  if (block === null || sharesVariables(block)) return null;
+  return block;
 }
 
 /** Returns the smallest deferrable block around a node, or null if it has steps other than external calls. */
@@ -108,7 +109,10 @@ export function findBlockAround(
   const block = { frame, statements, subject, calls };
   // The commit would wait for a promise that the block settles.
   const maySettle = levelsOf({ frame, node }).some((level) => level.frame.kind === 'executor');
-  return calls.length < inner.length || maySettle || sharesVariables(block) ? null : block;
+  if (calls.length < inner.length) return null;
+  if (maySettle) return null;
+  if (sharesVariables(block)) return null;
+  return block;
 }
 
 /** Returns the fewest statements that contain the nodes, all uses of their variables, and all code that their early exits skip. */
@@ -136,7 +140,8 @@ function growBlock(frame: TraceFrame, nodes: readonly ts.Node[]): Statements | n
   if (missing.length > 0) return growBlock(frame, [...nodes, ...missing]);
   // In a callback, `return` leaves only the block. That is safe only without a value, and if the block ends the function.
   const returnsValue = exits.some((exit) => ts.isReturnStatement(exit) && exit.expression !== undefined);
-  return exits.length > 0 && (returnsValue || !isTail(rest.at(-1) ?? first, frame.fn)) ? null : statements;
+  if (exits.length > 0 && (returnsValue || !isTail(rest.at(-1) ?? first, frame.fn))) return null;
+  return statements;
 }
 
 /** Whether a block changes what the code around it can see, or reads a variable that may have changed by the commit. */

@@ -13,10 +13,10 @@ export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean
 /** Asks about a removal that precedes every publish or is on another branch. Refuses any other: the relay cannot preserve their order. */
 export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
   const { steps, verdict } = state;
-  const keepsOrder = (publish: TraceStep): boolean =>
-    steps.indexOf(publish) < steps.indexOf(step)
-      ? cannotFollow(publish, step)
-      : cannotFollow(step, publish) || (!isDeferred && !sharesLoop(step, publish));
+  const keepsOrder = (publish: TraceStep): boolean => {
+    if (steps.indexOf(publish) < steps.indexOf(step)) return cannotFollow(publish, step);
+    return cannotFollow(step, publish) || (!isDeferred && !sharesLoop(step, publish));
+  };
   if (!steps.filter(isPublish).every(keepsOrder))
     return verdict.refuse(
       'publisher-does-more',

@@ -36,13 +36,10 @@ export function isRepeatable(state: PlanState): boolean {
   const hasOuterTransaction = findings.some(({ writes }) =>
     writes.some(({ transaction }) => transaction !== null && !queries.some(({ action }) => action === 'transaction')),
   );
-  if (
-    !code.isJoined ||
-    hasOuterTransaction ||
-    steps.some(({ kind }) => kind === 'external') ||
-    !queries.every((step) => isStateless(code, step))
-  )
-    return false;
+  if (!code.isJoined) return false;
+  if (hasOuterTransaction) return false;
+  if (steps.some(({ kind }) => kind === 'external')) return false;
+  if (!queries.every((step) => isStateless(code, step))) return false;
   if (queries.some(({ orm }) => findHooks(state, orm).length > 0)) return false;
   const iterations = steps
     .flatMap(levelsOf)
@@ -59,8 +56,10 @@ export function isRepeatable(state: PlanState): boolean {
         return !/^(?:Date|Map|Set|URL|RegExp|(?:\w+\.)*ObjectId|\w*Error|\w*Exception|\w+Event|\w+Command)$/.test(
           node.expression.getText(),
         );
-      if (!ts.isCallExpression(node) || harmless.has(node) || isLogging(node) || findChain(code, node) !== null)
-        return false;
+      if (!ts.isCallExpression(node)) return false;
+      if (harmless.has(node)) return false;
+      if (isLogging(node)) return false;
+      if (findChain(code, node) !== null) return false;
       if (code.generatedName(node) !== null) return false;
       const functions = calleeFunctions(code, node);
       if (functions.length > 0) return depth >= MAX_DEPTH || functions.some((fn) => hasEffect([fn], depth + 1));
@@ -84,15 +83,13 @@ export function isRepeatable(state: PlanState): boolean {
 /** True if the query can be repeated. `entity.save()` cannot: the entity is marked as saved, so a retry would skip the write. */
 function isStateless(code: Code, { orm, node, root, action }: QueryStep): boolean {
   if (action === 'read' || action === 'transaction') return true;
-  if (
-    orm.id === 'mikro-orm' ||
-    /\.\$?(?:save|remove|softRemove|recover|query\(\)|relatedQuery|(?:insert|upsert)Graph)\b/.test(node.getText())
-  )
+  if (orm.id === 'mikro-orm') return false;
+  if (/\.\$?(?:save|remove|softRemove|recover|query\(\)|relatedQuery|(?:insert|upsert)Graph)\b/.test(node.getText()))
     return false;
   const callee = code.resolved(node)?.callee;
   // A bulk builder of MongoDB can be executed only once.
-  if (/\.\$query\(/.test(node.getText()) || (callee?.kind === 'external' && callee.type === 'BulkOperation'))
-    return false;
+  if (/\.\$query\(/.test(node.getText())) return false;
+  if (callee?.kind === 'external' && callee.type === 'BulkOperation') return false;
   if (orm.id !== 'sequelize' && orm.id !== 'mongoose') return true;
   return isModel(code, root) || STATIC_CALL.test(node.getText().slice(root.end - node.getStart()));
 }

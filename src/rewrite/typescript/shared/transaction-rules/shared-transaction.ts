@@ -187,9 +187,8 @@ function areAlternatives(first: TraceStep, second: TraceStep): boolean {
     if (ts.isConditionalExpression(parent) && node === parent.whenTrue && isInside(other.node, parent)) return true;
     const last = ts.isBlock(node) || ts.isCaseClause(node) ? node.statements.at(-1) : undefined;
     if (last === undefined) return false;
-    return ts.isBreakStatement(last)
-      ? isInside(other.node, parent)
-      : ts.isReturnStatement(last) || ts.isThrowStatement(last);
+    if (ts.isBreakStatement(last)) return isInside(other.node, parent);
+    return ts.isReturnStatement(last) || ts.isThrowStatement(last);
   });
 }
 
@@ -207,9 +206,8 @@ function findOpposedUpdates(code: Code, findPair: FindPair): string | null {
   const [first, second] = findPair(
     (one, other) => one.table === other.table && locks(one) && locks(other) && !isSameRow(one, other),
   );
-  return first === undefined || second === undefined
-    ? null
-    : describeOpposedUpdates(describe(first.step.node), describe(second.step.node));
+  if (first === undefined || second === undefined) return null;
+  return describeOpposedUpdates(describe(first.step.node), describe(second.step.node));
 }
 
 /** Like `findOpposedUpdates`, for inserts: an insert waits for the commit of any transaction that has inserted the same key. */
@@ -256,9 +254,8 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
 
 function isConstant(node: ts.Node): boolean {
   if (ts.isPropertyAssignment(node)) return isConstant(node.initializer);
-  return ts.isObjectLiteralExpression(node)
-    ? node.properties.length > 0 && node.properties.every(isConstant)
-    : ts.isLiteralExpression(node);
+  if (ts.isObjectLiteralExpression(node)) return node.properties.length > 0 && node.properties.every(isConstant);
+  return ts.isLiteralExpression(node);
 }
 
 /** Returns the variables that the nodes read, with their property paths, such as `order.id`. */
@@ -287,9 +284,8 @@ function findSharedLock(code: Code, findPair: FindPair): string | null {
       mayReferTo(code, one.table, other.table) &&
       !isLockedBefore(one, other.table),
   );
-  return insert === undefined || update === undefined
-    ? null
-    : describeChildBeforeParent(describe(insert.step.node), describe(update.step.node));
+  if (insert === undefined || update === undefined) return null;
+  return describeChildBeforeParent(describe(insert.step.node), describe(update.step.node));
 }
 
 const AGGREGATE = /\b(?:count\w*|sum|max|min|avg|exists?\w*|aggregate|getCount|findAndCount\w*)\b ?[(<]/i;
@@ -377,9 +373,8 @@ function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
   const areTied = (one: RowChange, other: RowChange): boolean => wouldTie(code, one, other);
   const ordered = findPair((one, other) => areTied(one, other) && isOrderedByTime(code.context, one.table));
   const [first, second] = ordered.length > 0 ? ordered : findPair(areTied);
-  return first === undefined || second === undefined
-    ? null
-    : toTimeQuestion(describe(first.step.node), describe(second.step.node), ordered.length > 0);
+  if (first === undefined || second === undefined) return null;
+  return toTimeQuestion(describe(first.step.node), describe(second.step.node), ordered.length > 0);
 }
 
 /** Describes a repeated read in the transaction, or returns null. At REPEATABLE READ, MySQL's default, all reads see the first one's snapshot. */
@@ -396,5 +391,6 @@ function findStaleRead(steps: readonly TraceStep[], isOpenAtStart: boolean): str
     (step, at) =>
       readsTwice(step) || reads.slice(0, at + 1).some((earlier) => newlyShareTransaction(steps, earlier, step)),
   );
-  return stale === undefined ? null : describe(stale.node);
+  if (stale === undefined) return null;
+  return describe(stale.node);
 }

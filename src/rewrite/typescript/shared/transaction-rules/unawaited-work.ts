@@ -50,8 +50,10 @@ export function decideWait(state: PlanState, work: Detached): void {
   const inner = steps.filter((step) => isUnder(step, work));
   const isCaught = (step: TraceStep): boolean =>
     flowOf(step, true).swallowers.some((each) => isUnder(each, { ...work, node }));
-  const isHarmless = (step: TraceStep): boolean =>
-    isQuery(step) ? step.action === 'read' && !sharesLoop(step, step) && isCaught(step) : step.kind !== 'external';
+  const isHarmless = (step: TraceStep): boolean => {
+    if (isQuery(step)) return step.action === 'read' && !sharesLoop(step, step) && isCaught(step);
+    return step.kind !== 'external';
+  };
   if (code.isJoined && inner.some(isPublish) && inner.every(isHarmless))
     verdict.assume(
       question,

@@ -47,10 +47,10 @@ function toModelName(name: string): string {
 
 /** Returns each `validate: …` property and `schema.path(…).validate(…)` call whose function reads or writes the database. */
 export const findQueryingValidators = oncePerService((code: Code, _: null): readonly ts.Node[] => {
-  const isValidator = (node: ts.Node): node is ts.PropertyAssignment | ts.CallExpression =>
-    ts.isPropertyAssignment(node)
-      ? keyOf(node) === 'validate'
-      : ts.isCallExpression(node) && methodOf(node) === 'validate' && /\.path\(/.test(node.expression.getText());
+  const isValidator = (node: ts.Node): node is ts.PropertyAssignment | ts.CallExpression => {
+    if (ts.isPropertyAssignment(node)) return keyOf(node) === 'validate';
+    return ts.isCallExpression(node) && methodOf(node) === 'validate' && /\.path\(/.test(node.expression.getText());
+  };
   const isQuery = (node: ts.Node): boolean => {
     const effects = ts.isCallExpression(node) ? code.resolved(node)?.effects : undefined;
     return effects?.read === true || effects?.write === true;
