@@ -191,10 +191,10 @@ async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared>
     ? plain.map((change) => breakLongPhpLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
     : await format(input.workspace, plain);
   const linted = await lintChanges(input.workspace, formatted);
-  const first = checkChanges(input, step, linted);
+  const first = await checkChanges(input, step, linted);
   // A fix of ESLint can break what compiled, and must not cost the rewrite.
   const isRetried = first.reasons.length > 0 && linted !== formatted;
-  const { changes, reasons, typesChecked } = isRetried ? checkChanges(input, step, formatted) : first;
+  const { changes, reasons, typesChecked } = isRetried ? await checkChanges(input, step, formatted) : first;
   if (reasons.length > 0) return { changes: [], reasons, codemod, followUps: [], typesChecked };
   return {
     changes,
@@ -208,24 +208,17 @@ async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared>
   };
 }
 
-function checkChanges(
-  input: RewriteInput,
+async function checkChanges(
+  { workspace, config, analysis: before, onProgress, verifyJointly }: RewriteInput,
   step: RewriteTask,
   changes: readonly Change[],
-): Pick<Prepared, 'changes' | 'reasons' | 'typesChecked'> {
-  const { problems, analysis, typesChecked } = (isPhp(step.subject.file) ? verifyPhp : verifyTypescript)({
-    workspace: input.workspace,
-    config: input.config,
-    before: input.analysis,
-    changes,
-    serviceRoot: step.service.root,
-    promised: step.promised,
-    onProgress: input.onProgress,
-  });
-  const reasons =
-    problems.length > 0 || analysis === null
-      ? problems
-      : secondRun(step.again(analysis, changed(input.workspace, changes)));
+): Promise<Pick<Prepared, 'changes' | 'reasons' | 'typesChecked'>> {
+  const { promised, service, subject } = step;
+  const input = { workspace, config, before, changes, serviceRoot: service.root, promised, onProgress };
+  const joint = await verifyJointly?.(input);
+  const { problems, analysis, typesChecked } = joint ?? (isPhp(subject.file) ? verifyPhp : verifyTypescript)(input);
+  if (problems.length > 0 || analysis === null) return { changes, reasons: problems, typesChecked };
+  const reasons = secondRun(step.again(analysis, joint?.workspace ?? changed(workspace, changes)));
   return { changes, reasons, typesChecked };
 }
 

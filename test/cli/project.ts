@@ -52,3 +52,11 @@ export class MailController {
   }
 }
 `;
+
+export const twoHandlers = {
+  ...orderProject,
+  'src/order.service.ts': (orderProject['src/order.service.ts'] ?? '').replace(
+    "announce(): Promise<void> {\n    this.client.emit('shop.opened', {});",
+    "pay(order: Order): Promise<void> {\n    await this.orders.save(order);\n    this.client.emit('order.paid', { orderId: order.id });",
+  ),
+};

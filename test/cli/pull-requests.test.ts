@@ -9,17 +9,10 @@ import { compareLink } from '../../src/workspace/forge.js';
 import { findRewriteCommit } from '../../src/cli/git/rewrite-commit.js';
 import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
-import { orderProject } from './project.js';
+import { orderProject, twoHandlers } from './project.js';
 import { createRepository, valueOf } from './repository.js';
 
 /** Both rewrites add an import and a constructor parameter to this class. */
-const twoHandlers = {
-  ...orderProject,
-  'src/order.service.ts': (orderProject['src/order.service.ts'] ?? '').replace(
-    "announce(): Promise<void> {\n    this.client.emit('shop.opened', {});",
-    "pay(order: Order): Promise<void> {\n    await this.orders.save(order);\n    this.client.emit('order.paid', { orderId: order.id });",
-  ),
-};
 const place = ['rewrite', 'OrderService.place', '--to', 'dual-publish'];
 const placeBranch = 'outboxify/dual-publish-order-service-place';
 const payBranch = 'outboxify/dual-publish-order-service-pay';

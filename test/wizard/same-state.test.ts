@@ -3,7 +3,7 @@ import path from 'node:path';
 import { afterEach, expect, test, vi } from 'vitest';
 import { terminalAsker } from '../../dist/src/wizard/ask.js';
 import { outboxify } from '../cli/in-process.js';
-import { orderProject } from '../cli/project.js';
+import { orderProject, twoHandlers } from '../cli/project.js';
 import { createRepository } from '../cli/repository.js';
 import { pretendSlowTerminal, restoreTerminal } from '../cli/slow-terminal.js';
 import { temporaryProject } from '../project.js';
@@ -89,6 +89,22 @@ test('--all analyses the branch with the table once for all handlers', async () 
   const { stderr } = await outboxify(['rewrite', '--all', '--branch', '--max', '2'], { cwd, env });
   expect(stderr).toMatch(/\(2 of \d\): Parsing files/);
   expect(workIn(stderr)).toMatchObject({ analyses: 2, verifications: 2 });
+});
+
+test.each([
+  ['Node', () => withOutbox(twoHandlers, 'typeorm')],
+  ['Symfony', () => withOutbox(shopFiles(['Direct', 'EarlyReturn']))],
+])('the preview of --all verifies the handlers of a %s service together', async (_, setUp) => {
+  const cwd = await setUp();
+  pretendSlowTerminal();
+  const preview = async (...flags: string[]) => {
+    const { stdout, stderr } = await outboxify(['rewrite', '--all', '--no-cache', ...flags], { cwd });
+    return { stdout, verifications: workIn(stderr).verifications };
+  };
+  const [together, alone] = [await preview(), await preview('--max', '99')];
+  expect(together.stdout).toBe(alone.stdout);
+  expect(together.verifications).toBe(1);
+  expect(alone.verifications).toBeGreaterThan(1);
 });
 
 test('a command that names only the next step plans no later one', async () => {

@@ -2,6 +2,7 @@ import { note } from '../../core/note.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { CancelledError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { JointVerification } from '../../rewrite/joint-verification.js';
 import { isPushed, rememberCheckout } from '../../workspace/branches.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
@@ -51,22 +52,35 @@ export async function runAll(
   const count = (...statuses: readonly Row['status'][]): number =>
     rows.filter(({ status }) => statuses.includes(status)).length;
   const print = (): void => printRows(context.out, options, { rows, left: jobs.length - rows.length });
-  const runJobs = async (signal: AbortSignal): Promise<void> => {
-    for (const job of jobs) {
+  const startJob = async (signal: AbortSignal, job: Job, at: number): Promise<Row> => {
+    const row = await rowOf({ context, options, open, signal }, { ...job, position: `${at + 1} of ${jobs.length}` });
+    return job.label === job.name ? row : { ...row, label: job.label };
+  };
+  const runInTurn = async (signal: AbortSignal): Promise<void> => {
+    for (const [at, job] of jobs.entries()) {
       if (count('made', 'stacked', 'ready') === options.max) break;
-      const row = await rowOf(
-        { context, options, open, signal },
-        { ...job, position: `${rows.length + 1} of ${jobs.length}` },
-      );
-      rows.push(job.label === job.name ? row : { ...row, label: job.label });
-      // A preview never waits for anything, and Node delivers a signal only between tasks.
-      await new Promise((resolve) => setImmediate(resolve));
-      if (signal.aborted) throw new CancelledError();
+      rows.push(await startJob(signal, job, at));
+      await checkForInterrupt(signal);
     }
+  };
+  const previewTogether = async (signal: AbortSignal): Promise<void> => {
+    const joint = new JointVerification();
+    const started: Promise<Row>[] = [];
+    for (const [at, job] of jobs.entries()) {
+      const isPlanned = joint.nextRequest();
+      const row = startJob(signal, { ...job, verifyJointly: joint.request }, at);
+      started.push(row);
+      await Promise.race([row, isPlanned]);
+      await checkForInterrupt(signal);
+    }
+    const [finished] = await Promise.all([Promise.all(started), joint.run()]);
+    await checkForInterrupt(signal);
+    rows.push(...finished);
   };
   try {
     // Only a job that is redone on another branch needs a further analysis.
-    await (wantsCommit(options) ? keepingAnalyses(() => withInterrupt(runJobs)) : withInterrupt(runJobs));
+    if (wantsCommit(options)) await keepingAnalyses(() => withInterrupt(runInTurn));
+    else await withInterrupt(options.max === undefined ? previewTogether : runInTurn);
   } catch (error) {
     // In JSON the error is the one document.
     if (options.format !== 'json' && rows.length > 0) print();
@@ -74,6 +88,12 @@ export async function runAll(
   }
   print();
   return rows.length > 0 && count('asks', 'refused') === rows.length ? exitCode.findings : exitCode.ok;
+}
+
+/** A preview never waits for anything, and Node delivers a signal only between tasks. */
+async function checkForInterrupt(signal: AbortSignal): Promise<void> {
+  await new Promise((resolve) => setImmediate(resolve));
+  if (signal.aborted) throw new CancelledError();
 }
 
 interface Run {

@@ -58,7 +58,8 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const { about } = job;
   const label = printable(job.position === undefined ? job.label : `${job.label} (${job.position})`);
   context.out.progress(`Preparing and checking the change of ${label}…`);
-  const prepared = await job.prepare(progressPrinter(context, `${label}: `)).finally(() => context.out.progress(null));
+  const onProgress = progressPrinter(context, `${label}: `);
+  const prepared = await job.prepare(onProgress, job.verifyJointly).finally(() => context.out.progress(null));
   const description: Description = {
     subject: job.subject,
     branch: branchWords(job),

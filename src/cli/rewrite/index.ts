@@ -134,7 +134,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
     subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${findings.map(eventLabel).join(', ')})`,
-    async prepare(onProgress) {
+    async prepare(onProgress, verifyJointly) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);
       const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
@@ -143,7 +143,12 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
         accepted = { ...accepted, ...all };
         const wishes = { ...options, answers: accepted, gate: [] };
         const advise = adviserOf(context, { commits: wantsCommit(options) });
-        return prepareRewriteOnce({ workspace, config, analysis, onProgress, advise }, findings, to, wishes);
+        return prepareRewriteOnce(
+          { workspace, config, analysis, onProgress, advise, verifyJointly },
+          findings,
+          to,
+          wishes,
+        );
       });
       return checkAgainstConnector(context, prepared, {
         service,

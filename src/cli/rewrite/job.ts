@@ -3,6 +3,7 @@ import type { OnProgress } from '../../core/progress.js';
 import type { ProofState } from '../../plan/proofs.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import type { UndoSubject } from '../../rewrite/engine/undo-records.js';
+import type { VerifyJointly } from '../../rewrite/engine/verification.js';
 import type { CommandContext } from '../context.js';
 import type { Quote, Section } from '../git/description.js';
 
@@ -28,7 +29,9 @@ export interface Job {
   readonly subject: string;
   /** Its place among the jobs of `--all`, such as `2 of 9`. */
   readonly position?: string;
-  prepare(onProgress: OnProgress): Promise<Prepared>;
+  /** Set for the preview of `--all`. */
+  readonly verifyJointly?: VerifyJointly;
+  prepare(onProgress: OnProgress, verifyJointly?: VerifyJointly): Promise<Prepared>;
   sections(prepared: Prepared, quote: Quote): readonly Section[];
   /** Returns the last result of `prove`. Missing for a subscriber. */
   lastProof?(): ProofState | undefined;

@@ -1,6 +1,7 @@
 /** A rewrite or an undo is written only if a new scan shows that its subject has changed, and nothing else. */
 import type { Analysis } from '../../analysis/analysis.js';
 import { bearsCopies, isMail, isStorable, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
+import { groupBy } from '../../core/group.js';
 import { isWithin } from '../../core/place.js';
 import type { Promised } from './verification.js';
 import { rankAmongNamesakes } from './consumer.js';
@@ -26,20 +27,26 @@ interface Named {
 export function compareRewrite(scans: Scans, promised: Promised, others: Others): string | null {
   if (promised.kind === 'subscriber') return compareInbox(scans, promised.subscriber, others);
   const { findings, stage } = promised;
+  const byHandler = [...groupBy(findings, ({ handler }) => `${handler.file} ${handler.name}`).values()];
+  const handlers = byHandler.flatMap(([first]) => first?.handler ?? []);
+  const [ownDifference] = byHandler.flatMap((own) => compareOwn(scans.after, own, stage, others) ?? []);
+  if (ownDifference !== undefined) return ownDifference;
+  const difference = others === 'stay' ? compareHandlers(scans, handlers) : findWorseHandler(scans, handlers);
+  return difference ?? compareSubscribers(scans, () => false);
+}
+
+/** `findings` are those of one handler, before its rewrite. */
+function compareOwn(after: Analysis, findings: readonly Finding[], stage: Stage, others: Others): string | null {
   const handler = findings[0]?.handler;
   if (handler === undefined) return null;
-  const own = findingsOf(scans.after, handler).filter(isStorable);
+  const own = findingsOf(after, handler).filter(isStorable);
+  const wrongStage = findWrongStage(own, stage);
+  if (wrongStage !== null || stage !== 'dual-publish') return wrongStage;
   // A message for the same database is safe once it is in the transaction.
   const isStored = findings.some(({ publish }) => publish.transport !== 'same-database');
-  const due = stage !== 'dual-publish' ? 0 : others === 'stay' ? findings.length : Number(isStored);
-  return (
-    findWrongStage(own, stage) ??
-    (own.length < due
-      ? `'${handler.name}' would no longer be found: ${own.length} of ${findings.length} publishes are left.`
-      : null) ??
-    (others === 'stay' ? compareHandlers(scans, handler) : findWorseHandler(scans, handler)) ??
-    compareSubscribers(scans, () => false)
-  );
+  const due = others === 'stay' ? findings.length : Number(isStored);
+  if (own.length >= due) return null;
+  return `'${handler.name}' would no longer be found: ${own.length} of ${findings.length} publishes are left.`;
 }
 
 /** Returns what a scan after an undo shows besides its subject being back where it was, or null. */
@@ -58,7 +65,7 @@ export function compareUndo(scans: Scans, record: UndoRecord, others: Others): s
   const own = isInbox || (others === 'follow' && !isFinal) ? [] : findingsOf(scans.after, record);
   return (
     findWrongStage(own, isFinal ? 'dual-publish' : 'legacy') ??
-    (others === 'stay' ? compareHandlers(scans, record, guardedIn(scans.before)) : null) ??
+    (others === 'stay' ? compareHandlers(scans, [record], guardedIn(scans.before)) : null) ??
     compareSubscribers(scans, isOwn)
   );
 }
@@ -78,7 +85,7 @@ function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): str
     compareSubscribers(scans, own) ??
     (others === 'stay'
       ? describeChange('handler', keysOf(scans.before, subscriber), keysOf(scans.after, now[0]))
-      : findWorseHandler(scans, subscriber))
+      : findWorseHandler(scans, [subscriber]))
   );
 }
 
@@ -98,6 +105,10 @@ function isSame(one: Named, other: Named): boolean {
   return one.file === other.file && one.name === other.name;
 }
 
+function isAmong(handler: Named, subjects: readonly Named[]): boolean {
+  return subjects.some((subject) => isSame(handler, subject));
+}
+
 function findingsOf({ result }: Analysis, subject: Named): readonly Finding[] {
   return result.findings.filter(({ handler, publish }) => isSame(handler, subject) && !isMail(publish));
 }
@@ -115,12 +126,12 @@ function isForwardedTo(handler: Named, subscribers: readonly Subscriber[]): bool
 
 function compareHandlers(
   { before, after }: Scans,
-  subject: Named,
+  subjects: readonly Named[],
   subscribers: readonly Subscriber[] = [],
 ): string | null {
   const keysOf = ({ result }: Analysis): readonly string[] =>
     result.findings
-      .filter(({ handler }) => !isSame(handler, subject) && !isForwardedTo(handler, subscribers))
+      .filter(({ handler }) => !isAmong(handler, subjects) && !isForwardedTo(handler, subscribers))
       .map(
         ({ handler, kind, stage, publish }) =>
           `${handler.file} ${handler.name} ${kind} ${stage} ${publish.destination ?? ''}`,
@@ -130,7 +141,7 @@ function compareHandlers(
 
 const STAGES: readonly Stage[] = ['legacy', 'dual-publish', 'outbox-only'];
 
-function findWorseHandler({ before, after }: Scans, subject: Named): string | null {
+function findWorseHandler({ before, after }: Scans, subjects: readonly Named[]): string | null {
   const keyOf = ({ handler, publish }: Finding): string =>
     `${handler.file} ${handler.name} ${publish.destination ?? ''}`;
   const earliest = new Map<string, number>();
@@ -138,7 +149,7 @@ function findWorseHandler({ before, after }: Scans, subject: Named): string | nu
     earliest.set(keyOf(finding), Math.min(earliest.get(keyOf(finding)) ?? Infinity, STAGES.indexOf(finding.stage)));
   const worse = after.result.findings.find(
     (finding) =>
-      !isSame(finding.handler, subject) &&
+      !isAmong(finding.handler, subjects) &&
       isStorable(finding) &&
       STAGES.indexOf(finding.stage) < (earliest.get(keyOf(finding)) ?? 1),
   );

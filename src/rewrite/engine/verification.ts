@@ -37,7 +37,7 @@ export function changed(workspace: Workspace, changes: readonly Change[]): Works
   return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
 }
 
-/** What a rewrite promises. */
+/** What a rewrite promises. The findings may be those of several handlers. */
 export type Promised =
   | { readonly kind: 'handler'; readonly findings: readonly Finding[]; readonly stage: Stage }
   | { readonly kind: 'subscriber'; readonly subscriber: Subscriber };
@@ -50,6 +50,15 @@ export interface Verification {
   /** Whether types could be checked. */
   readonly typesChecked: boolean;
 }
+
+/** The verification of several rewrites together. */
+export interface JointResult extends Verification {
+  /** With the changes of them all. */
+  readonly workspace: Workspace;
+}
+
+/** Resolves to null if the rewrite has to be verified alone. */
+export type VerifyJointly = (input: VerificationInput) => Promise<JointResult | null>;
 
 export interface VerificationInput {
   readonly workspace: Workspace;
