@@ -1,3 +1,4 @@
+/** Finds the analysed calls in a piece of code, and tells whether they use the database or a given handle. */
 import type { ResolvedCall } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { findCall, isInside, unwrap } from '../../../editing/ast.js';
@@ -27,7 +28,10 @@ export function usesDatabase({ effects }: ResolvedCall): boolean {
   return effects.write || effects.read;
 }
 
-/** Whether an expression uses a handle, itself or through local variables. A row that came from it is no handle. */
+/**
+ * Whether an expression uses a handle (a variable such as a transaction's manager), directly or through local
+ * variables. A row that was read or created through it does not count.
+ */
 export function mentionsHandle(node: ts.Node, handle: string, depth = 0): boolean {
   const names = referencedNames(node);
   if (names.has(handle)) return true;
@@ -39,6 +43,7 @@ export function mentionsHandle(node: ts.Node, handle: string, depth = 0): boolea
   });
 }
 
+/** Whether a value is a result, such as `await manager.find(…)` or `manager.create(…)`, and so is no handle. */
 function isData(value: ts.Expression): boolean {
   return (
     ts.isAwaitExpression(value) ||

@@ -30,6 +30,7 @@ export function guardRoute({ handler, publish, stage, confidence }: Finding): vo
     refuse('no-codemod', `'${publish.bus}' ${at} is a bus whose publishes no codemod rewrites yet. ${byHand}`);
 }
 
+/** Returns the codemod for the transaction that the writes share, or for writes that have none. */
 export function byTransaction(findings: HandlerFindings): HandlerCodemod {
   const [{ handler }] = findings;
   const writes = findings.flatMap(({ writes: all }) => all);
@@ -37,7 +38,7 @@ export function byTransaction(findings: HandlerFindings): HandlerCodemod {
   if (sites.size > 1) {
     refuse(
       'mixed-transactions',
-      `Not all writes of '${handler.name}' (${handler.file}:${handler.line}) are in the same transaction: ${places(writes)}. Put them into one first.`,
+      `Not all writes of '${handler.name}' (${handler.file}:${handler.line}) are in the same transaction: ${listWrites(writes)}. Put them into one first.`,
     );
   }
   const [site] = sites.values();
@@ -57,13 +58,10 @@ function siteKey({ transaction }: Write): string {
   return transaction === null ? 'none' : `${transaction.span.file}:${transaction.span.start}`;
 }
 
-function places(writes: readonly Write[]): string {
-  return [
-    ...new Set(
-      writes.map(
-        ({ file, line, transaction }) =>
-          `${file}:${line} (${transaction === null ? 'no transaction' : transaction.style})`,
-      ),
-    ),
-  ].join(', ');
+function listWrites(writes: readonly Write[]): string {
+  const places = writes.map(({ file, line, transaction }) => {
+    const style = transaction === null ? 'no transaction' : transaction.style;
+    return `${file}:${line} (${style})`;
+  });
+  return [...new Set(places)].join(', ');
 }

@@ -63,6 +63,7 @@ function open(code: HandlerCode, nodes: readonly ts.Node[], queries: readonly Qu
   return { owner, opening: `${owner}.withTransaction(async () => {`, manager: `${owner}.tx`, followUps };
 }
 
+/** Writes the transaction around the region. It stores the events and returns the variables that later code needs. */
 function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, events: readonly PlannedEvent[]): void {
   const { edits, file } = code;
   const { text, style } = edits.open(file);
@@ -71,7 +72,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
   const end = endWithComment(region.last);
   const indent = indentAt(text, start);
   const inner = indent + style.indent;
-  const saved = returnedWrite(code, region);
+  const saved = nameReturnedWrite(code, region);
   const names = [
     ...saved,
     ...regionVariables(region),
@@ -82,8 +83,9 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
   const build = ({ site: { message, condition }, variable }: PlannedEvent): string => {
     const made = `integrationEvent(${moved(message.node, publishesFirst ? indent : inner)})`;
     if (condition === null) return `const ${variable} = ${made}${style.semicolon}`;
-    const isWeak = ts.isConditionalExpression(condition) || isAssignment(condition);
-    const head = `const ${variable} = ${isWeak ? `(${moved(condition, inner)})` : moved(condition, inner)}`;
+    const needsParentheses = ts.isConditionalExpression(condition) || isAssignment(condition);
+    const test = moved(condition, inner);
+    const head = needsParentheses ? `const ${variable} = (${test})` : `const ${variable} = ${test}`;
     const line = `${head} ? ${made} : null${style.semicolon}`;
     if (line.includes('\n') || columns(inner + line) <= style.width) return line;
     return `${head}${style.eol}${inner}${style.indent}? ${made}${style.eol}${inner}${style.indent}: null${style.semicolon}`;
@@ -113,9 +115,11 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
   indentLines(edits, file, { start, end });
   const declaration = names.length === 0 ? '' : `const ${returned(names)} = `;
   edits.insert(file, start, `${declaration}await ${opening}${style.eol}${inner}`);
-  for (const [index, { statement }] of (publishesFirst ? code.publishes : []).entries()) {
-    edits.drop(file, rangeOf(statement));
-    edits.replace(file, rangeOf(statement), builds[index] ?? '');
+  if (publishesFirst) {
+    for (const [index, { statement }] of code.publishes.entries()) {
+      edits.drop(file, rangeOf(statement));
+      edits.replace(file, rangeOf(statement), builds[index] ?? '');
+    }
   }
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(end)) ? ';' : style.semicolon;
@@ -123,7 +127,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
 }
 
 /** `return this.orders.save(order)` becomes `const saved = await …`. Returns that name, or none. */
-function returnedWrite({ edits, file, fn }: HandlerCode, { last }: Region): readonly string[] {
+function nameReturnedWrite({ edits, file, fn }: HandlerCode, { last }: Region): readonly string[] {
   if (!ts.isReturnStatement(last) || last.expression === undefined) return [];
   const name = freeName(['saved', 'result'], takenNames(fn));
   const value = ts.isAwaitExpression(last.expression) ? last.expression.expression : last.expression;

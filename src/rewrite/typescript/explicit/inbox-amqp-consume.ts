@@ -26,11 +26,11 @@ function readDelivery(code: SubscriberCode): Delivery {
       `'${code.name}' (${at}) does not take its message by a name. Take it as the first parameter.`,
     );
   const consume = ts.isCallExpression(fn.parent) ? fn.parent : null;
-  const channel =
-    consume !== null && ts.isPropertyAccessExpression(consume.expression)
-      ? unwrap(consume.expression.expression)
-      : null;
-  const handles = new Set([raw.text, ...(channel !== null && ts.isIdentifier(channel) ? [channel.text] : [])]);
+  const handles = new Set([raw.text]);
+  if (consume !== null && ts.isPropertyAccessExpression(consume.expression)) {
+    const channel = unwrap(consume.expression.expression);
+    if (ts.isIdentifier(channel)) handles.add(channel.text);
+  }
   return { ...readBody(code, raw.text, at), handles, followUps: noAckNote(code, consume) };
 }
 
@@ -41,9 +41,13 @@ function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery,
     .filter((node) => node.expression.getText() === 'JSON.parse' && mentionsHandle(node, raw));
   const [call] = found;
   if (call === undefined || found.length > 1) {
+    const problem =
+      call === undefined
+        ? `does not read its message with 'JSON.parse(${raw}.content.toString())'`
+        : 'reads its message several times';
     refuse(
       'message-shape-unknown',
-      `'${code.name}' (${at}) ${call === undefined ? `does not read its message with 'JSON.parse(${raw}.content.toString())'` : 'reads its message several times'}, so it can not be told where its eventId is. Read it once, in that way, at the top of the callback.`,
+      `'${code.name}' (${at}) ${problem}, so it can not be told where its eventId is. Read it once, in that way, at the top of the callback.`,
     );
   }
   const value = ts.findAncestor(
@@ -51,13 +55,19 @@ function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery,
     ({ parent }) => !ts.isExpression(parent) || unwrap(parent) !== call,
   ) as ts.Expression;
   const { parent } = value;
-  const isAssigned = ts.isBinaryExpression(parent) && parent.operatorToken.kind === ts.SyntaxKind.EqualsToken;
-  const target = ts.isVariableDeclaration(parent) ? parent.name : isAssigned ? parent.left : null;
+  const target = findAssignedTarget(parent);
   if (target !== null && ts.isIdentifier(target))
     return { message: target.text, declaration: statementOf(parent)?.statement ?? null, inline: null };
   if (target !== null || ts.isPropertyAccessExpression(parent))
     refuse('message-part', `${describe(parent)} keeps only parts of the message. Give the whole of it a name first.`);
   return { message: freeName(['message', 'event', 'body'], takenNames(code.fn)), declaration: null, inline: value };
+}
+
+/** Returns `x` of `const x = …` or `x = …`. */
+function findAssignedTarget(node: ts.Node): ts.Node | null {
+  if (ts.isVariableDeclaration(node)) return node.name;
+  if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken) return node.left;
+  return null;
 }
 
 /** With `noAck` the broker forgets a message when it hands it out: the inbox keeps out copies, and can not bring one back. */

@@ -19,9 +19,8 @@ function readDelivery(code: SubscriberCode): Delivery {
   const { type } = code.fn;
   const mayReject = ({ expression }: ts.ReturnStatement): boolean =>
     expression !== undefined && (type === undefined || /\bNack\b/.test(expression.getText()));
-  const result = /^Promise<(?:void|undefined)>$/.test(type?.getText() ?? 'Promise<void>')
-    ? returnsIn(code.body).find(mayReject)
-    : type;
+  const mayBeVoid = type === undefined || /^Promise<(?:void|undefined)>$/.test(type.getText());
+  const result = mayBeVoid ? returnsIn(code.body).find(mayReject) : type;
   if (result !== undefined)
     refuse(
       'subscriber-result-used',

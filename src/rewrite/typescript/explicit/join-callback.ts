@@ -77,10 +77,12 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { text, style } = code.edits.open(code.file);
   const indent = indentAt(text, statement.getStart());
   const inner = indentAt(text, (body.statements[0] ?? body).getStart());
-  const before = isInCallback
-    ? []
-    : events.map((event) => takeDirectives(code, event, inner) + eventLines(code, event, { indent: inner, manager }));
-  const behind = isInCallback ? events.map((event) => publishText(code, event, indent)) : [];
+  const before: string[] = [];
+  const behind: string[] = [];
+  for (const event of events) {
+    if (isInCallback) behind.push(publishText(code, event, indent));
+    else before.push(takeDirectives(code, event, inner) + eventLines(code, event, { indent: inner, manager }));
+  }
   for (const event of events) {
     if (isInCallback) storeInPlace(code, event, { manager });
     else sendEvent(code, event);
@@ -101,11 +103,11 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 function readTransaction({ name, file, fn, writes }: HandlerCode): CallbackTransaction {
   const site = writes[0].write.transaction;
   const call = site?.span.file === file ? findCall(fn.getSourceFile(), site.span) : null;
-  if (
-    call === null ||
-    !isInside(call, fn) ||
-    !(site?.style === 'ambient' || /\.transaction$/.test(call.expression.getText()))
-  )
+  const isOpenedHere =
+    call !== null &&
+    isInside(call, fn) &&
+    (site?.style === 'ambient' || /\.transaction$/.test(call.expression.getText()));
+  if (!isOpenedHere)
     refuse(
       'transaction-shape',
       `The transaction of '${name}' is opened elsewhere, in '${site?.function ?? ''}'. Store the event there, or hand its manager to this function.`,
@@ -139,13 +141,15 @@ function readResult({ fn }: HandlerCode, transaction: CallbackTransaction): Resu
   if (own?.initializer !== undefined) guardSettled(unwrap(own.initializer));
   if (ts.isExpressionStatement(statement)) {
     const text = awaitedText(value);
-    return { names: [], lines: hasEffect(value) ? [text.startsWith('await ') ? text : `void ${text}`] : [] };
+    if (!hasEffect(value)) return { names: [], lines: [] };
+    return { names: [], lines: [text.startsWith('await ') ? text : `void ${text}`] };
   }
   const named = (name: string): Result => ({ names: [name], lines: [`const ${name} = ${awaitedText(value)}`] });
-  if (declaration === undefined)
-    return own !== null && isInside(own, callback) && findVariable(statement, value.getText()) === null
-      ? { names: [value.getText()], lines: [] }
-      : named(freeName(['result'], takenNames(fn)));
+  if (declaration === undefined) {
+    const canKeepName = own !== null && isInside(own, callback) && findVariable(statement, value.getText()) === null;
+    if (canKeepName) return { names: [value.getText()], lines: [] };
+    return named(freeName(['result'], takenNames(fn)));
+  }
   const names = bindingNames(declaration.name);
   if ((declaration.parent.flags & ts.NodeFlags.Const) === 0 && names.some((name) => assignedNames(fn).has(name)))
     refuse(

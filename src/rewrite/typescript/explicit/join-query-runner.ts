@@ -84,11 +84,9 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
 /** Returns the `return` that ends the block of a commit, if it only reads variables. */
 function findPlainReturn({ list }: RunnerStatement): ts.ReturnStatement | null {
   const last = list.statements.at(-1);
-  const isPlain = last !== undefined && ts.isReturnStatement(last);
-  if (!isPlain) return null;
-  if (last.expression === undefined) return null;
-  if (hasEffect(last.expression)) return null;
-  return last;
+  if (last === undefined || !ts.isReturnStatement(last)) return null;
+  const isPlain = last.expression !== undefined && !hasEffect(last.expression);
+  return isPlain ? last : null;
 }
 
 /** Keeps the value of a `return` in a variable that is declared before the `try`. Returns the statement that returns it. */
@@ -96,7 +94,8 @@ function moveReturn({ edits, file, fn }: HandlerCode, returned: ts.ReturnStateme
   const { text, style } = edits.open(file);
   const name = freeName(['result', 'committed'], takenNames(fn));
   const type = /^Promise<([^]+)>$/.exec(fn.type?.getText() ?? '')?.[1];
-  const declaration = `let ${name}${type === undefined ? '' : `: ${type}`}${style.semicolon}`;
+  const annotation = type === undefined ? '' : `: ${type}`;
+  const declaration = `let ${name}${annotation}${style.semicolon}`;
   edits.insert(file, around.getStart(), `${declaration}${style.eol}${indentAt(text, around.getStart())}`);
   edits.replace(file, { start: returned.getStart(), end: (returned.expression ?? returned).getStart() }, `${name} = `);
   return `return ${name}${style.semicolon}`;
@@ -124,13 +123,9 @@ function guardEndOfTry(
       `${describe(shadowed)} of the message means something else inside the 'try'. Rename one.`,
     );
   const keepsResult = (each: ts.Statement): boolean => {
-    const kept = ts.isExpressionStatement(each) && ts.isBinaryExpression(each.expression) ? each.expression : null;
-    return (
-      kept !== null &&
-      ts.isIdentifier(kept.left) &&
-      !hasEffect(kept.right) &&
-      !names.some(({ text }) => text === kept.left.getText())
-    );
+    if (!ts.isExpressionStatement(each) || !ts.isBinaryExpression(each.expression)) return false;
+    const { left, right } = each.expression;
+    return ts.isIdentifier(left) && !hasEffect(right) && !names.some(({ text }) => text === left.getText());
   };
   const isQuiet = (each: ts.Statement): boolean =>
     !isBefore &&

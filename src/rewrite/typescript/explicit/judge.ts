@@ -1,4 +1,7 @@
-/** The explicit form's use of the common rules. It asks nothing, defers nothing and sets no savepoint: where a rule would, it declines. */
+/**
+ * Applies the shared rules to the explicit form. This form asks no questions, defers no calls and sets no savepoints,
+ * so it refuses wherever a rule needs one of these.
+ */
 import type { Finding } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -132,12 +135,14 @@ export function judgeNewTransaction(
   for (const step of steps) guardPlainStep(code, step);
   judgeService(state, []);
   const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, true);
-  const stale =
-    staleRead === null
-      ? null
-      : `In one transaction, ${staleRead} would miss what other calls have committed since an earlier read.`;
-  const hazard = deadlock ?? (blindCheck ?? tiedTimes)?.text.replace(/ [^.]*\?$/, '') ?? stale;
+  // This form asks no questions, so a question at the end of the text is cut off.
+  const hazard = deadlock ?? (blindCheck ?? tiedTimes)?.text.replace(/ [^.]*\?$/, '') ?? null;
   if (hazard !== null) refuse('shared-transaction', `${hazard} ${USE_CAPTURED}`);
+  if (staleRead !== null)
+    refuse(
+      'shared-transaction',
+      `In one transaction, ${staleRead} would miss what other calls have committed since an earlier read. ${USE_CAPTURED}`,
+    );
   return steps.filter(isQuery);
 }
 
@@ -189,7 +194,8 @@ export function judgeJoinedTransaction(subject: Subject, steps: readonly TraceSt
   for (const { span, file, line } of subject.findings.flatMap(({ writes }) => writes))
     if (!queries.some(({ node }) => isWithin(span, rangeOf(node))))
       refuse('unknown-call', `The write at ${file}:${line} cannot be followed from the transaction. Call it directly.`);
-  for (const step of subject.kind === 'subscriber' ? queries : queries.filter(isWrite)) {
+  const required = subject.kind === 'subscriber' ? queries : queries.filter(isWrite);
+  for (const step of required) {
     if (flowOf(step, true).isUnawaited)
       refuse('write-not-awaited', `Nothing waits for ${describe(step.node)}, so the commit may not either. Await it.`);
     if (handle !== null) guardTakesPart(step, handle);

@@ -1,10 +1,13 @@
-// Git reports a conflict when two branches add a line at the same place. So routes.ts starts with a comment for each event,
-// and a rewrite adds its route below that event's own comment.
+/**
+ * Git reports a conflict when two branches add a line at the same place. So routes.ts starts with a comment for each
+ * event, its slot, and a rewrite adds its route below that comment.
+ */
 import { findEventName, isForOutbox, type Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import { hasExplicitCodemod } from '../shared/stacks/supported.js';
 
 const EMPTY = /^export const routes = \{\}/m;
+/** `// order.placed, from OrdersService.place`, or `// From OrdersService.place` for an event without a name. */
 const SLOT = /^[ \t]*\/\/ (?:(.+), from|From) (.+?)\r?$/gm;
 
 /** A formatter may take the comma from a branch's last route, which is not the last one after a merge. */
@@ -24,7 +27,7 @@ export function withRouteSlots(text: string, findings: readonly Finding[]): stri
   const slots = [...byEvent].flatMap(([key, group]) => {
     const handlers = [...new Set(group.map(({ handler }) => handler.name))].sort().join(', ');
     if (!isPlain(handlers)) return [];
-    return `// ${key.startsWith('From ') ? key : `${key}, from ${handlers}`}`;
+    return key.startsWith('From ') ? `// ${key}` : `// ${key}, from ${handlers}`;
   });
   if (slots.length < 2) return text;
   const eol = text.includes('\r\n') ? '\r\n' : '\n';

@@ -1,3 +1,4 @@
+/** Adds entries to a service's `routes.ts`, which tells the relay where each message type goes. */
 import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { unwrap } from '../../../editing/ast.js';
@@ -87,11 +88,11 @@ function guardSame(file: string, type: string, existing: ts.ObjectLiteralElement
   );
   const text = (key: string): string | null => {
     const node = read.get(key);
-    if (node === undefined) return null;
-    if (!ts.isStringLiteralLike(node)) return null;
+    if (node === undefined || !ts.isStringLiteralLike(node)) return null;
     return node.text;
   };
   if (text('transport') === 'unresolved') return;
+  // A `body` that only the existing route has is a difference too.
   const wished: RouteFields = fields.some(([key]) => key === 'body') ? fields : [...fields, ['body', '']];
   const different = wished.find(([key, wanted]) => typeof wanted === 'string' && (text(key) ?? '') !== wanted);
   if (different !== undefined) {
@@ -105,9 +106,8 @@ function guardSame(file: string, type: string, existing: ts.ObjectLiteralElement
 function render(style: TextStyle, fields: RouteFields): string {
   const parts = fields.map(([key, value]) => {
     if (typeof value === 'string') return `${key}: ${quoted(style, value)}`;
-    return `${key}: { ${Object.entries(value)
-      .map(([name, text]) => `${name}: ${text}`)
-      .join(', ')} }`;
+    const entries = Object.entries(value).map(([name, text]) => `${name}: ${text}`);
+    return `${key}: { ${entries.join(', ')} }`;
   });
   return `{ ${parts.join(', ')} }`;
 }

@@ -19,8 +19,8 @@ import { describe } from '../shared/trace/trace.js';
 import { enforce } from './judge.js';
 
 export function isLogStatement(statement: ts.Statement | undefined): boolean {
-  const expression = statement !== undefined && ts.isExpressionStatement(statement) ? statement.expression : null;
-  return expression !== null && ts.isCallExpression(expression) && isLogging(expression);
+  if (statement === undefined || !ts.isExpressionStatement(statement)) return false;
+  return ts.isCallExpression(statement.expression) && isLogging(statement.expression);
 }
 
 /** Whether a statement only logs, or gives names to values that it reads. */
@@ -117,7 +117,9 @@ export interface RunnerStatement {
 
 export function readRunnerStatement(fn: FunctionNode, method: string): RunnerStatement {
   const calls: ts.CallExpression[] = [];
-  walk(fn, (node) => void (ts.isCallExpression(node) && methodOf(node) === method && calls.push(node)));
+  walk(fn, (node) => {
+    if (ts.isCallExpression(node) && methodOf(node) === method) calls.push(node);
+  });
   const statement = calls.length === 1 ? calls[0]?.parent.parent : undefined;
   const runner = /^await ([\w$]+)\./.exec(statement?.getText() ?? '')?.[1];
   if (runner === undefined || !statement || !ts.isExpressionStatement(statement) || !isStatementList(statement.parent))

@@ -1,3 +1,4 @@
+/** Takes back the exports that a rewrite added to the entry file of the generated code. */
 import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { projectOf } from '../../../editing/project.js';
 import { withoutExports } from '../../../scaffold/node/entry.js';
@@ -25,12 +26,8 @@ export function undoEntry(
     .flatMap(({ files }) => files);
   const isUsed = (name: string): boolean => {
     // A shared library reaches the service's `enlist` if that is loaded.
-    if (
-      name === 'enlist' &&
-      libraryOutboxes(workspace).length > 0 &&
-      ['withOutbox', 'WithOutbox', 'withInbox'].some(isUsed)
-    )
-      return true;
+    const servesLibrary = name === 'enlist' && libraryOutboxes(workspace).length > 0;
+    if (servesLibrary && ['withOutbox', 'WithOutbox', 'withInbox'].some(isUsed)) return true;
     const present = projectOf(workspace)
       .filesMentioning(name)
       .map((each) => ({ file: each, before: workspace.read(each) }));

@@ -1,3 +1,7 @@
+/**
+ * Takes a rewrite back in one file. Code is reverted hunk by hunk; imports and routes are reverted by name, because
+ * other code may still need them.
+ */
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
@@ -26,7 +30,7 @@ export interface FileUndo extends Versions {
   readonly body: Body;
 }
 
-/** What other code needs of the lines that are merged by their meaning. */
+/** What other code still needs of a rewrite's routes and imports. */
 export interface Needs {
   readonly isStored: (type: string) => boolean;
   readonly hasLibrary: boolean;
@@ -39,8 +43,9 @@ export function toFileUndo(versions: Versions): FileUndo {
   const parts = findHunks(body, bodyOf(file, before)).map((hunk): Part => {
     const [above, first] = [hunk.start - 1, hunk.start].map((index) => nodeAtLine(source, body.indexes[index] ?? 0));
     // Removed lines were between two others, and belong to what is around both.
-    const node =
-      (hunk.from.length > 0 ? first : ts.findAncestor(first, (each) => each.pos <= (above?.pos ?? 0))) ?? source;
+    const enclosesAbove = (each: ts.Node): boolean => each.pos <= (above?.pos ?? 0);
+    const inner = hunk.from.length > 0 ? first : ts.findAncestor(first, enclosesAbove);
+    const node = inner ?? source;
     const isBody = (each: ts.Node): boolean =>
       findDecoratorOptions(each) !== null ||
       (ts.isBlock(each) && isFunctionNode(each.parent) && !ts.isConstructorDeclaration(each.parent));
@@ -58,7 +63,8 @@ export function toFileUndo(versions: Versions): FileUndo {
 
 function bodyOf(file: string, original: string): Body {
   // With a line for each brace, the first route is a line like any later one.
-  const text = original.replace(/(\bconst routes = \{)\}/, `$1${original.includes('\r\n') ? '\r' : ''}\n}`);
+  const eol = original.includes('\r\n') ? '\r\n' : '\n';
+  const text = original.replace(/(\bconst routes = \{)\}/, `$1${eol}}`);
   const source = parse(file, text);
   return toBody(
     text,
@@ -85,10 +91,9 @@ export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], need
   const hasScope = /\b[wW]ith(?:Out|In)box\(/.test(code);
   const isLoader = (text: string): boolean =>
     /^(?:import |require\()['"].*\/(?:capture|enlist|join-shared)\b/m.test(text);
-  const text = undoImports(undo, code, hasScope && (needs.hasLibrary || isLoader(code))).replace(
-    /(\bconst routes = \{)\r?\n\}/,
-    '$1}',
-  );
+  const loadsOutbox = hasScope && (needs.hasLibrary || isLoader(code));
+  // Closes the empty `routes` object that `bodyOf` has spread over two lines.
+  const text = undoImports(undo, code, loadsOutbox).replace(/(\bconst routes = \{)\r?\n\}/, '$1}');
   return now === undo.after && isWhole(undo, text, hunks) ? undo.before : text;
 }
 

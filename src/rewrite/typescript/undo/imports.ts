@@ -1,3 +1,4 @@
+/** Restores a file's `import` and `require` statements when a rewrite is taken back. */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, walk } from '../../../editing/ast.js';
@@ -69,6 +70,7 @@ export interface Versions {
   readonly after: string;
 }
 
+/** Returns the names that an import binds, or its quoted module if it binds none. */
 function keysOf({ module, names }: Import): readonly string[] {
   return names.length === 0 ? [`'${module}'`] : names;
 }
@@ -97,12 +99,10 @@ export function undoImports(versions: Versions, text: string, loadsOutbox: boole
   );
   const candidates = [...addedImports(versions, text), ...missing];
   const edits = importsOf(parse(file, restored)).flatMap((each) => {
-    if (
-      loadsOutbox &&
+    const isLoader =
       /\/(?:capture|enlist|join-shared)(?:\.[jt]s)?$/.test(each.module) &&
-      (each.names.length === 0 || !ts.isImportDeclaration(each.node))
-    )
-      return [];
+      (each.names.length === 0 || !ts.isImportDeclaration(each.node));
+    if (loadsOutbox && isLoader) return [];
     const gone = keysOf(each).filter((key) => candidates.includes(key) && !used.has(key));
     if (gone.length === 0) return [];
     return remove(each, gone, old).map((edit) => ({ ...edit, file }));
@@ -110,6 +110,9 @@ export function undoImports(versions: Versions, text: string, loadsOutbox: boole
   return applyEdits(restored, edits);
 }
 
+/**
+ * Returns the text with the needed names of an old import back in it. `above` are the imports that preceded that one.
+ */
 function restore(source: ts.SourceFile, old: Import, above: readonly Import[], needed: readonly string[]): string {
   const { text } = source;
   const names = old.names.filter((name) => needed.includes(name));

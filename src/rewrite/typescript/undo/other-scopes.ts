@@ -1,3 +1,4 @@
+/** Finds the functions that other scopes and handlers still run. An undo has to leave its edits in these. */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { isWithin, type Span } from '../../../core/place.js';
@@ -51,13 +52,15 @@ export function placesOfNotedSends(
   const project = projectOf(workspace);
   return analyseState('current', workspace, config).result.findings.flatMap(({ handler, stage, publish }) => {
     const isOther = stage === 'dual-publish' && (handler.file !== undone.file || handler.name !== undone.name);
-    const source = isOther && publish.path.length > 0 ? project.source(publish.span.file) : null;
+    if (!isOther || publish.path.length === 0) return [];
+    const source = project.source(publish.span.file);
     const call = source === null ? null : findCall(source, publish.span);
     if (call?.expression.getText().startsWith('noteSend(') !== true) return [];
     return placeOf(call);
   });
 }
 
+/** Returns the functions that a scope runs: the callbacks of its call, or the decorated method. */
 export function workOf(scope: ts.Node): readonly FunctionNode[] {
   const nodes: readonly ts.Node[] = ts.isCallExpression(scope) ? scope.arguments : [scope];
   return nodes.filter(isFunctionNode);
@@ -101,8 +104,11 @@ export function reachedFrom(callback: FunctionNode, context: CodemodContext): Re
       .callsIn(rangeOf(fn))
       .flatMap(({ callee }) => (callee.kind === 'project' ? callee.functions : []))
       .map(({ span }) => span);
-    for (const called of spans.flatMap((span) => (code.isGenerated(span.file) ? [] : (code.functionAt(span) ?? []))))
-      functions.add(called);
+    for (const span of spans) {
+      if (code.isGenerated(span.file)) continue;
+      const called = code.functionAt(span);
+      if (called !== null) functions.add(called);
+    }
   }
   return functions;
 }

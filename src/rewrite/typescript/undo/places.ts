@@ -1,3 +1,4 @@
+/** Names a place in a file by the classes and functions around it, so that an undo finds it again after edits. */
 import { ts } from '../../../core/typescript.js';
 import { findFunction, isFunctionNode, lineOf, walk } from '../../../editing/ast.js';
 

@@ -1,3 +1,7 @@
+/**
+ * Plans the undo of a rewrite from its undo record: which hunks, exports and new files go, and which stay for other
+ * rewrites.
+ */
 import type { Config } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
 import { readBytes } from '../../../workspace/folder.js';
@@ -61,13 +65,7 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
     undos.flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, CORE)).map(({ place }) => place)),
   );
   const isFinal = keepsScope(record);
-  const inScopes = isFinal
-    ? new Set<string>()
-    : new Set([
-        ...placesInScopes(workspace, config, (scope) => isRemoved(placeOf(scope), undos)),
-        ...placesOfNotedSends(workspace, config, record, others),
-        ...placesOfWrappers(record, others),
-      ]);
+  const inScopes = isFinal ? new Set<string>() : findNeededPlaces(workspace, config, { record, others, undos });
   // A capture that stays for another scope still needs its client offered to recovery.
   const keepsCapture = undos.some(({ parts }) =>
     parts.some(({ place, hunk }) => inScopes.has(place) && removes(hunk, CAPTURE)),
@@ -80,11 +78,10 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   };
   const open = new Map(remains.map((each) => [each, each.files]));
   // What stayed of a later rewrite, for this one's sake, may have moved this one's lines.
-  if (!isFinal && undos.some((undo) => isCovered(workspace, undo, choose)))
+  if (!isFinal && undos.some((undo) => hasLostHunk(workspace, undo, choose)))
     for (const each of remains) open.set(each, take(takeRemainder(current(), each, inScopes)));
-  const rest = take(
-    takeBack(texts.size === 0 ? workspace : current(), record, choose, (part) => isFinal || own.has(part.place)),
-  );
+  const start = texts.size === 0 ? workspace : current();
+  const rest = take(takeBack(start, record, choose, (part) => isFinal || own.has(part.place)));
   texts.set(record.path, null);
   if (isFinal)
     for (const other of others.filter(({ stage }) => stage === 'outbox-only'))
@@ -102,6 +99,23 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   return { record, changes: toChanges(workspace, texts), kept: (open.get(kept) ?? []).map(({ file }) => file) };
 }
 
+/** Returns the functions, as `placeOf` names them, whose edits other rewrites rely on. */
+function findNeededPlaces(
+  workspace: Workspace,
+  config: Config,
+  {
+    record,
+    others,
+    undos,
+  }: { readonly record: UndoRecord; readonly others: readonly UndoRecord[]; readonly undos: readonly FileUndo[] },
+): ReadonlySet<string> {
+  return new Set([
+    ...placesInScopes(workspace, config, (scope) => isRemoved(placeOf(scope), undos)),
+    ...placesOfNotedSends(workspace, config, record, others),
+    ...placesOfWrappers(record, others),
+  ]);
+}
+
 /** The first inbox behind a wrapper gives it `fromMessage`, and later ones rely on that. */
 function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): readonly string[] {
   if (!others.some(({ stage }) => stage === 'inbox')) return [];
@@ -110,7 +124,8 @@ function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): re
     .flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, /\bfromMessage\(/g)).map(({ place }) => place));
 }
 
-function isCovered(workspace: Workspace, undo: FileUndo, choose: Choice): boolean {
+/** Whether a hunk that is to go can no longer be found in its file. */
+function hasLostHunk(workspace: Workspace, undo: FileUndo, choose: Choice): boolean {
   const hunks = undo.parts.flatMap((part) => choose(part, undo) ?? []);
   return locate(undo, workspace.read(undo.file) ?? '', hunks).includes(null);
 }
@@ -121,6 +136,7 @@ function toChanges(workspace: Workspace, texts: Outcome['texts']): readonly Chan
     .filter(({ before, after }) => before !== after);
 }
 
+/** Whether taking a hunk back leaves fewer matches of a call. */
 function removes({ from, to }: Hunk, call: RegExp): boolean {
   return (from.join().match(call)?.length ?? 0) > (to.join().match(call)?.length ?? 0);
 }
@@ -162,9 +178,10 @@ function takeBack(
     [...chosen].flatMap(([part, hunk]) => (hunk === null || isRequired(part) ? [] : part.member)),
   );
   const attempt = (staying: ReadonlySet<string>): Outcome =>
-    revertFiles(workspace, record, undos, (part) =>
-      staying.has(part.member) && !isRequired(part) ? null : (chosen.get(part) ?? null),
-    );
+    revertFiles(workspace, record, undos, (part) => {
+      if (staying.has(part.member) && !isRequired(part)) return null;
+      return chosen.get(part) ?? null;
+    });
   const isClean = ({ texts }: Outcome): boolean =>
     leftover(overlay(workspace, texts), toChanges(workspace, texts)) === null;
   const whole = attempt(new Set());
@@ -205,6 +222,7 @@ function revertFiles(
   return { texts, rest };
 }
 
+/** Whether a file is still as the rewrite left it. */
 function isAsLeft(workspace: Workspace, files: readonly UndoFile[], file: string): boolean {
   const now = workspace.read(file) ?? '';
   const bytes = readBytes(workspace.root, file)?.toString();

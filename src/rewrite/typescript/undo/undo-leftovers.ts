@@ -1,3 +1,7 @@
+/**
+ * Checks that an undo removes nothing that other code still uses. Here `now` is a file before the undo, and `then` is
+ * that file after it.
+ */
 import { ts } from '../../../core/typescript.js';
 import { enclosingClass, functionLabel, isFunctionNode, lineOf, unwrap, walk } from '../../../editing/ast.js';
 import { parse } from '../../../editing/edits.js';
@@ -89,19 +93,12 @@ function lostParameter(after: Workspace, now: ts.SourceFile, then: ts.SourceFile
     const name = label.split('.').at(-1) ?? label;
     for (const file of project.filesMentioning(`${name}(`)) {
       const source = project.source(file);
-      const found =
-        source === null
-          ? null
-          : firstIn(source, (node) => {
-              if (
-                ts.isCallExpression(node) &&
-                calledName(node) === name &&
-                node.arguments.length > most &&
-                givesTransaction(node)
-              )
-                return `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`;
-              return null;
-            });
+      if (source === null) continue;
+      const found = firstIn(source, (node) => {
+        if (!ts.isCallExpression(node) || calledName(node) !== name) return null;
+        if (node.arguments.length <= most || !givesTransaction(node)) return null;
+        return `'${label}' would no longer take its last parameter, and ${file}:${lineOf(node)} gives it`;
+      });
       if (found !== null) return found;
     }
   }
@@ -142,14 +139,12 @@ export function findStore(workspace: Workspace, types: ReadonlySet<string>): str
   const project = projectOf(workspace);
   for (const file of project.filesMentioning('store(')) {
     const source = project.source(file);
-    const found =
-      source === null
-        ? null
-        : firstIn(source, (node) => {
-            const type = storedType(node);
-            if (type === null || !types.has(type)) return null;
-            return `${file}:${lineOf(node)} still stores '${type}'`;
-          });
+    if (source === null) continue;
+    const found = firstIn(source, (node) => {
+      const type = storedType(node);
+      if (type === null || !types.has(type)) return null;
+      return `${file}:${lineOf(node)} still stores '${type}'`;
+    });
     if (found !== null) return found;
   }
   return null;

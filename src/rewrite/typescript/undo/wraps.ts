@@ -11,10 +11,9 @@ export function keepingWraps(hunk: Hunk): Hunk | null {
   const wraps = new Map([...from.matchAll(WRAP)].map((match) => [`${match[1] ?? ''} ${match[2] ?? ''}`, match]));
   let to = original;
   for (const [wrap, inner = '', next = ''] of wraps.values()) {
-    const plain = new RegExp(
-      String.raw`(?<![\w$.])${escape(inner)}(?=\s*${escape(next)}${/\w$/.test(next) ? String.raw`(?![\w$])` : ''})`,
-      'g',
-    );
+    const wordEnd = /\w$/.test(next) ? String.raw`(?![\w$])` : '';
+    // The wrapped expression in the old lines, where the same member or bracket follows it.
+    const plain = new RegExp(String.raw`(?<![\w$.])${escape(inner)}(?=\s*${escape(next)}${wordEnd})`, 'g');
     to = to.replace(plain, () => wrap);
   }
   const count = (text: string): number => text.match(ANY_WRAP)?.length ?? 0;

@@ -1,3 +1,7 @@
+/**
+ * The steps that all handler codemods of the explicit form share: reading the handler, planning its events and routes,
+ * and adding the imports and notes.
+ */
 import type { Finding, Write } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
@@ -59,7 +63,7 @@ export function readHandler(
   const fn = readFunction(edits, handler, context);
   const [write, ...otherWrites] = handlerWrites(findings, fn);
   guardOneConnection(findings, context);
-  // Findings go by where the publish is: through a helper, that may be another order.
+  // Findings are ordered by the place of the publish. With helpers, the handler's calls may have another order.
   const [first, ...rest] = [...groupBy(findings, callSite).values()]
     .map((group) => readPublish(fn, onlyPublish(group), context, allowed))
     .sort((a, b) => a.call.getStart() - b.call.getStart());
@@ -114,7 +118,7 @@ export function callSite({ publish }: Finding): number {
   return (publish.path[0] ?? publish).span.start;
 }
 
-/** Returns the finding of one call. Of a helper that publishes to two places, the relay would know one. */
+/** Returns the finding of one call. Refuses a helper that publishes in two places, because an event has one route. */
 function onlyPublish(group: readonly Finding[]): Finding {
   const [one] = group as HandlerFindings;
   const { file, line, span, path } = one.publish;

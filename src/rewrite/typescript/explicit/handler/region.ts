@@ -1,3 +1,7 @@
+/**
+ * Finds the statements of a handler that a new transaction will hold, and checks that its publishes can run after the
+ * commit.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, isStatementList, statementIndex, type StatementList } from '../../../../editing/ast.js';
 import { declaredNames, referencedNames } from '../../../../editing/scope.js';
@@ -34,11 +38,13 @@ export function findRegion(code: HandlerCode): Region {
   const published = publishes.map(({ statement }) => statementIndex(list, statement));
   const [start, lastWrite] = [Math.min(...written), Math.max(...written)];
   const publishesFirst = Math.max(...published) < start;
-  if (!publishesFirst && Math.min(...published) <= lastWrite)
+  if (!publishesFirst && Math.min(...published) <= lastWrite) {
+    const writesInCatch = writes.some(({ call }) => ts.findAncestor(call, ts.isCatchClause));
     refuse(
-      writes.some(({ call }) => ts.findAncestor(call, ts.isCatchClause)) ? 'no-sound-place' : 'several-publishes',
+      writesInCatch ? 'no-sound-place' : 'several-publishes',
       `A write of '${code.name}' follows ${describe(publishes[0].call)}, so one transaction cannot hold all writes and end before the publishes. Put the publishes behind the last write.`,
     );
+  }
   const needed = list.statements.slice(0, Math.min(...published)).findLastIndex((each) => !canStayBehind(code, each));
   const statements = list.statements.slice(start, Math.max(lastWrite, needed) + 1);
   const [first, last] = [statements[0], statements.at(-1)] as [ts.Statement, ts.Statement];
@@ -122,7 +128,7 @@ export function guardStaysBehind(
         `${describe(culprit)} would run after the event is stored, and may change or prevent its publish. Move it before the commit and any 'try' around the publish, or behind the publishes.`,
       );
   }
-  // It would find the variables behind the transaction before they have their values.
+  // A function that is declared after the transaction and called in it could read variables that have no value yet.
   const used = new Set([...transaction, ...messagesOf(code)].flatMap((node) => [...referencedNames(node)]));
   const hoisted = findIn(
     list,

@@ -3,7 +3,10 @@ import { enclosingClass, lineOf, walk, type FunctionNode } from '../../../../edi
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
 
-/** Tests that make the class of a handler in a module of Nest, without the real database: what opens the transaction is missing there. */
+/**
+ * Returns a note for each test that builds the handler's class in a Nest testing module without a database. Such a test
+ * has to provide whatever opens the new transaction.
+ */
 export function testModules(
   file: string,
   fn: FunctionNode,

@@ -1,3 +1,4 @@
+/** Finds the variables that a new transaction's callback has to return, because later code uses them. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
@@ -11,7 +12,7 @@ export function regionVariables({ list, statements, last, moved }: Region): read
     ts.isVariableDeclaration(node) && bindingNames(node.name).includes(name);
   const behind = list.statements.filter(({ pos }) => pos >= last.end);
   return statements.flatMap((statement) => {
-    // The compiler takes no notice of a value that a callback gives to a variable from outside.
+    // TypeScript's flow analysis does not see a callback's assignment to an outer variable.
     const outer = [...assignedNames(statement)].find(
       (name) => !statements.some((each) => findIn(each, declares(name))),
     );

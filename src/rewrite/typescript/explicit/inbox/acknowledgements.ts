@@ -1,4 +1,7 @@
-/** A duplicate passes over the work and runs the rest of the subscriber, which has to acknowledge it like the first delivery. */
+/**
+ * Finds where a subscriber acknowledges its message, as in `channel.ack(message)`. A duplicate skips the work and runs
+ * the rest of the subscriber, which has to acknowledge it like the first delivery.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, findVariable, identifiersIn, isReference } from '../../../../editing/scope.js';
@@ -27,7 +30,10 @@ export function withDerived(fn: FunctionNode, handles: readonly string[]): Reado
   return all;
 }
 
-/** Whether a node is a call that tells the broker about the message: by its name, or as it gets what that takes and gives no value. */
+/**
+ * Whether a node is a call that answers the broker: it has a name such as `ack` or takes a handle as an argument, and
+ * its result is not kept in a variable or cast.
+ */
 function isAcknowledgement({ handles }: Delivery, node: ts.Node): boolean {
   if (!ts.isCallExpression(node)) return false;
   const holder = ts.isAwaitExpression(node.parent) ? node.parent.parent : node.parent;
@@ -81,13 +87,14 @@ export function guardSkipped(
     );
   const assigned = skipped.flatMap((each) => [...assignedNames(each)]);
   const end = skipped.at(-1)?.end ?? body.end;
-  const use = identifiersIn(body)
-    .filter((name) => name.pos >= end && (returns ? isInFinally(name) : !ts.findAncestor(name, ts.isCatchClause)))
-    .find(
-      (name) =>
-        assigned.includes(name.text) ||
-        (isInside(name, skipped[0]?.parent) && skipped.flatMap(declaredNames).includes(name.text)),
-    );
+  const runsForDuplicate = (name: ts.Identifier): boolean => {
+    if (name.pos < end) return false;
+    return returns ? isInFinally(name) : !ts.findAncestor(name, ts.isCatchClause);
+  };
+  const isSetInWork = (name: ts.Identifier): boolean =>
+    assigned.includes(name.text) ||
+    (isInside(name, skipped[0]?.parent) && skipped.flatMap(declaredNames).includes(name.text));
+  const use = identifiersIn(body).filter(runsForDuplicate).find(isSetInWork);
   if (use !== undefined)
     refuse(
       assigned.includes(use.text) ? 'reassigned-variable' : 'declaration-in-span',

@@ -1,3 +1,4 @@
+/** Prints the `isFirstDelivery` check that lets a duplicate skip a subscriber's work. */
 import { columns } from '../message/emit.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
@@ -31,5 +32,6 @@ export function guardText(code: SubscriberCode, delivery: Delivery, { indent, ma
     ),
     `${indent})${style.semicolon}`,
   ];
-  return `${columns(declaration) <= style.width ? declaration : broken.join(style.eol)}${style.eol}${indent}if (!${name}) ${leave}`;
+  const check = columns(declaration) <= style.width ? declaration : broken.join(style.eol);
+  return `${check}${style.eol}${indent}if (!${name}) ${leave}`;
 }

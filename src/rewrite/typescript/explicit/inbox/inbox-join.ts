@@ -1,3 +1,7 @@
+/**
+ * Adds the inbox check to a transaction that a subscriber already has: a callback of `transaction(…)`, or a query
+ * runner's.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, isStatementList } from '../../../../editing/ast.js';
 import { indentLines } from '../../../../editing/edits.js';
@@ -38,7 +42,8 @@ export function joinCallbackTransaction(code: SubscriberCode, delivery: Delivery
   wrapRun(code, transaction, run);
   const { text, style } = code.edits.open(code.file);
   const indent = indentAt(text, (body.statements[0] ?? body).getStart());
-  const exit = [`return${ts.isExpressionStatement(statement) ? '' : ' null'}${style.semicolon}`];
+  const leave = ts.isExpressionStatement(statement) ? 'return' : 'return null';
+  const exit = [`${leave}${style.semicolon}`];
   const guard = guardText(code, delivery, { indent, manager, exit });
   code.edits.insert(code.file, body.getStart() + 1, `${style.eol}${guard}${style.eol}`);
 }
@@ -160,9 +165,11 @@ export function joinRunnerTransaction(code: SubscriberCode, delivery: Delivery):
   const repeated = behind.filter(
     (each) => !ts.isReturnStatement(each) && acknowledges(delivery, each) && isTrailing(code, delivery, each),
   );
-  for (const each of behind)
-    if (!repeated.includes(each) && (!ts.isReturnStatement(each) || acknowledges(delivery, each)))
-      guardOnlyPublishes(code, delivery, each, true);
+  for (const each of behind) {
+    if (repeated.includes(each)) continue;
+    const onlyReturns = ts.isReturnStatement(each) && !acknowledges(delivery, each);
+    if (!onlyReturns) guardOnlyPublishes(code, delivery, each, true);
+  }
   const { edits, file } = code;
   const { text, style } = edits.open(file);
   const indent = indentAt(text, work[0].getStart());

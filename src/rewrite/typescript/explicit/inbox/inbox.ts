@@ -31,13 +31,14 @@ export function planSubscriber(
   const code = readSubscriber(subscriber, context);
   const delivery = readDelivery(code);
   guardPublishes(code);
-  const followUps = [...delivery.followUps, ...place(code, delivery)];
+  const followUps = [...delivery.followUps, ...placeInboxCheck(code, delivery)];
   guardNoState(code);
   importGenerated(code, 'isFirstDelivery', 'inbox.ts');
   return { kind: 'edits', edits: finishEdits(code.edits), followUps };
 }
 
-function place(code: SubscriberCode, delivery: Delivery): readonly string[] {
+/** Writes the inbox check into the subscriber's transaction, or into a new one. Returns the notes for the user. */
+function placeInboxCheck(code: SubscriberCode, delivery: Delivery): readonly string[] {
   const ambient = ambientDecorator(code);
   if (ambient !== null) return joinAmbientTransaction(code, delivery, ambient);
   const openers = code.calls.filter(

@@ -12,12 +12,10 @@ import type { Delivery, SubscriberCode } from './subscriber.js';
 function payloadName({ name, fn, body, context }: SubscriberCode, decorator: string): string {
   const isDecorated = fn.parameters.some((each) => decoratorNames(each).length > 0);
   const parameter = fn.parameters.find((each) => !isDecorated || decoratorNames(each).includes(decorator));
-  const given = (parameter && parameterDecorator(parameter, decorator)) ?? undefined;
-  if (
-    parameter === undefined ||
-    !ts.isIdentifier(parameter.name) ||
-    (given !== undefined && ts.isStringLiteralLike(given))
-  )
+  const given = parameter === undefined ? undefined : (parameterDecorator(parameter, decorator) ?? undefined);
+  // `@Payload('id')` picks one field of the message.
+  const picksField = given !== undefined && ts.isStringLiteralLike(given);
+  if (parameter === undefined || !ts.isIdentifier(parameter.name) || picksField)
     refuse(
       'message-part',
       `'${name}' does not take its whole message by a name. Take it with '@${decorator}()', so that its eventId can be seen.`,
@@ -28,7 +26,8 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
     refuse('event-id-lost', `The pipe '${pipe}' of '${name}' may take the eventId away. Take the message as it came.`);
   const message = parameter.name.text;
   const type = parameter.type?.getText() ?? 'any';
-  if (/^(?:number|string|boolean|bigint|(?:Readonly)?Array<[^]*|[^]*\[\]|\[[^]*)$/.test(type))
+  const isPrimitiveOrArray = /^(?:number|string|boolean|bigint|(?:Readonly)?Array<[^]*|[^]*\[\]|\[[^]*)$/.test(type);
+  if (isPrimitiveOrArray)
     refuse(
       'message-not-object',
       `${describe(parameter)} has no eventId by which a second delivery could be told. Let the publisher send an object.`,

@@ -1,3 +1,4 @@
+/** Reads a subscriber for the inbox codemods, and refuses one that cannot get an inbox. */
 import type { Subscriber } from '../../../../core/finding.js';
 import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';

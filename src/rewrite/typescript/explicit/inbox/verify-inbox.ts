@@ -5,18 +5,21 @@ import { enclosingFunction, findCall, findFunction, findIn } from '../../../../e
 import { describe } from '../../shared/trace/trace.js';
 import { mentionsHandle, usesDatabase } from '../calls.js';
 
-/** A database call behind the inbox check that does not get the check's manager; null: all of them do, or an ambient transaction holds them. */
+/**
+ * Describes a database call after the inbox check that does not use the check's manager. Returns null if all of them
+ * do, or if an ambient transaction holds them.
+ */
 export function unjoinedCall(analysis: Analysis, subscriber: Subscriber): string | null {
   const source = analysis.sourceFile(subscriber.file);
-  const fn = source === null ? null : findFunction(source, subscriber.span);
-  const check =
-    fn === null
-      ? undefined
-      : findIn(fn, (node) => ts.isCallExpression(node) && node.expression.getText() === 'isFirstDelivery');
+  if (source === null) return null;
+  const fn = findFunction(source, subscriber.span);
+  if (fn === null) return null;
+  const check = findIn(fn, (node) => ts.isCallExpression(node) && node.expression.getText() === 'isFirstDelivery');
+  if (check === undefined) return null;
   // `queryRunner` of `queryRunner.manager`; none for `this.orders.manager`.
-  const handle = /\(\s*(?!this\b)([\w$]+)[\w$.]*,/.exec(check?.getText() ?? '')?.[1];
-  const scope = check === undefined ? null : enclosingFunction(check);
-  if (source === null || check === undefined || handle === undefined || scope === null) return null;
+  const handle = /\(\s*(?!this\b)([\w$]+)[\w$.]*,/.exec(check.getText())?.[1];
+  const scope = enclosingFunction(check);
+  if (handle === undefined || scope === null) return null;
   for (const call of analysis.callsIn({ file: subscriber.file, start: scope.getStart(), end: scope.getEnd() })) {
     if (!usesDatabase(call) || call.effects.transaction || call.span.start < check.getEnd()) continue;
     const node = findCall(source, call.span);

@@ -1,3 +1,4 @@
+/** Finds the statements of a subscriber that belong in the inbox's transaction. */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, type StatementList } from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -45,7 +46,10 @@ export function findWork(code: SubscriberCode, delivery: Delivery, list = code.b
   return { list, statements, first, last: statements.at(-1) ?? final, behind: all.slice(start + statements.length) };
 }
 
-/** The work goes into a `try`, whose `catch` must not go on in the transaction, and into an `if` that holds the message or its acknowledgement. */
+/**
+ * Returns the block of a statement in which to look for the work: that of a `try`, whose `catch` must stay outside the
+ * transaction, or that of an `if` that reads or acknowledges the message.
+ */
 function innerBlock(delivery: Delivery, statement: ts.Statement): ts.Block | null {
   if (ts.isTryStatement(statement)) return statement.tryBlock;
   if (!ts.isIfStatement(statement) || !ts.isBlock(statement.thenStatement)) return null;

@@ -1,3 +1,4 @@
+/** Finds an aggregate's id among the fields of a message, such as `orderId` in `{ orderId: order.id }`. */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
@@ -23,15 +24,17 @@ export function carriedAggregate(
 ): CarriedAggregate | null {
   const fields = plainFields(file, message, context);
   const wished = context.aggregate.type;
-  const names =
-    wished === null
-      ? [...nouns(told.eventType).map((noun) => entityCalled(noun, told.targets)), ...[...told.targets].reverse()]
-      : [wished];
+  const names = wished === null ? listCandidates(told.eventType, told.targets) : [wished];
   for (const type of names) {
     const field = `${type.charAt(0).toLowerCase()}${type.slice(1)}Id`;
     if (fields.has(field)) return { type, field };
   }
   return null;
+}
+
+/** Returns the possible aggregates, best first: the nouns of the event's name, then the written entities, last first. */
+function listCandidates(eventType: string, targets: readonly string[]): readonly string[] {
+  return [...nouns(eventType).map((noun) => entityCalled(noun, targets)), ...targets.toReversed()];
 }
 
 /** What an event may be about, by its name: `order-item.added` → `OrderItem`; `orders_placed` → `Orders`, `Order`. */
@@ -72,10 +75,8 @@ function plainFields(file: string, { shape }: Message, context: CodemodContext):
     return fields;
   }
   const declared = projectOf(context.workspace).findType(file, shape.expression.getText());
-  const constructor =
-    declared !== null && ts.isClassDeclaration(declared.node)
-      ? declared.node.members.find(ts.isConstructorDeclaration)
-      : undefined;
+  if (declared === null || !ts.isClassDeclaration(declared.node)) return fields;
+  const constructor = declared.node.members.find(ts.isConstructorDeclaration);
   for (const [index, parameter] of (constructor?.parameters ?? []).entries()) {
     const argument = shape.arguments?.[index];
     const kinds = (ts.getModifiers(parameter) ?? []).map(({ kind }) => kind);

@@ -47,7 +47,9 @@ function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly
       const variable = findVariable(node, name);
       if (name === 'this' && !ts.isArrowFunction(fn)) return [...receiver, ...fields];
       if (variable === null || !isInside(variable, fn)) return path;
-      const index = fields.length > 0 ? fn.parameters.findIndex((each) => isInside(variable, each)) : -1;
+      // A new value for the function's own variable changes nothing for its caller.
+      if (fields.length === 0) return [];
+      const index = fn.parameters.findIndex((each) => isInside(variable, each));
       if (index < 0) return [];
       return [...pathOf(call.arguments[index]), ...(ts.isParameter(variable) ? [] : ['*']), ...fields];
     }),
@@ -101,8 +103,12 @@ export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Chang
     seen.add(variable);
     findIn(ts.findAncestor(variable, isFunctionNode) ?? variable, (each) => {
       const isPut = ts.isBinaryExpression(each) && isAssignment(each) && pathOf(each.left)[0] === node.getText();
-      const value = isPut ? each.right : each === variable ? variable.initializer : undefined;
-      if (value !== undefined && (isPut || pathOf(value).length === 0)) held.push(...heldBy(value, seen));
+      if (isPut) {
+        held.push(...heldBy(each.right, seen));
+      } else if (each === variable) {
+        const value = variable.initializer;
+        if (value !== undefined && pathOf(value).length === 0) held.push(...heldBy(value, seen));
+      }
       return false;
     });
     return false;

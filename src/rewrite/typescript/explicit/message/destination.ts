@@ -5,20 +5,20 @@ import { refuse } from '../../../engine/refusal.js';
 import { describe } from '../../shared/trace/trace.js';
 import type { PublishSite } from './publish.js';
 
-/** Guards: a destination that the code does not tell is the same for every call, a setting say. For one that comes with the call, nobody could write down a route. */
+/**
+ * Refuses a destination that may differ from call to call, because a message type has one route. An unknown destination
+ * passes if it is the same for every call, as a setting is.
+ */
 export function guardOneDestination(fn: FunctionNode, { finding, call, message }: PublishSite): void {
   const { route } = finding.publish;
-  if (
-    route.varies !== true &&
-    (route.pattern ?? route.queue ?? (route.exchange === null ? null : route.routingKey)) !== null
-  )
-    return;
+  const routingKey = route.exchange === null ? null : route.routingKey;
+  const isKnown = route.varies !== true && (route.pattern ?? route.queue ?? routingKey) !== null;
+  if (isKnown) return;
   const seen = new Set<ts.Node>();
   const isOfCall = (node: ts.Node): boolean => {
     if (ts.isAwaitExpression(node)) return true;
+    if (!ts.isIdentifier(node) || !isReference(node)) return false;
     // `emit(event.name, event)`: each kind of event knows where it goes.
-    if (!ts.isIdentifier(node)) return false;
-    if (!isReference(node)) return false;
     if (node.text === message.node.getText()) return false;
     const variable = findVariable(node, node.text);
     if (variable === null || !isInside(variable, fn) || seen.has(variable)) return false;
@@ -31,14 +31,7 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
       findIn(declaration.initializer, isOfCall) !== undefined
     );
   };
-  const where = call.arguments.slice(
-    0,
-    finding.publish.path.length > 0
-      ? undefined
-      : ts.isPropertyAccessExpression(call.expression) && call.expression.name.text === 'publish'
-        ? 2
-        : 1,
-  );
+  const where = listDestinationArguments(call, finding.publish.path.length > 0);
   const varying = where.find(
     (argument) => !isInside(message.node, argument) && findIn(argument, isOfCall) !== undefined,
   );
@@ -47,4 +40,11 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
     'destination-varies',
     `Where '${finding.handler.name}' publishes may differ from call to call (${describe(varying)}): one message type has one route. Publish to a fixed destination, or rewrite this handler by hand, with a type for each.`,
   );
+}
+
+/** Returns the arguments that may name the destination: any of a helper's, the first two of `publish`, else the first. */
+function listDestinationArguments(call: ts.CallExpression, isHelper: boolean): readonly ts.Expression[] {
+  if (isHelper) return call.arguments;
+  const isPublish = ts.isPropertyAccessExpression(call.expression) && call.expression.name.text === 'publish';
+  return call.arguments.slice(0, isPublish ? 2 : 1);
 }

@@ -1,8 +1,9 @@
+/** Prints the code that stores an event and returns it from its transaction. */
 import type { Aggregate, EventName } from './event.js';
 import type { SendNote } from './note-send.js';
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 
-/** `const orderPlaced = integrationEvent(…)`, then `await store(…)`. */
+/** Returns `await store(manager, orderPlaced, { type: … })`, on several lines if it is too wide for one. */
 export function storeLines(
   style: TextStyle,
   indent: string,

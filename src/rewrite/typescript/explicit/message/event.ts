@@ -1,3 +1,4 @@
+/** Works out what the outbox records of an event: its message type, its aggregate, and its entry in `routes.ts`. */
 import { ts } from '../../../../core/typescript.js';
 import { carriedAggregate, nouns } from './aggregate-in-message.js';
 import type { Finding, PublishRoute, Write } from '../../../../core/finding.js';
@@ -27,12 +28,12 @@ export function eventName(finding: Finding, message: Message, context: CodemodCo
   const fromClass = message.className === null ? null : fromClassName(message.className);
   const type =
     context.event ??
-    plain(route.pattern) ??
-    plain(route.routingKey) ??
+    toMessageType(route.pattern) ??
+    toMessageType(route.routingKey) ??
     fromClass ??
-    plain(route.queue) ??
-    plain(destination) ??
-    plain(route.exchange);
+    toMessageType(route.queue) ??
+    toMessageType(destination) ??
+    toMessageType(route.exchange);
   if (type === null || !/^[\w.:/-]{1,255}$/.test(type)) {
     refuse(
       'no-event-name',
@@ -44,7 +45,7 @@ export function eventName(finding: Finding, message: Message, context: CodemodCo
 }
 
 /** A destination as a message type: a class name is written as `order.placed`; null when it has wildcards or blanks. */
-function plain(value: string | null): string | null {
+function toMessageType(value: string | null): string | null {
   if (value === null || value === '' || !/^[\w.:/-]+$/.test(value)) return null;
   return /^[A-Z][a-z0-9]+(?:[A-Z][a-z0-9]*)+$/.test(value) ? fromClassName(value) : value;
 }
@@ -106,21 +107,21 @@ export function aggregateOf(
 ): Aggregate {
   const all = sources.map((source) => ({
     ...source,
-    write: { ...source.write, target: tableless(source.write) ?? classOfOperand(source.call) },
+    write: { ...source.write, target: findWrittenEntity(source.write) ?? classOfOperand(source.call) },
   }));
   const told = tellAggregate(all, event.message, event.type, context);
   const isRemoved = all.some(({ write }) => write.operation === 'remove');
   const targets = all.flatMap(({ write }) => write.target ?? []);
-  const carried =
-    told.id === null && context.aggregate.id === null && context.aggregate.infer && !isRemoved
-      ? carriedAggregate(event.file, event.message, { eventType: event.type, targets }, context)
-      : null;
-  if (carried !== null) return { type: carried.type, id: `${event.variable}.${carried.field}` };
+  const needsId = told.id === null && context.aggregate.id === null;
+  if (needsId && context.aggregate.infer && !isRemoved) {
+    const carried = carriedAggregate(event.file, event.message, { eventType: event.type, targets }, context);
+    if (carried !== null) return { type: carried.type, id: `${event.variable}.${carried.field}` };
+  }
   return { type: context.aggregate.type ?? told.type, id: context.aggregate.id ?? told.id };
 }
 
-/** The entity of a write; SQL names a table, which no entity need be called after. */
-function tableless({ operation, target }: Write): string | null {
+/** Returns the entity of a write. Raw SQL has none: its target is a table, whose name may differ from the entity's. */
+function findWrittenEntity({ operation, target }: Write): string | null {
   if (operation === 'query' || operation === 'sql') return null;
   return target;
 }
@@ -160,13 +161,9 @@ function tellAggregate(
     known.find(({ write }) => isNamedBy(eventType, write.target ?? '')) ??
     known[known.length - 1];
   const type = source?.write.target ?? eventType.split('.')[0] ?? eventType;
-  if (
-    source === undefined ||
-    !context.aggregate.infer ||
-    source.write.operation === 'remove' ||
-    source.write.operation === 'softRemove'
-  )
-    return { type, id: null };
+  if (source === undefined || !context.aggregate.infer) return { type, id: null };
+  const isRemoval = source.write.operation === 'remove' || source.write.operation === 'softRemove';
+  if (isRemoval) return { type, id: null };
   // `remove` takes the id from the entity.
   const removesAny = sources.some(({ write }) => write.operation === 'remove');
   const key = removesAny ? null : primaryKey(source.write.target ?? '', context);
@@ -295,7 +292,7 @@ function writtenId({ call, write }: AggregateSource, key: string): string | null
   if (!(hasCriteria || /^(?:save|insert)$/.test(write.operation)) || write.path.length > 0) return null;
   const criteria = operands(call)[0];
   if (criteria === undefined) return null;
-  if ((hasCriteria && ts.isIdentifier(criteria)) || (hasCriteria && ts.isPropertyAccessExpression(criteria))) {
+  if (hasCriteria && (ts.isIdentifier(criteria) || ts.isPropertyAccessExpression(criteria))) {
     const last = ts.isIdentifier(criteria) ? criteria.text : criteria.name.text;
     if (last === key || last.toLowerCase().endsWith(key.toLowerCase())) return criteria.getText();
     return null;
@@ -328,13 +325,11 @@ function primaryKey(entity: string, context: CodemodContext): string | null {
         decoratorNames(member).some((name) => /^(?:Primary(?:Generated)?Column|ObjectIdColumn)$/.test(name)),
     );
     const [key] = keys;
-    if (key !== undefined)
-      return keys.length === 1 &&
-        ts.isPropertyDeclaration(key) &&
-        key.questionToken === undefined &&
-        ts.isIdentifier(key.name)
-        ? key.name.text
-        : null;
+    if (keys.length > 1) return null;
+    if (key !== undefined) {
+      if (!ts.isPropertyDeclaration(key) || key.questionToken !== undefined) return null;
+      return ts.isIdentifier(key.name) ? key.name.text : null;
+    }
     const base = node.heritageClauses
       ?.find((clause) => clause.token === ts.SyntaxKind.ExtendsKeyword)
       ?.types[0]?.expression.getText();
@@ -360,12 +355,13 @@ export function routeEntry(
   const written = Object.entries(options)
     .map(([name, value]) => `${name}: ${value}`)
     .join(', ');
+  const parts = [`published by ${finding.handler.name} through ${finding.publish.bus}`];
+  if (route.varies === true) parts.push('to a place that is chosen at run time');
+  if (isText) parts.push('with text as its body');
+  if (written !== '') parts.push(`with the options { ${written} }`);
   return [
     ['transport', 'unresolved'],
-    [
-      'note',
-      `published by ${finding.handler.name} through ${finding.publish.bus}${route.varies === true ? ', to a place that is chosen at run time' : ''}${isText ? ', with text as its body' : ''}${written === '' ? '' : `, with the options { ${written} }`}; write down where it goes`,
-    ],
+    ['note', `${parts.join(', ')}; write down where it goes`],
   ];
 }
 
@@ -389,8 +385,7 @@ function knownRoute(route: PublishRoute, context: CodemodContext): readonly (rea
       ['transport', 'amqp'],
       ['queue', route.queue],
     ];
-  if (route.exchange === null) return null;
-  if (route.routingKey === null) return null;
+  if (route.exchange === null || route.routingKey === null) return null;
   return [
     ['transport', 'amqp'],
     ['exchange', route.exchange],

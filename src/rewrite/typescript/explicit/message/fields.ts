@@ -25,6 +25,7 @@ export function fieldsOfValue(project: Project, given: ts.Expression): readonly 
   const variable = findVariable(value, value.text);
   if (variable === null) return null;
   if (!ts.isBindingElement(variable)) return variable.type === undefined ? null : fieldsOfType(project, variable.type);
+  // `const { id, ...rest } = order`: `rest` has the fields that are not taken out.
   const { type, initializer } = ts.walkUpBindingElementsAndPatterns(variable);
   const whole = type === undefined ? initializer && fieldsOfValue(project, initializer) : fieldsOfType(project, type);
   const taken = [...variable.parent.elements]
@@ -63,6 +64,7 @@ export function isNoTime(project: Project, field: MessageField | null | undefine
   if (given === undefined || depth > 4) return false;
   const value = unwrap(given);
   if (ts.isIdentifier(value)) return isNoTime(project, findVariable(value, value.text), depth + 1);
+  // A number, array or object literal, or a call that returns a number.
   if (!ts.isPropertyAccessExpression(value))
     return /^(?:[-+\d[{]|(?:Date\.(?:now|parse|UTC)|Number|Math\.\w+|performance\.now)\()|\.(?:getTime|valueOf)\(\)$/.test(
       value.getText(),

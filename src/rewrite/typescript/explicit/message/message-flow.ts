@@ -23,11 +23,11 @@ export function guardMessageFlow(
   for (const publisher of publishersOf(finding, context)) {
     const { fn, next } = publisher;
     const parameter = fn.parameters[index];
-    if (parameter === undefined || !ts.isIdentifier(parameter.name)) return built(finding, call);
+    if (parameter === undefined || !ts.isIdentifier(parameter.name)) return refuseBuiltElsewhere(finding, call);
     const { node, args } = asWritten(next);
     index = args.findIndex((argument) => mentions(argument, parameter.name.getText(), 0));
-    if (index === -1 || wraps(fn, parameter.name.text, node === next ? undefined : node.arguments[1]))
-      built(finding, call);
+    const captureOptions = node === next ? undefined : node.arguments[1];
+    if (index === -1 || wraps(fn, parameter.name.text, captureOptions)) refuseBuiltElsewhere(finding, call);
     guardNotWithheld(fn, next);
     guardPlainPublisher(publisher, context);
     guardOnlyPassedOn(publisher, parameter.name.text);
@@ -54,7 +54,7 @@ function mentions(argument: ts.Node, name: string, depth: number): boolean {
   });
 }
 
-function built(finding: Finding, call: ts.CallExpression): never {
+function refuseBuiltElsewhere(finding: Finding, call: ts.CallExpression): never {
   refuse(
     'message-built-elsewhere',
     `${describe(call)} does not publish its argument as it is: the message is made in ${finding.publish.file}:${finding.publish.line} or on the way there. Let it take the finished event, and build the event in '${finding.handler.name}'.`,

@@ -1,3 +1,4 @@
+/** Reads the message of a publish, and refuses one that cannot take an `eventId`. */
 import { ts } from '../../../../core/typescript.js';
 import { isAsync, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -46,10 +47,10 @@ function isShape(node: ts.Node | undefined): node is Shape {
 function madeByFactory(code: Code, value: ts.Expression): readonly Shape[] {
   const call = code.resolved(value);
   if (call === undefined || usesDatabase(call)) return [];
-  const results = calleeFunctions(code, value).flatMap((fn) => {
+  const results = calleeFunctions(code, value).flatMap((fn): readonly (ts.Node | undefined)[] => {
     const body = isFunctionNode(fn) && !isAsync(fn) ? fn.body : undefined;
-    const values =
-      body !== undefined && ts.isBlock(body) ? returnsIn(body).map(({ expression }) => expression) : [body];
+    if (body === undefined) return [undefined];
+    const values = ts.isBlock(body) ? returnsIn(body).map(({ expression }) => expression) : [body];
     return values.map((each) => each && bare(each));
   });
   if (!results.every(isShape)) return [];
@@ -134,10 +135,11 @@ function guardLiteral({ project, context: { service, workspace } }: Code, litera
   const spread = literal.properties.find(
     (each) => ts.isSpreadAssignment(each) && fieldsOfValue(project, each.expression) === null,
   );
-  const holder = (spread === undefined ? [] : project.filesMentioning('@Entity(', service.root)).find(
-    (file) => !file.startsWith(`${service.outbox}/`) && /\beventId[!?]?\s*:/.test(workspace.read(file) ?? ''),
-  );
-  if (spread !== undefined && holder !== undefined)
+  if (spread === undefined) return;
+  const holder = project
+    .filesMentioning('@Entity(', service.root)
+    .find((file) => !file.startsWith(`${service.outbox}/`) && /\beventId[!?]?\s*:/.test(workspace.read(file) ?? ''));
+  if (holder !== undefined)
     refuse(
       'message-has-event-id',
       `The message takes over ${describe(spread)}, and '${holder}' has an 'eventId' of its own, which the event's would replace. Write down the fields that subscribers need.`,

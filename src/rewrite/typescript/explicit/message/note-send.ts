@@ -40,6 +40,7 @@ export function planSendNote(edits: EditSet, site: PublishSite, context: Codemod
       ],
     };
   const project = projectOf(workspace);
+  // The generated code reads `manager.dataSource` from TypeORM 1 on, and `manager.connection` before that.
   const dataSource = /^\D*[1-9]/.test(project.dependency(service.root, 'typeorm') ?? '') ? 'dataSource' : 'connection';
   if (isNoteSend(unwrap(client))) return { dataSource, edit: null, followUps: [] };
   const source = client.getSourceFile();

@@ -1,3 +1,7 @@
+/**
+ * Checks that a legacy publish, and the helpers that it goes through, do nothing but publish. Outbox-only removes the
+ * call, and any other effect would be lost with it.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -67,7 +71,10 @@ export function onlyPublishes(findings: readonly Finding[], context: CodemodCont
   return result.kind === 'edits';
 }
 
-/** The first thing that code does for its effect, in what it calls too. What it does about a publish that has failed goes with the publish. */
+/**
+ * Returns the first side effect of some code or of what it calls. Logging and `catch` clauses are skipped: they go with
+ * the publish.
+ */
 function workIn({ file, node: root }: Declared<ts.Node>, search: Search): Declared<ts.Node> | undefined {
   let found: Declared<ts.Node> | undefined;
   walk(root, (node) => {
@@ -81,6 +88,7 @@ function workIn({ file, node: root }: Declared<ts.Node>, search: Search): Declar
   return found;
 }
 
+/** Whether an assignment sets something that outlives the function and is not named like a connection. */
 function isOfState(assignment: ts.Node, fn: ts.Node): boolean {
   const target = assignment.forEachChild((child) => child) ?? assignment;
   const variable = ts.isIdentifier(target) ? findVariable(target, target.text) : null;
@@ -106,7 +114,8 @@ function connects({ file, node }: Declared<ts.Node>, search: Search, seen: Set<s
   const { analysis } = search.context;
   return analysis.callsIn(spanOf(file, node)).some(({ callee }) => {
     if (callee.kind === 'external') return search.modules.has(callee.module) && CONNECTS.test(callee.member ?? '');
-    return (callee.kind === 'project' ? callee.functions : []).some(({ span }) => {
+    if (callee.kind !== 'project') return false;
+    return callee.functions.some(({ span }) => {
       const key = `${span.file}:${span.start}`;
       const source = seen.has(key) ? null : analysis.sourceFile(span.file);
       const fn = source === null ? null : findFunction(source, span);
@@ -127,16 +136,15 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
     {};
   if (PASSES_ON.test(node.expression.getText()) && node.arguments.every(isInPlace(node))) return undefined;
   if (effects?.write === true || effects?.publish === true) return call;
-  if (
-    callee?.kind === 'external' &&
-    (callee.module === 'rxjs' ||
-      (modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node))))
-  )
-    return undefined;
-  if (callee?.kind !== 'project')
-    return isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search)
-      ? undefined
-      : call;
+  if (callee?.kind === 'external') {
+    if (callee.module === 'rxjs') return undefined;
+    const servesPublish = modules.has(callee.module) && (OF_PUBLISHING.test(callee.member ?? '') || closesOwn(node));
+    if (servesPublish) return undefined;
+  }
+  if (callee?.kind !== 'project') {
+    const isHarmless = isEncoding(node) || SETTLES.test(node.expression.getText()) || isForItsValue(node, search);
+    return isHarmless ? undefined : call;
+  }
   for (const { span } of callee.functions) {
     if (seen.has(`${span.file}:${span.start}`)) continue;
     seen.add(`${span.file}:${span.start}`);

@@ -22,7 +22,7 @@ interface Way {
   readonly code: Code;
 }
 
-/** Something that is written in the function which makes the call of this number; null: it is left out. */
+/** An expression in the function that makes `calls[depth]`. It is null for an argument that is left out. */
 interface Written {
   readonly expression: ts.Expression | null;
   readonly depth: number;
@@ -33,12 +33,14 @@ export function publishOptions(call: ts.CallExpression, finding: Finding, contex
   if (finding.publish.route.transport !== 'amqp') return {};
   const calls = [call, ...publishersOf(finding, context).map(({ next }) => next)];
   const last = calls.at(-1) ?? call;
-  const expression = asWritten(last).args[methodOf(last) === 'sendToQueue' ? 2 : 3] ?? null;
+  // `sendToQueue(queue, content, options)`, `publish(exchange, routingKey, content, options)`
+  const position = methodOf(last) === 'sendToQueue' ? 2 : 3;
+  const expression = asWritten(last).args[position] ?? null;
   return readOptions({ expression, depth: calls.length - 1 }, { calls, code: new Code(context) });
 }
 
 function readOptions(written: Written, way: Way): Options {
-  const { expression, depth } = followed(written, way, true);
+  const { expression, depth } = resolveParameter(written, way, true);
   if (expression === null) return {};
   const options = unwrap(expression);
   const at = `${fileOf(options)}:${lineOf(options)}`;
@@ -55,12 +57,8 @@ function readOptions(written: Written, way: Way): Options {
       continue;
     }
     const name = property.name.getText().replace(/^['"]|['"]$/g, '');
-    const given = ts.isPropertyAssignment(property)
-      ? property.initializer
-      : ts.isShorthandPropertyAssignment(property)
-        ? property.name
-        : null;
-    const source = followed({ expression: given, depth }, way, name === 'headers' || !ROUTED.test(name));
+    const given = findPropertyValue(property);
+    const source = resolveParameter({ expression: given, depth }, way, name === 'headers' || !ROUTED.test(name));
     const value = source.expression;
     if (given !== null && (value === null || isEmpty(unwrap(value)))) {
       delete carried[name];
@@ -97,13 +95,9 @@ function readHeaders({ expression, depth }: Written, way: Way, at: string): stri
       `The headers of the publish (${at}) are not written down there, so its route can not repeat them. Make them an object literal, or put them into the message.`,
     );
   const entries = headers.properties.map((property) => {
-    const given =
-      ts.isPropertyAssignment(property) && !ts.isComputedPropertyName(property.name)
-        ? property.initializer
-        : ts.isShorthandPropertyAssignment(property)
-          ? property.name
-          : null;
-    const value = followed({ expression: given, depth }, way, false).expression;
+    const hasComputedName = ts.isPropertyAssignment(property) && ts.isComputedPropertyName(property.name);
+    const given = hasComputedName ? null : findPropertyValue(property);
+    const value = resolveParameter({ expression: given, depth }, way, false).expression;
     const name = property.name?.getText() ?? property.getText();
     if (/^['"]?eventId['"]?$/.test(name))
       refuse(
@@ -118,6 +112,13 @@ function readHeaders({ expression, depth }: Written, way: Way, at: string): stri
     return `${name}: ${unwrap(value).getText()}`;
   });
   return `{ ${entries.join(', ')} }`;
+}
+
+/** Returns the value of `name: value` or of a shorthand property; null for a method, an accessor or a spread. */
+function findPropertyValue(property: ts.ObjectLiteralElementLike): ts.Expression | null {
+  if (ts.isPropertyAssignment(property)) return property.initializer;
+  if (ts.isShorthandPropertyAssignment(property)) return property.name;
+  return null;
 }
 
 /** `headers: {}` says nothing. */
@@ -135,27 +136,25 @@ function isLiteral(value: ts.Expression): boolean {
 }
 
 /** What a parameter stands for, up to where that is written: an argument on the way, or the default value. */
-function followed(written: Written, way: Way, isObject: boolean): Written {
+function resolveParameter(written: Written, way: Way, isObject: boolean): Written {
   if (written.expression === null) return written;
   const name = unwrap(written.expression);
   if (name === null || !ts.isIdentifier(name)) return written;
   if (name.text === 'undefined') return { ...written, expression: null };
   const fn = calledFunction(written.depth, way);
-  const index =
-    fn?.parameters.findIndex((parameter) => ts.isIdentifier(parameter.name) && parameter.name.text === name.text) ?? -1;
-  const parameter = fn?.parameters[index];
   if (fn === null) return written;
-  if (parameter === undefined) return written;
-  if (parameter.dotDotDotToken !== undefined) return written;
+  const index = fn.parameters.findIndex((each) => ts.isIdentifier(each.name) && each.name.text === name.text);
+  const parameter = fn.parameters[index];
+  if (parameter === undefined || parameter.dotDotDotToken !== undefined) return written;
   if (!isSteady(fn, name.text, isObject)) return written;
   const args = way.calls[written.depth - 1]?.arguments ?? [];
   if (args.slice(0, index + 1).some((argument) => ts.isSpreadElement(argument))) return written;
-  const given = followed({ expression: args[index] ?? null, depth: written.depth - 1 }, way, isObject);
+  const given = resolveParameter({ expression: args[index] ?? null, depth: written.depth - 1 }, way, isObject);
   if (given.expression !== null) return given;
-  return followed({ expression: parameter.initializer ?? null, depth: written.depth }, way, isObject);
+  return resolveParameter({ expression: parameter.initializer ?? null, depth: written.depth }, way, isObject);
 }
 
-/** The function that makes the call of this number, where the one before is surely a call of it. */
+/** Returns the function that makes `calls[depth]`, if the call before that is known to call it. */
 function calledFunction(depth: number, { calls, code }: Way): FunctionNode | null {
   const [call, caller] = [calls[depth], calls[depth - 1]];
   if (call === undefined || caller === undefined) return null;

@@ -1,3 +1,7 @@
+/**
+ * Reads a handler's publish, such as `await this.client.emit('order.placed', { … })`: its statement, message and
+ * options.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -178,10 +182,9 @@ function isPlainConfig(argument: ts.Expression): boolean {
 function ignoresResult(chained: ts.CallExpression, member: string): boolean {
   if (member === 'toPromise' || (member === 'subscribe' && chained.arguments.length === 0)) return true;
   const [handler] = chained.arguments;
-  if (member !== 'catch') return false;
-  if (chained.arguments.length !== 1) return false;
-  if (handler === undefined) return false;
-  if (!(ts.isArrowFunction(handler) || ts.isFunctionExpression(handler))) return false;
+  if (member !== 'catch' || chained.arguments.length !== 1) return false;
+  const isInlineFunction = handler !== undefined && (ts.isArrowFunction(handler) || ts.isFunctionExpression(handler));
+  if (!isInlineFunction) return false;
   let logsOnly = true;
   walk(handler, (node) => {
     if (ts.isCallExpression(node) && !isLogging(node)) logsOnly = false;

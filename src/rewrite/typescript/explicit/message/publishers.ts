@@ -1,4 +1,7 @@
-/** Functions of the project between a handler and its publish. The relay goes past them, so they may do nothing that it would have to do as well. */
+/**
+ * Finds and checks the publishers: the project's functions between a handler and its publish. The relay bypasses them,
+ * so they must not do anything that it would have to repeat.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';

@@ -1,4 +1,7 @@
-/** The event is a shallow copy of the message, and is made at another time than the message is sent. Both must be the same. */
+/**
+ * Checks that a message is the same when it is stored and when it is sent. The stored event is a shallow copy, made at
+ * another time than the send.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
@@ -77,9 +80,8 @@ function isEncoded({ call, finding }: PublishSite, context: CodemodContext): boo
   const isAtOnce = bus === 'golevelup-rabbitmq' || (message?.encoding ?? 'plain') !== 'plain';
   // An `await` of an observable waits for nothing.
   const isStarted = isAtOnce || route.transport !== 'nest' || uses.some((use) => use.isStarted);
-  return (
-    isStarted && uses.slice(0, isAtOnce ? -1 : undefined).every(({ kind }) => kind === 'awaited' || kind === 'returned')
-  );
+  const mustBeAwaited = isAtOnce ? uses.slice(0, -1) : uses;
+  return isStarted && mustBeAwaited.every(({ kind }) => kind === 'awaited' || kind === 'returned');
 }
 
 /** Calls of the language that never fail. */
@@ -99,8 +101,8 @@ export function guardInfallible({ message, condition }: PublishSite, { workspace
         ts.isSpreadElement(node)
       );
     const type = project.findType(fileOf(node), node.expression.getText())?.node;
-    const constructor =
-      type !== undefined && ts.isClassDeclaration(type) ? type.members.find(ts.isConstructorDeclaration) : undefined;
+    if (type === undefined || !ts.isClassDeclaration(type)) return true;
+    const constructor = type.members.find(ts.isConstructorDeclaration);
     const isRisk = (each: ts.Node): boolean => ts.isThrowStatement(each) || ts.isCallExpression(each);
     return constructor?.body === undefined || findIn(constructor.body, isRisk) !== undefined;
   };
@@ -115,10 +117,14 @@ export function guardInfallible({ message, condition }: PublishSite, { workspace
 /** Whether an object may be null by its declaration: an optional one, a relation, or a row that may not have been found. */
 function mayBeMissing(project: Project, object: ts.Expression): boolean {
   if (object.kind === ts.SyntaxKind.ThisKeyword) return false;
-  const declaration = ts.isPropertyAccessExpression(object)
-    ? (fieldOf(object) ?? fieldsOfValue(project, object.expression)?.find((each) => nameOf(each) === object.name.text))
-    : findVariable(object, object.getText());
-  if (declaration == null) return !ts.isIdentifier(object);
+  const declaration = findDeclaration(project, object);
+  if (declaration === null) return !ts.isIdentifier(object);
   const isNullable = /^[^=]*(?:\?:|\b(?:null|undefined|any)\b)|@(?:One|Many)To|\.(?:findOne(?:By)?|getOne)\(/;
   return ts.isBindingElement(declaration) || isNullable.test(declaration.getText());
+}
+
+function findDeclaration(project: Project, value: ts.Expression): ts.Node | null {
+  if (!ts.isPropertyAccessExpression(value)) return findVariable(value, value.getText());
+  const { expression, name } = value;
+  return fieldOf(value) ?? fieldsOfValue(project, expression)?.find((each) => nameOf(each) === name.text) ?? null;
 }

@@ -12,7 +12,10 @@ const CHOICES = new Set([
 /** What runs its callback later, or any number of times. */
 const NOT_AT_ONCE = /^set(?:Timeout|Interval)$|\.(?:forEach|map|flatMap|on|once)$/;
 
-/** Guards: a function on the way to the publish makes its call whenever it ends well. What it holds back today would be stored, and the relay would publish it. */
+/**
+ * Refuses a helper that can return without publishing, or that publishes later or repeatedly. The event is always
+ * stored, so the relay would send what the helper holds back today.
+ */
 export function guardNotWithheld(fn: FunctionNode, call: ts.CallExpression): void {
   const cause = ts.isOptionalChain(call) ? call : (branchAround(fn, call) ?? exitBefore(fn, call));
   if (cause === undefined) return;
@@ -28,11 +31,10 @@ function branchAround(fn: FunctionNode, call: ts.Node): ts.Node | undefined {
 
 function isBranch(node: ts.Node): boolean {
   const { parent } = node;
-  if (ts.isIfStatement(parent))
-    return (
-      node !== parent.expression &&
-      !endsInThrow(node === parent.thenStatement ? parent.elseStatement : parent.thenStatement)
-    );
+  if (ts.isIfStatement(parent)) {
+    const otherBranch = node === parent.thenStatement ? parent.elseStatement : parent.thenStatement;
+    return node !== parent.expression && !endsInThrow(otherBranch);
+  }
   if (ts.isConditionalExpression(parent)) return node !== parent.condition;
   if (ts.isBinaryExpression(parent)) return node === parent.right && CHOICES.has(parent.operatorToken.kind);
   if (ts.isForOfStatement(parent) || ts.isForInStatement(parent)) return node === parent.statement;
@@ -41,10 +43,9 @@ function isBranch(node: ts.Node): boolean {
 }
 
 function endsInThrow(statement: ts.Statement | undefined): boolean {
-  return (
-    statement !== undefined &&
-    (ts.isBlock(statement) ? endsInThrow(statement.statements.at(-1)) : ts.isThrowStatement(statement))
-  );
+  if (statement === undefined) return false;
+  if (ts.isBlock(statement)) return endsInThrow(statement.statements.at(-1));
+  return ts.isThrowStatement(statement);
 }
 
 /** A `return` before the call, in its function or one around it, that reports no failure; or a `throw` for what the function is given. */

@@ -1,3 +1,7 @@
+/**
+ * Finds the statements that go when legacy publishes are removed, including each `if`, `try` or loop that is left
+ * empty.
+ */
 import { ts } from '../../../../core/typescript.js';
 import {
   hasEffect,
@@ -86,8 +90,7 @@ function emptiedAround(statement: ts.Statement, gone: ReadonlySet<ts.Statement>)
   if (ts.isForOfStatement(parent) || ts.isForStatement(parent)) return onlyIterates(parent) ? parent : null;
   const host = ts.isArrowFunction(parent) ? hostOf(parent) : null;
   const outer = host === null ? undefined : ts.findAncestor(host.parent, (node) => !isPassingOn(node));
-  if (outer === undefined) return null;
-  if (!ts.isExpressionStatement(outer)) return null;
+  if (outer === undefined || !ts.isExpressionStatement(outer)) return null;
   return outer;
 }
 

@@ -1,3 +1,7 @@
+/**
+ * Removes the variables that only carried an event to its legacy publish, such as `orderPlaced` in
+ * `const { order, orderPlaced } = await dataSource.transaction(…)`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { hasEffect, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { type EditSet, linesAround } from '../../../../editing/edits.js';
@@ -67,9 +71,12 @@ export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: Hand
     byHolder.set(holder, (byHolder.get(holder) ?? new Set(onlyForGone(fn, holder, gone))).add(event.text));
   }
   for (const [holder, names] of byHolder) {
-    if (holder.initializer !== undefined) for (const name of names) dropVariable(edits, file, holder.initializer, name);
-    if (holder.initializer === undefined) keepInside(edits, file, fn, holder, gone);
-    else narrow(edits, file, holder, names);
+    if (holder.initializer === undefined) {
+      keepInside(edits, file, fn, holder, gone);
+      continue;
+    }
+    for (const name of names) dropVariable(edits, file, holder.initializer, name);
+    narrowResult(edits, file, holder, names);
   }
 }
 
@@ -87,10 +94,11 @@ function onlyForGone(
     );
 }
 
-/** The transaction gives back the rest. */
-function narrow(edits: EditSet, file: string, holder: ts.VariableDeclaration, names: ReadonlySet<string>): void {
-  const last = holder.initializer === undefined ? null : callbackReturn(holder.initializer);
-  if (last?.expression === undefined || holder.initializer === undefined) return;
+/** Removes some names from what a transaction returns, and from the declaration that receives it. */
+function narrowResult(edits: EditSet, file: string, holder: ts.VariableDeclaration, names: ReadonlySet<string>): void {
+  if (holder.initializer === undefined) return;
+  const last = callbackReturn(holder.initializer);
+  if (last?.expression === undefined) return;
   if (ts.isIdentifier(holder.name)) {
     if (ts.isIdentifier(last.expression)) dropResult(edits, file, holder, last);
     return;
@@ -102,20 +110,20 @@ function narrow(edits: EditSet, file: string, holder: ts.VariableDeclaration, na
     dropResult(edits, file, holder, last);
     return;
   }
-  const one = kept.length === 1 && returned.length === 1 && kept[0] === returned[0] && /^[\w$]+$/.test(kept[0] ?? '');
-  edits.replace(file, rangeOf(holder.name), one ? (kept[0] ?? '') : `{ ${kept.join(', ')} }`);
-  edits.replace(file, rangeOf(last.expression), one ? (returned[0] ?? '') : `{ ${returned.join(', ')} }`);
+  const isOneName =
+    kept.length === 1 && returned.length === 1 && kept[0] === returned[0] && /^[\w$]+$/.test(kept[0] ?? '');
+  const print = (parts: readonly string[]): string => (isOneName ? parts.join('') : `{ ${parts.join(', ')} }`);
+  edits.replace(file, rangeOf(holder.name), print(kept));
+  edits.replace(file, rangeOf(last.expression), print(returned));
 }
 
 /** `const order = await orders.save(…);` in the transaction, which was only handed out: its value is not kept any more. */
 function dropVariable(edits: EditSet, file: string, transaction: ts.Expression, name: string): void {
   const last = callbackReturn(transaction);
-  if (last === null) return;
-  for (const statement of ts.isBlock(last.parent) ? last.parent.statements : []) {
-    const declaration =
-      ts.isVariableStatement(statement) && statement.declarationList.declarations.length === 1
-        ? statement.declarationList.declarations[0]
-        : undefined;
+  if (last === null || !ts.isBlock(last.parent)) return;
+  for (const statement of last.parent.statements) {
+    if (!ts.isVariableStatement(statement) || statement.declarationList.declarations.length !== 1) continue;
+    const [declaration] = statement.declarationList.declarations;
     if (declaration?.initializer === undefined) continue;
     if (!ts.isIdentifier(declaration.name)) continue;
     if (declaration.name.text !== name) continue;
@@ -179,12 +187,9 @@ function callbackReturn(initializer: ts.Expression): ts.ReturnStatement | null {
   const call = ts.isAwaitExpression(value) ? unwrap(value.expression) : value;
   if (!ts.isCallExpression(call)) return null;
   const callback = call.arguments[call.arguments.length - 1];
-  if (
-    callback === undefined ||
-    !(ts.isArrowFunction(callback) || ts.isFunctionExpression(callback)) ||
-    !ts.isBlock(callback.body)
-  )
-    return null;
+  const isInlineFunction =
+    callback !== undefined && (ts.isArrowFunction(callback) || ts.isFunctionExpression(callback));
+  if (!isInlineFunction || !ts.isBlock(callback.body)) return null;
   const last = callback.body.statements[callback.body.statements.length - 1];
   if (last === undefined || !ts.isReturnStatement(last)) return null;
   return last;

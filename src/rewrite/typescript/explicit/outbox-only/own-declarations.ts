@@ -1,3 +1,4 @@
+/** Finds the private members and unexported declarations of a file that only removed code used. */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingClass, findIn, isFunctionNode, walk } from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
@@ -35,13 +36,12 @@ export function declarationsOnlyFor(
     for (const { node, name } of own) {
       const without = [...gone, ...found];
       if (found.has(node)) continue;
-      if (!without.some((other) => names(other, name, []))) continue;
-      if (names(source, name, [...without, node])) continue;
-      if (
-        !ts.isClassElement(node) ||
-        !isNamedElsewhere(projectOf(workspace), file, { owner: enclosingClass(node)?.name?.text ?? '', name })
-      )
-        found.add(node);
+      if (!without.some((other) => mentionsName(other, name, []))) continue;
+      if (mentionsName(source, name, [...without, node])) continue;
+      const isUsedElsewhere =
+        ts.isClassElement(node) &&
+        isNamedElsewhere(projectOf(workspace), file, { owner: enclosingClass(node)?.name?.text ?? '', name });
+      if (!isUsedElsewhere) found.add(node);
     }
   }
   return [...found];
@@ -54,10 +54,7 @@ function ownName(node: ts.Node): string | null {
   if (ts.isMethodDeclaration(node) || ts.isPropertyDeclaration(node)) {
     const isPrivate =
       ts.isPrivateIdentifier(node.name) || (ts.isIdentifier(node.name) && has(ts.SyntaxKind.PrivateKeyword));
-    const isInert = ts.isMethodDeclaration(node)
-      ? decoratorNames(node).length === 0
-      : decoratorNames(node).every((name) => name === 'Inject') && isHarmless(node.initializer);
-    if (!isPrivate || !isInert) return null;
+    if (!isPrivate || !isInertMember(node)) return null;
     return node.name.getText();
   }
   if (has(ts.SyntaxKind.ExportKeyword) || has(ts.SyntaxKind.DeclareKeyword)) return null;
@@ -69,6 +66,12 @@ function ownName(node: ts.Node): string | null {
   if (!ts.isIdentifier(declaration.name)) return null;
   if (!isHarmless(declaration.initializer)) return null;
   return declaration.name.text;
+}
+
+/** Whether declaring a member has no effect, through a decorator or through its initial value. */
+function isInertMember(member: ts.MethodDeclaration | ts.PropertyDeclaration): boolean {
+  if (ts.isMethodDeclaration(member)) return decoratorNames(member).length === 0;
+  return decoratorNames(member).every((name) => name === 'Inject') && isHarmless(member.initializer);
 }
 
 /** Whether making a value does nothing else. */
@@ -104,7 +107,7 @@ function isHarmless(value: ts.Expression | undefined): boolean {
 }
 
 /** Whether a name stands anywhere below a node, as whatever; members can also be asked for by a text. */
-function names(root: ts.Node, name: string, without: readonly ts.Node[]): boolean {
+function mentionsName(root: ts.Node, name: string, without: readonly ts.Node[]): boolean {
   let isNamed = false;
   walk(root, (node) => {
     if (without.includes(node)) return false;

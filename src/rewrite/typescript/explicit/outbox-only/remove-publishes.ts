@@ -85,12 +85,10 @@ function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.St
   walk(fn, (node) => {
     const isBuild =
       ts.isCallExpression(node) && node.expression.getText() === 'integrationEvent' && node.typeArguments === undefined;
-    if (
-      isBuild &&
-      (ts.isVariableDeclaration(node.parent) || ts.isBinaryExpression(node.parent)) &&
-      (ts.isVariableDeclaration(node.parent) ? node.parent.name : node.parent.left).getText() === name
-    ) {
-      edits.insert(file, node.expression.getEnd(), `<${type ?? ''}>`);
-    }
+    if (!isBuild) return;
+    const { parent } = node;
+    if (!ts.isVariableDeclaration(parent) && !ts.isBinaryExpression(parent)) return;
+    const target = ts.isVariableDeclaration(parent) ? parent.name : parent.left;
+    if (target.getText() === name) edits.insert(file, node.expression.getEnd(), `<${type ?? ''}>`);
   });
 }

@@ -1,3 +1,6 @@
+/**
+ * Cleans up after removed publishes: the variables, members, constructor parameters and imports that only they used.
+ */
 import { note, type GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -141,21 +144,19 @@ function unusedParameters(owner: ts.ClassDeclaration, gone: readonly ts.Node[]):
   const variables = gone.filter((node) => isInside(node, constructor)).flatMap((node) => [...referencedNames(node)]);
   return (constructor?.parameters ?? []).filter((parameter) => {
     const name = parameter.name.getText();
-    const wasUsed = isPrivate(parameter)
-      ? properties.includes(name)
-      : (ts.getModifiers(parameter) ?? []).length === 0 && variables.includes(name);
-    return wasUsed && !isUsed(owner, name, gone);
+    if (isPrivate(parameter)) return properties.includes(name) && !isUsed(owner, name, gone);
+    const hasModifiers = (ts.getModifiers(parameter) ?? []).length > 0;
+    return !hasModifiers && variables.includes(name) && !isUsed(owner, name, gone);
   });
 }
 
 /** A declaration with the comments that stand right above it. */
 function withComments(text: string, node: ts.Node): { readonly start: number; readonly end: number } {
   const comments = ts.getLeadingCommentRanges(text, node.pos) ?? [];
-  const start = comments.reduceRight(
-    (below, comment) =>
-      /\n[ \t\r]*\n/.test(text.slice(comment.end, below)) || comment.end > below ? below : comment.pos,
-    node.getStart(),
-  );
+  const start = comments.reduceRight((below, comment) => {
+    const isApart = /\n[ \t\r]*\n/.test(text.slice(comment.end, below)) || comment.end > below;
+    return isApart ? below : comment.pos;
+  }, node.getStart());
   return { start, end: node.getEnd() };
 }
 
@@ -206,6 +207,7 @@ function isUsed(
   return used;
 }
 
+/** Returns the places that construct or extend a class. */
 function constructions(
   owner: ts.ClassDeclaration,
   file: string,
@@ -259,7 +261,7 @@ function removeImports(edits: EditSet, file: string, gone: readonly ts.Node[]): 
   const unused = (name: string): boolean => candidates.has(name) && !left.has(name) && !kept.has(name);
   for (const statement of source.statements.filter(ts.isImportDeclaration)) {
     const { name: main, namedBindings: bindings } = statement.importClause ?? {};
-    const elements = bindings === undefined ? [] : ts.isNamedImports(bindings) ? bindings.elements : [bindings];
+    const elements = listBindings(bindings);
     const freed = elements.filter((element) => unused(element.name.text));
     const losesMain = main !== undefined && unused(main.text);
     if (freed.length === 0 && !losesMain) continue;
@@ -273,6 +275,14 @@ function removeImports(edits: EditSet, file: string, gone: readonly ts.Node[]): 
       for (const range of elementRanges(elements, freed)) edits.replace(file, range, '');
     else if (main !== undefined) edits.replace(file, { start: main.end, end: bindings.end }, '');
   }
+}
+
+/** Returns the names in the braces of an import, or its `* as name`. */
+function listBindings(
+  bindings: ts.NamedImportBindings | undefined,
+): readonly (ts.ImportSpecifier | ts.NamespaceImport)[] {
+  if (bindings === undefined) return [];
+  return ts.isNamedImports(bindings) ? bindings.elements : [bindings];
 }
 
 function lineEnd(text: string, offset: number): number {

@@ -1,3 +1,7 @@
+/**
+ * Reads and checks `@Transactional()`, which runs a function in an ambient transaction: one that is not passed as an
+ * argument.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';

@@ -1,3 +1,7 @@
+/**
+ * Finds or injects the `TransactionHost` of @nestjs-cls/transactional, for queries such as
+ * `this.txHost.tx.save(order)`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingClass, unwrap } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';

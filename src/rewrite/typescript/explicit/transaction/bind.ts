@@ -1,3 +1,7 @@
+/**
+ * Sends database calls through a transaction's manager: `this.orders.save(order)` becomes
+ * `manager.withRepository(this.orders).save(order)`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findNode, isInside, unwrap } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -69,7 +73,9 @@ function bindCall(scope: BindScope, { call, node }: LocatedCall, isBound: (node:
       `${describe(expression)} is optional, and would be bound to the transaction where it is missing.`,
     );
   const bind = (text: string): void => edits.replace(fileOf(node), rangeOf(expression), text);
-  switch (ts.isCallExpression(unwrap(expression)) ? '' : receiver.type.replace(/^\w+(?=QueryBuilder$)/, '')) {
+  if (ts.isCallExpression(unwrap(expression))) refuseUnbound(named);
+  // `SelectQueryBuilder`, `UpdateQueryBuilder` and the like are all 'QueryBuilder'.
+  switch (receiver.type.replace(/^\w+(?=QueryBuilder$)/, '')) {
     case 'Repository':
     case 'TreeRepository':
       return bind(isCustom(expression, context) ? binder.customRepository(expression) : binder.repository(expression));
@@ -94,6 +100,10 @@ function bindCall(scope: BindScope, { call, node }: LocatedCall, isBound: (node:
       );
     }
   }
+  refuseUnbound(named);
+}
+
+function refuseUnbound(named: string): never {
   refuse('receiver-unknown', `${named} can not be sent through the manager of the transaction.`);
 }
 

@@ -52,7 +52,8 @@ export class HandDown {
 
   /** An implementation that uses no database ignores the manager: TypeScript lets it have fewer parameters. */
   private functionsOf({ callee }: LocatedCall['call']): readonly FunctionNode[] {
-    return (callee.kind === 'project' ? callee.functions : [])
+    if (callee.kind !== 'project') return [];
+    return callee.functions
       .filter(({ span }) => this.context.analysis.callsIn(span).some(usesDatabase))
       .flatMap(({ file, span }) => findFunction(this.edits.open(file).source, span) ?? []);
   }
@@ -172,6 +173,7 @@ function guardPlain(fn: FunctionNode, { workspace }: CodemodContext): asserts fn
   }
 }
 
+/** Whether a function's name is passed on as a value, as in `items.map(save)` or `this.save.bind(this)`. */
 function isValue(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isCallExpression(parent)) return parent.arguments.some((argument) => argument === node);

@@ -28,12 +28,10 @@ export function helperBinder(
       choose(receiver, `${manager}?.withRepository(${receiver.getText()}) ?? ${receiver.getText()}`),
     customRepository: (receiver) =>
       choose(receiver, `${manager}?.getRepository(${receiver.getText()}.target) ?? ${receiver.getText()}`),
-    manager: (receiver, kind) =>
-      choose(
-        receiver,
-        `${manager} ?? ${receiver.getText()}${kind === 'data-source' ? '.manager' : ''}`,
-        'entityManager',
-      ),
+    manager: (receiver, kind) => {
+      const fallback = kind === 'data-source' ? `${receiver.getText()}.manager` : receiver.getText();
+      return choose(receiver, `${manager} ?? ${fallback}`, 'entityManager');
+    },
   };
   const finish = (): void => {
     const { text, style } = edits.open(fileOf(fn));

@@ -1,3 +1,7 @@
+/**
+ * Adds a constructor parameter that Nest injects, such as `private readonly dataSource: DataSource`, to a class that
+ * has nothing to open a transaction with.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, lineOf, walk } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';

@@ -1,3 +1,7 @@
+/**
+ * Opens a new TypeORM transaction, `dataSource.transaction(async (manager) => { … })`, and binds queries to its
+ * manager.
+ */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';

@@ -1,3 +1,4 @@
+/** Finds a transaction's owner: the data source or manager whose `transaction` method the rewrite calls. */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingClass, enclosingFunction, findIn, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -95,14 +96,16 @@ function dataSourceField(
   owner: ts.ClassDeclaration,
   isOnly: boolean,
 ): string | undefined {
+  // `@InjectRepository(Order, 'other')`, `@InjectDataSource('other')`, `@Inject(TOKEN)`
   const isOther = /@Inject(?:Repository\([^,)]+,|(?:DataSource|EntityManager)?\([^)])/;
   const fields = fieldsOf(owner).filter(
     (field) => isOnly || (field.initializer === undefined && !isOther.test(field.getText())),
   );
   for (const type of ['DataSource', 'EntityManager', 'Repository', 'TreeRepository']) {
     const field = fields.find((each) => each.type?.getText().replace(/<[^]*/, '') === type);
-    if (field !== undefined && project.moduleOf(file, type) === 'typeorm')
-      return `this.${field.name.getText()}${type.endsWith('Repository') ? '.manager' : ''}`;
+    if (field === undefined || project.moduleOf(file, type) !== 'typeorm') continue;
+    const member = `this.${field.name.getText()}`;
+    return type.endsWith('Repository') ? `${member}.manager` : member;
   }
   return undefined;
 }
