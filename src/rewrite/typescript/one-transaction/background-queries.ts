@@ -1,4 +1,4 @@
-/** Finds the unawaited work of a handler that has to become part of its transaction. */
+/** Decides which unawaited work of a handler, such as `void audit.insert(…)`, runs after the commit, and which the transaction must wait for. */
 import { findEventName } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';
@@ -21,15 +21,6 @@ import {
 import { useOf } from '../shared/trace/uses.js';
 import { findGuards } from '../shared/transaction-rules/guarded-calls.js';
 import { WAIT, sharesNoTable, tablesOf } from '../shared/transaction-rules/unawaited-work.js';
-
-/** Returns the background calls that must be awaited, not deferred past the commit: they depend on a changing variable or on a cache read. */
-export function findUndeferrable(state: PlanState): readonly ts.Node[] {
-  const works = state.steps.filter((step) => step.kind === 'external').filter(({ role }) => role === 'background');
-  if (works.length === 0) return [];
-  const { blocks, lookups } = findGuards(state, new Set());
-  const isGuarded = (work: ExternalStep): boolean => !blocks.has(work) && (lookups.get(work) ?? []).length > 0;
-  return works.filter((work) => isGuarded(work) || readsChangingVariable(work)).map(({ node }) => node);
-}
 
 /** Returns the steps with each unawaited query unrelated to the event as a `background` step, run after the commit, unless the user chose to wait. */
 export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
@@ -54,6 +45,15 @@ export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
     steps = moved;
   }
   return steps;
+}
+
+/** Returns the background calls that must be awaited, not deferred past the commit: they depend on a changing variable or on a cache read. */
+export function findUndeferrable(state: PlanState): readonly ts.Node[] {
+  const works = state.steps.filter((step) => step.kind === 'external').filter(({ role }) => role === 'background');
+  if (works.length === 0) return [];
+  const { blocks, lookups } = findGuards(state, new Set());
+  const isGuarded = (work: ExternalStep): boolean => !blocks.has(work) && (lookups.get(work) ?? []).length > 0;
+  return works.filter((work) => isGuarded(work) || readsChangingVariable(work)).map(({ node }) => node);
 }
 
 /** True if `work`, such as an unawaited `audit.insert(…)`, can move after the commit: it shares no table with other queries or event names. */

@@ -54,9 +54,10 @@ function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
   const [thrown] = levelsOf(step).flatMap((level) =>
     ancestorsOf(level)
       .filter(ts.isTryStatement)
-      .flatMap(({ tryBlock, catchClause }) =>
-        isInside(level.node, tryBlock) && catchClause ? (findIn(catchClause, throwsAnother) ?? []) : [],
-      ),
+      .flatMap(({ tryBlock, catchClause }) => {
+        if (catchClause === undefined || !isInside(level.node, tryBlock)) return [];
+        return findIn(catchClause, throwsAnother) ?? [];
+      }),
   );
   if (thrown !== undefined)
     verdict.notes.add(
@@ -69,9 +70,8 @@ function noteStaleCounters({ span: { statements }, verdict }: PlanState): void {
   const [first] = statements;
   if (first === undefined || !isInTry(first)) return;
   const isAccumulation = (node: ts.Node): boolean => {
-    const name = ts.isExpressionStatement(node)
-      ? /^([\w$]+)[\w$.]*?(?:\.push\(|\+\+| \+= )/.exec(node.getText())?.[1]
-      : undefined;
+    if (!ts.isExpressionStatement(node)) return false;
+    const name = /^([\w$]+)[\w$.]*?(?:\.push\(|\+\+| \+= )/.exec(node.getText())?.[1];
     const declaration = name === undefined ? null : findVariable(node, name);
     return declaration !== null && declaration.end <= first.pos;
   };

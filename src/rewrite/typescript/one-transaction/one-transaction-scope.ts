@@ -1,6 +1,7 @@
+import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { readRecovery } from '../../../scaffold/node/recovery.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
@@ -19,6 +20,7 @@ import {
   findSpan,
   findSpanInTransaction,
   openersOf,
+  type Region,
   type StatementSpan,
 } from '../shared/trace/span.js';
 import { findExpressionSpan, toSyncSpan, traceSpan } from '../shared/trace/sync-span.js';
@@ -43,8 +45,9 @@ const ALL_OR_NOTHING =
 const TOGETHER = 'The writes and their events now commit together, and messages are sent only after the commit.';
 
 /**
- * Plans a scope that is one transaction from the first write to the last publish. It goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
- * MongoDB, and inside one whose 'catch' has to go on getting the error of the real commit. With `isKept`, an error commits the work too.
+ * Plans a scope that is one transaction from the first write to the last publish. With `isKept`, an error commits the work too.
+ * The scope goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
+ * MongoDB, and inside one whose `catch` has to go on getting the error of the real commit.
  */
 export function planOneTransaction(findings: HandlerFindings, context: CodemodContext, isKept = false): CodemodResult {
   const code = new Code(context, true);
@@ -53,20 +56,30 @@ export function planOneTransaction(findings: HandlerFindings, context: CodemodCo
   const around = planSpans(code, findings, null, isKept);
   if (inner === null || !(isRefused(around) || catchesOwnCommit(inner))) return around;
   const inside = planSpans(code, findings, inner, isKept);
-  return isRefused(inside) && (!isRefused(around) || context.service.database !== 'mongodb') ? around : inside;
+  if (!isRefused(inside)) return inside;
+  // If both are refused, the reasons for the inner scope are reported only on MongoDB.
+  return isRefused(around) && context.service.database === 'mongodb' ? inside : around;
 }
 
 function isRefused(result: CodemodResult): boolean {
   return result.kind === 'blocked' && result.reasons.length > 0;
 }
 
+/** True if a span is in a `try` that commits, and whose `catch` does not throw. */
 function catchesOwnCommit({ fn, statements: [node] }: StatementSpan): boolean {
   const { tryBlock, catchClause } = ts.findAncestor(node.parent, ts.isTryStatement) ?? {};
   if (catchClause === undefined || enclosingFunction(catchClause) !== fn) return false;
   return /\bcommit/i.test(tryBlock?.getText() ?? '') && findIn(catchClause, ts.isThrowStatement) === undefined;
 }
 
-/** `inner` is the span to take in place of those around the writes' transactions. */
+/** A function that gets a scope, with the nodes that its span must cover and the findings in that span. */
+interface Host {
+  readonly fn: FunctionNode;
+  readonly anchors: readonly ts.Node[];
+  readonly own: readonly Finding[];
+}
+
+/** Plans each scope of a handler. `inner` is the span to take in place of those around the writes' transactions. */
 function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan | null, isKept: boolean): CodemodResult {
   const { context } = code;
   const verdict = new Verdict(context.answers);
@@ -74,14 +87,12 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);
   const callers = code.isJoined ? [] : findTransactionCallers(code, findings);
-  const hosts =
-    callers.length > 0 || fn === null
-      ? callers.map((caller) => ({ ...caller, own: findings }))
-      : (inner === null ? divideAtLoops(code, fn, findings, verdict) : [findings]).map((own) => ({
-          fn,
-          anchors: [...anchorsOf(fn, own), ...openersOf(code, fn, own)],
-          own,
-        }));
+  const listHosts = (): readonly Host[] => {
+    if (callers.length > 0 || fn === null) return callers.map((caller) => ({ ...caller, own: findings }));
+    const parts = inner === null ? divideAtLoops(code, fn, findings, verdict) : [findings];
+    return parts.map((own) => ({ fn, anchors: [...anchorsOf(fn, own), ...openersOf(code, fn, own)], own }));
+  };
+  const hosts = listHosts();
   const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
     const found = inner ?? findSpan(code, host, anchors);
     const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
@@ -102,17 +113,8 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
     return { state: { ...state, steps }, span, ...planScope({ ...state, steps }, isKept) };
   });
   if (scopes.length === 0 || scopes.length < hosts.length) refuseSpan(findings, verdict);
-  if (
-    scopes.some(({ span }, at) =>
-      scopes
-        .slice(0, at)
-        .some(
-          (other) =>
-            other.span.statements.some((each) => covers(span, each)) ||
-            span.statements.some((each) => covers(other.span, each)),
-        ),
-    )
-  )
+  const spans = scopes.map(({ span }) => span);
+  if (spans.some((span, at) => spans.slice(0, at).some((other) => overlaps(span, other))))
     verdict.refuse(
       'mixed-transactions',
       `The transactions in which '${handler.name}' is called overlap. Give each a function of its own.`,
@@ -121,14 +123,15 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
   const isSplit = scopes.some(({ state }) =>
     state.steps.some((step) => step.kind === 'external' && followsCommit(state, step)),
   );
-  const result = finishScopes(
-    { code, findings, verdict, edits },
-    scopes,
-    isTogether ? TOGETHER : ALL_OR_NOTHING,
-    isSplit ? 'last-write' : 'all-writes',
-  );
+  const summary = isTogether ? TOGETHER : ALL_OR_NOTHING;
+  const protection = isSplit ? 'last-write' : 'all-writes';
+  const result = finishScopes({ code, findings, verdict, edits }, scopes, summary, protection);
   if (result.kind !== 'edits') return result;
   return { ...result, followUps: [...result.followUps, ...bodyIdNotes(code, findings)] };
+}
+
+function overlaps(one: Region, other: Region): boolean {
+  return other.statements.some((each) => covers(one, each)) || one.statements.some((each) => covers(other, each));
 }
 
 interface PlannedScope extends Omit<FinishedScope, 'state' | 'span'> {

@@ -35,10 +35,12 @@ export function findBareBody(project: Project, publish: Publish): ts.Expression 
     return findCall(source, span);
   });
   const call = calls.at(-1) ?? null;
-  const callee = call === null ? null : unwrap(call.expression);
-  const index =
-    callee !== null && ts.isPropertyAccessExpression(callee) ? BODY_AT[publish.bus]?.[callee.name.text] : undefined;
-  const body = call === null || index === undefined ? undefined : argumentsOf(call)[index];
+  if (call === null) return null;
+  const callee = unwrap(call.expression);
+  if (!ts.isPropertyAccessExpression(callee)) return null;
+  const index = BODY_AT[publish.bus]?.[callee.name.text];
+  if (index === undefined) return null;
+  const body = argumentsOf(call)[index];
   if (body === undefined) return null;
   return findNonObject(body, calls.slice(0, -1), publish.bus === 'nest-clientproxy');
 }
@@ -50,10 +52,8 @@ function argumentsOf(call: ts.CallExpression): readonly ts.Expression[] {
     (node): node is ts.CallExpression => ts.isCallExpression(node) && node.expression.getText() === 'captureCall',
   );
   const options = host?.arguments[1];
-  const list =
-    options !== undefined && ts.isObjectLiteralExpression(options)
-      ? options.properties.find(({ name }) => name?.getText() === 'args')
-      : undefined;
+  if (options === undefined || !ts.isObjectLiteralExpression(options)) return call.arguments;
+  const list = options.properties.find(({ name }) => name?.getText() === 'args');
   if (list !== undefined && ts.isPropertyAssignment(list) && ts.isArrayLiteralExpression(list.initializer))
     return list.initializer.elements;
   return call.arguments;
@@ -83,6 +83,7 @@ function findNonObject(
     if (argument !== undefined && ENCODING.test(callee))
       return findNonObject(argument, callers, isUnserialized || callee === 'JSON.stringify', depth + 1);
     if (!SCALAR_CALL.test(callee)) return null;
+    // `message.content.toString()` and the like may give JSON text.
     if (/content|buffer|body|payload|\.value\b/i.test(callee)) return null;
     return node;
   }

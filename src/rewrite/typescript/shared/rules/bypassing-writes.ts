@@ -11,12 +11,11 @@ import { handlerQuestionId, type PlanState } from './plan-state.js';
 /** Asks whether the write may join the transaction, or refuses. `isInTransaction` tests whether a query runs in that transaction. */
 export function checkBypass(state: PlanState, write: QueryStep, isInTransaction: (step: QueryStep) => boolean): void {
   const { code, steps, verdict, kind } = state;
-  const writtenTable = lockedTableOf(state, write);
+  const written = findLockedTable(state, write);
   const earlier = steps.slice(0, steps.indexOf(write)).filter(isQuery).filter(isInTransaction);
-  // The runtime library makes such a write wait for a transaction that has locked rows of its table. '' is an unknown table.
-  const locked = earlier.flatMap((step) => lockedTableOf(state, step) ?? []);
-  const wouldBlock =
-    writtenTable !== null && locked.some((table) => table === writtenTable || table === '' || writtenTable === '');
+  // The runtime library makes such a write wait for a transaction that has locked rows of its table.
+  const locked = earlier.flatMap((step) => findLockedTable(state, step) ?? []);
+  const wouldBlock = written !== null && locked.some((table) => mayBeSameTable(table, written));
   if (code.isJoined && kind === 'handler' && !wouldBlock)
     verdict.decide({ id: `${handlerQuestionId(state, 'throw')}:bypass`, ...bypassQuestion(describe(write.node)) });
   else
@@ -26,11 +25,19 @@ export function checkBypass(state: PlanState, write: QueryStep, isInTransaction:
     });
 }
 
-/** Returns the table whose existing rows a query locks: null if it locks none, an empty string if the table is unknown. */
-function lockedTableOf({ code, findings }: PlanState, step: QueryStep): string | null {
+type Table = { readonly name: string } | 'unknown';
+
+function mayBeSameTable(one: Table, other: Table): boolean {
+  return one === 'unknown' || other === 'unknown' || one.name === other.name;
+}
+
+/** Returns the table whose existing rows a query locks, or null if it locks none. */
+function findLockedTable({ code, findings }: PlanState, step: QueryStep): Table | null {
   if (step.action !== 'read' && step.action !== 'write') return null;
   const change = rowChangeOf(code, step);
-  if (change === null ? step.action === 'read' : change.kind === 'insert') return null;
+  const isPlainRead = change === null && step.action === 'read';
+  if (isPlainRead || change?.kind === 'insert') return null;
   const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));
-  return normalizeTableName(write?.target ?? '') || (change?.table ?? '');
+  const name = normalizeTableName(write?.target ?? '') || (change?.table ?? '');
+  return name === '' ? 'unknown' : { name };
 }

@@ -31,7 +31,7 @@ export function findCacheChangesIn(code: Code, fn: FunctionNode): readonly ts.No
   return [...found.keys()].filter((node) => changesCache(code, node));
 }
 
-/** A function that fills a cache with what it has just read counts as that read. */
+/** True if a node clears or fills a cache. A function that fills one with what it has just read counts as that read, not as a change. */
 function changesCache(code: Code, node: ts.Node): boolean {
   const cleared = clearedObjectOf(node);
   // Another file may be the one that reads it.
@@ -94,15 +94,14 @@ export function findMemoizedWrites(state: PlanState): readonly ts.Node[] {
     const name = /^[\w$]*/.exec(target)?.[0] ?? '';
     const variable = findVariable(node, name);
     const isShared = name === 'this' || (variable !== null && enclosingFunction(variable) === null);
-    const tests = (each: ts.Node): boolean =>
+    // As in `if (!this.id)` or `if (this.id === undefined)` before the write.
+    const testsTarget = (each: ts.Node): boolean =>
       ts.isIfStatement(each) &&
       each.pos <= write.pos &&
       each.expression.getText().replace(/^!| [!=]==? (?:null|undefined)$/, '') === target;
-    return (
-      isShared &&
-      (/^(?:\?\?|\|\|)=$/.test(node.operatorToken.getText()) ||
-        findIn(enclosingFunction(node) ?? node, tests) !== undefined)
-    );
+    if (!isShared) return false;
+    const assignsIfUnset = /^(?:\?\?|\|\|)=$/.test(node.operatorToken.getText());
+    return assignsIfUnset || findIn(enclosingFunction(node) ?? node, testsTarget) !== undefined;
   };
   return state.steps
     .filter(isWrite)

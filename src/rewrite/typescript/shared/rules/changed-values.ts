@@ -10,6 +10,38 @@ import { ancestorsOf, type Level, levelsOf } from '../trace/trace.js';
 import { localsIn } from './deferral.js';
 import type { PlanState } from './plan-state.js';
 
+/** True if deferring code until after the commit would change the values, narrowed types or async context that it sees. */
+export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level): boolean {
+  return (
+    losesNarrowing(code, place.node) ||
+    readsModuleState(place.node) ||
+    levelsOf(place).some((level) => setsAsyncContext(code, level) || readsLaterChange(code, level))
+  );
+}
+
+/** True in the callback of a library's `storage.run(store, callback)`. Deferred code would lose that async context. */
+function setsAsyncContext(code: Code, { frame: { site } }: Level): boolean {
+  if (site === null || !ts.isCallExpression(site)) return false;
+  return /^run(?:With)?$/.test(methodOf(site)) && calleeFunctions(code, site).length === 0;
+}
+
+/** True if a level's node reads a local variable or a field that later code in its frame changes. */
+function readsLaterChange(code: Code, level: Level): boolean {
+  const { node } = level;
+  const outerLocals = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
+  const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
+  const changes = (each: ts.Node): boolean => {
+    const target = (changedBy(each) ?? changedByHelper(code, each))?.getText() ?? '';
+    if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
+    // A variable declared in the loop is fresh in each iteration.
+    return outerLocals.some(
+      ({ name, declaration }) =>
+        name.text === /^[\w$]*/.exec(target)?.[0] && (each.pos >= node.end || !isInside(declaration, loop)),
+    );
+  };
+  return findLater(level, changes) !== undefined;
+}
+
 /** Returns the first matching node that can run after a level's node in its frame, including in the next loop iteration. */
 export function findLater(level: Level, test: (node: ts.Node) => boolean): ts.Node | undefined {
   const { frame, node } = level;
@@ -56,37 +88,6 @@ function readsModuleState(root: ts.Node): boolean {
     );
   };
   return callsIn(root).some((call) => call.arguments.flatMap(identifiersIn).some(isChanged));
-}
-
-/** True if deferring code until after the commit would change the values, narrowed types or async context that it sees. */
-export function seesOtherValues({ code }: Pick<PlanState, 'code'>, place: Level): boolean {
-  return (
-    losesNarrowing(code, place.node) ||
-    readsModuleState(place.node) ||
-    levelsOf(place).some((level) => {
-      const { frame, node } = level;
-      if (
-        // A library's `storage.run(store, callback)` sets an async context that deferred code would lose.
-        frame.site !== null &&
-        ts.isCallExpression(frame.site) &&
-        /^run(?:With)?$/.test(methodOf(frame.site)) &&
-        calleeFunctions(code, frame.site).length === 0
-      )
-        return true;
-      const outerLocals = localsIn(node).filter(({ declaration }) => !isInside(declaration, node));
-      const loop = ancestorsOf(level).find((each) => ts.isIterationStatement(each, false));
-      const changes = (each: ts.Node): boolean => {
-        const target = (changedBy(each) ?? changedByHelper(code, each))?.getText() ?? '';
-        if (target.startsWith('this.')) return !ts.isCallExpression(each) && node.getText().includes(target);
-        // A variable declared in the loop is fresh in each iteration.
-        return outerLocals.some(
-          ({ name, declaration }) =>
-            name.text === /^[\w$]*/.exec(target)?.[0] && (each.pos >= node.end || !isInside(declaration, loop)),
-        );
-      };
-      return findLater(level, changes) !== undefined;
-    })
-  );
 }
 
 /** Returns the target of an assignment, `++`, `--` or `delete`, or null for any other node. */

@@ -117,8 +117,8 @@ function replacesInstance(node: ts.Node): boolean {
 /** Returns a query's client, such as `db` in `enlist(db).insert(…)`, with parameters resolved to the caller's arguments. */
 export function rootOf(code: Code, { root, frame }: QueryStep): ts.Expression {
   const given = unwrap(root);
-  const node =
-    (ts.isCallExpression(given) && code.generatedName(given) === 'enlist' ? given.arguments[0] : null) ?? given;
+  const isEnlisted = ts.isCallExpression(given) && code.generatedName(given) === 'enlist';
+  const node = isEnlisted ? (given.arguments[0] ?? given) : given;
   return follow(code, { node, frame }).node;
 }
 
@@ -153,6 +153,7 @@ function findHttpDrivers(code: Code, { httpDriver }: OrmRewriter): readonly ts.N
 
 /** Finds `drizzle(client)` calls whose client is one connection, such as pg's `new Client()`, and not a pool. */
 function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Node[] {
+  if (id !== 'drizzle') return [];
   const isSingle = (node: ts.Node): boolean => {
     const imported = ts.isCallOrNewExpression(node) ? packageExportOf(code, node.expression) : null;
     return (
@@ -162,7 +163,7 @@ function findSingleConnections(code: Code, { id }: OrmRewriter): readonly ts.Nod
       )
     );
   };
-  return (id === 'drizzle' ? findCalls(code, /drizzle-orm\//) : []).filter(({ expression, arguments: args }) => {
+  return findCalls(code, /drizzle-orm\//).filter(({ expression, arguments: args }) => {
     const client = packageExportOf(code, expression)?.name === 'drizzle' ? args?.[0] : undefined;
     const clients = client === undefined ? [] : [client, ...propertiesOf(code, client, 'client')];
     return clients.some((each) => endsOf(code, each).some(isSingle));
@@ -212,10 +213,9 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
   if (places.length === 0) return;
   // A raw query takes its database last: `.execute(db)`.
   const roots = queries.flatMap((step) => {
-    const database =
-      /^(?:enlist\()?sql\b/.test(step.root.getText()) && ts.isCallExpression(step.node)
-        ? step.node.arguments[0]
-        : undefined;
+    const { node } = step;
+    const isRaw = /^(?:enlist\()?sql\b/.test(step.root.getText());
+    const database = isRaw && ts.isCallExpression(node) ? node.arguments[0] : undefined;
     const root = rootOf(code, { ...step, root: database ?? step.root });
     if (ts.isCallExpression(root) && isOnTransaction(root)) return [];
     return [root];
@@ -248,6 +248,7 @@ function isInMethod(node: ts.Node): boolean {
 function checkGlobalManager(state: PlanState, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
   const sources = sourcesOf(code);
+  // The option does not count in a comment, or if it is `false` or `process.env.NODE_ENV === 'test'`.
   const allowing = sourcesWith(code, /allowGlobalContext|ALLOW_GLOBAL_CONTEXT/).find(({ text }) =>
     /^(?!\s*\/\/).*(?:\ballowGlobalContext\b(?!['"]?\s*:\s*(?:false\b|process\.env\.NODE_ENV === ['"]test['"]\s*(?:[,}]|$)))|MIKRO_ORM_ALLOW_GLOBAL_CONTEXT)/m.test(
       text,

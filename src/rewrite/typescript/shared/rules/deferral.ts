@@ -19,27 +19,6 @@ import { hasExit, isContinuation, useOf } from '../trace/uses.js';
 import { assignedBy } from './changed-values.js';
 import type { PlanState, SendMode } from './plan-state.js';
 
-/** Returns how the legacy code treats a call: it does not await it, swallows its error (`caught`), or lets the error propagate. */
-export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
-  if (isUnawaited) return 'unawaited';
-  return swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
-}
-
-/** True for a retry wrapper such as `retry(() => send())`, which rethrows the last error. */
-function isRetry(node: ts.Node): boolean {
-  return (
-    ts.isCallExpression(node) &&
-    node.arguments.some(isFunctionNode) &&
-    !/^(?:then|catch|allSettled|emitAsync|fromPromise)$/.test(methodOf(node))
-  );
-}
-
-export function findLaterWrite(steps: readonly TraceStep[], step: TraceStep): TraceStep | undefined {
-  return indexOf(steps)
-    .writes.after(step)
-    .find((each) => !cannotFollow(step, each));
-}
-
 /** True if nothing reads a call's result and its arguments have no `await`. `return res.json(…)` and `return resolve(…)` also qualify. */
 export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
@@ -60,13 +39,55 @@ export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   return isPlain && !settles && (statement === 'discarded' || isReturnedResponse || isOutcomeLogged(use.node));
 }
 
+/** Wraps a call in `afterCommit`, or refuses if its expression also contains a query or publish. */
+export function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
+  const use = useOf(step.node);
+  const node = deferredExpression({ steps }, step);
+  const { queries, publishes } = indexOf(steps);
+  const isPart = (each: TraceStep): boolean => each.frame === step.frame && isInside(each.node, node);
+  if (queries.all.some(isPart) || publishes.all.some(isPart))
+    return verdict.refuse(
+      'external-await',
+      `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,
+    );
+  // A chained `.catch(…)` moves into the callback with the call, so it does not count for the mode.
+  const mode = modeOf({
+    ...flow,
+    swallowers: flow.swallowers.filter(
+      (each) => !use.swallowers.includes(each.node as ts.CallExpression) || !isInside(each.node, node),
+    ),
+  });
+  edits.defer(node, mode);
+}
+
+/** Returns how the legacy code treats a call: it does not await it, swallows its error (`caught`), or lets the error propagate. */
+export function modeOf({ isUnawaited, swallowers }: Flow): SendMode {
+  if (isUnawaited) return 'unawaited';
+  return swallowers.some(({ node }) => !isRetry(node)) ? 'caught' : 'awaited';
+}
+
+/** True for a retry wrapper such as `retry(() => send())`, which rethrows the last error. */
+function isRetry(node: ts.Node): boolean {
+  return (
+    ts.isCallExpression(node) &&
+    node.arguments.some(isFunctionNode) &&
+    !/^(?:then|catch|allSettled|emitAsync|fromPromise)$/.test(methodOf(node))
+  );
+}
+
+/** Returns the first write that can run after a step. */
+export function findLaterWrite(steps: readonly TraceStep[], step: TraceStep): TraceStep | undefined {
+  return indexOf(steps)
+    .writes.after(step)
+    .find((each) => !cannotFollow(step, each));
+}
+
 /** Returns the identifiers in a node that refer to local variables or parameters, each with its declaration. */
 export function localsIn(node: ts.Node): readonly { readonly name: ts.Identifier; readonly declaration: ts.Node }[] {
   return identifiersIn(node).flatMap((name) => {
     const declaration = findVariable(name, name.text);
-    if (declaration === null) return [];
-    if (enclosingFunction(declaration) === null) return [];
-    return [{ name, declaration }];
+    const isLocal = declaration !== null && enclosingFunction(declaration) !== null;
+    return isLocal ? [{ name, declaration }] : [];
   });
 }
 
@@ -142,25 +163,4 @@ export function deferredExpression({ steps }: Pick<PlanState, 'steps'>, step: Ex
   const isOther = (each: TraceStep): boolean =>
     isUnder(each, { frame, node: whole }) && !isUnder(each, { frame, node: callChain });
   return ts.isArrayLiteralExpression(callChain.parent) && steps.some(isOther) ? callChain : whole;
-}
-
-/** Wraps a call in `afterCommit`, or refuses if its expression also contains a query or publish. */
-export function defer({ edits, steps, verdict }: PlanState, step: ExternalStep, flow: Flow): void {
-  const use = useOf(step.node);
-  const node = deferredExpression({ steps }, step);
-  const { queries, publishes } = indexOf(steps);
-  const isPart = (each: TraceStep): boolean => each.frame === step.frame && isInside(each.node, node);
-  if (queries.all.some(isPart) || publishes.all.some(isPart))
-    return verdict.refuse(
-      'external-await',
-      `${describe(step.node)} shares one expression with a query or publish. Give it a statement of its own.`,
-    );
-  // A chained `.catch(…)` moves into the callback with the call, so it does not count for the mode.
-  const mode = modeOf({
-    ...flow,
-    swallowers: flow.swallowers.filter(
-      (each) => !use.swallowers.includes(each.node as ts.CallExpression) || !isInside(each.node, node),
-    ),
-  });
-  edits.defer(node, mode);
 }

@@ -26,6 +26,21 @@ const READERS: readonly (readonly [module: RegExp, method: RegExp])[] = [
 
 const MAX_DEPTH = 4;
 
+/** Refuses the rewrite if code expects a message in the broker before the commit, as in `queue.add(…); queue.getJob(id)`. */
+export function checkExpectations({ code, span, steps, verdict }: PlanState): void {
+  for (const step of indexOf(steps).publishes.all) {
+    const levels = levelsOf({ frame: step.frame, node: step.call });
+    const isInScope = (call: ts.Node): boolean =>
+      covers(span, call) || levels.some(({ frame }) => frame.parent !== null && isInside(call, frame.fn));
+    const reason = findExpectation(
+      code,
+      levels.map(({ node }) => node),
+      isInScope,
+    );
+    if (reason !== null) verdict.refuse('publish-result-used', reason);
+  }
+}
+
 /**
  * Returns why a publish cannot be deferred, or null. `sites` are the broker client's call and its callers, innermost first.
  * `isEarly` is true for a call that would run before the deferred send, such as `queue.getJob(id)` after `queue.add(…)`.
@@ -64,23 +79,18 @@ const hasParentOption = oncePerView((code, site: ts.Node): boolean => {
   const visit = (node: ts.Node): boolean => {
     if (seen.has(node)) return false;
     seen.add(node);
-    const value = ts.isPropertyAssignment(node)
-      ? node.initializer
-      : ts.isShorthandPropertyAssignment(node)
-        ? node.name
-        : null;
-    if (
-      value !== null &&
-      ts.isObjectLiteralElementLike(node) &&
-      keyOf(node) === 'parent' &&
-      propertiesOf(code, value, 'queue').length > 0
-    )
-      return true;
+    if (isParentOption(code, node)) return true;
     if (!ts.isIdentifier(node)) return node.forEachChild(visit) === true;
     return endsOf(code, node).some((end) => enclosingFunction(end) !== null && visit(end));
   };
   return ts.isCallExpression(site) && site.arguments.some(visit);
 });
+
+function isParentOption(code: Code, node: ts.Node): boolean {
+  if (!ts.isPropertyAssignment(node) && !ts.isShorthandPropertyAssignment(node)) return false;
+  const value = ts.isPropertyAssignment(node) ? node.initializer : node.name;
+  return keyOf(node) === 'parent' && propertiesOf(code, value, 'queue').length > 0;
+}
 
 /** Returns the sites, the calls that take their functions as callbacks, and up to `MAX_DEPTH` levels of callers of the outermost one. */
 function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] {
@@ -118,7 +128,8 @@ const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly t
   const seen = new Set<ts.Node>();
   for (let depth = 0; depth < MAX_DEPTH; depth += 1)
     for (const fn of [...calls].flatMap((call) => calleeFunctions(code, call))) {
-      for (const call of seen.has(fn) ? [] : callsIn(fn)) calls.add(call);
+      if (seen.has(fn)) continue;
+      for (const call of callsIn(fn)) calls.add(call);
       seen.add(fn);
     }
   return [...calls].filter(
@@ -136,24 +147,8 @@ function isOtherQueue(code: Code, ...calls: readonly [ts.CallExpression, ts.Call
       ts.isCallExpression(receiver) && code.generatedName(receiver) !== null ? receiver.arguments.at(-1) : receiver;
     const [creation] = endsOf(code, client ?? receiver);
     const name = creation !== undefined && ts.isNewExpression(creation) ? creation.arguments?.[0] : undefined;
-    if (name === undefined) return null;
-    if (!ts.isStringLiteralLike(name)) return null;
+    if (name === undefined || !ts.isStringLiteralLike(name)) return null;
     return name.text;
   });
   return one !== null && other !== null && one !== other;
-}
-
-/** Refuses the rewrite if code expects a message in the broker before the commit, as in `queue.add(…); queue.getJob(id)`. */
-export function checkExpectations({ code, span, steps, verdict }: PlanState): void {
-  for (const step of indexOf(steps).publishes.all) {
-    const levels = levelsOf({ frame: step.frame, node: step.call });
-    const isInScope = (call: ts.Node): boolean =>
-      covers(span, call) || levels.some(({ frame }) => frame.parent !== null && isInside(call, frame.fn));
-    const reason = findExpectation(
-      code,
-      levels.map(({ node }) => node),
-      isInScope,
-    );
-    if (reason !== null) verdict.refuse('publish-result-used', reason);
-  }
 }

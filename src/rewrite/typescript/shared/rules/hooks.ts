@@ -135,15 +135,15 @@ export function hookNames(fn: FunctionNode): readonly string[] {
 
 function namesAt(fn: FunctionNode | ts.Expression): readonly string[] {
   const { parent } = fn;
-  const registered = ts.isCallExpression(parent)
-    ? [
-        methodOf(parent),
-        ...parent.arguments
-          .flatMap((each) => listEvents(parent, each))
-          .flatMap((event) => [event, `${methodOf(parent)}:${event}`]),
-      ]
-    : [];
+  const registered = ts.isCallExpression(parent) ? listRegisteredNames(parent) : [];
   const named = ts.isPropertyAssignment(parent) || ts.isPropertyDeclaration(parent) ? parent : fn;
   if (ts.isExpression(named) && !isFunctionNode(named)) return registered;
   return [...registered, named.name?.getText() ?? '', ...decoratorNames(named)];
+}
+
+/** Returns `pre`, `save` and `pre:save` for `schema.pre('save', fn)`. */
+function listRegisteredNames(call: ts.CallExpression): readonly string[] {
+  const method = methodOf(call);
+  const events = call.arguments.flatMap((each) => listEvents(call, each));
+  return [method, ...events.flatMap((event) => [event, `${method}:${event}`])];
 }

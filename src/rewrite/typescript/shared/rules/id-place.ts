@@ -43,8 +43,10 @@ export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boole
 function isInQuietScope(project: Project, { publish }: Finding): boolean {
   const options = [...publish.path, publish].flatMap(({ span }) => {
     const source = project.source(span.file);
-    const call = source === null ? null : findCall(source, span);
-    const scope = call === null ? undefined : ts.findAncestor(call, (node) => scopeOptionsOf(node) !== undefined);
+    if (source === null) return [];
+    const call = findCall(source, span);
+    if (call === null) return [];
+    const scope = ts.findAncestor(call, (node) => scopeOptionsOf(node) !== undefined);
     if (scope === undefined) return [];
     return scopeOptionsOf(scope) ?? [];
   });

@@ -18,10 +18,11 @@ export function checkIndirectWrites({ code, steps, verdict }: PlanState): void {
     const callee = code.resolved(call)?.callee;
     if (callee?.kind !== 'external') continue;
     if (!INDIRECT_WRITES.has(`${callee.module}:${callee.type ?? ''}.${callee.member ?? ''}`)) continue;
-    if (!code.isJoined || !supports(workspace, service, 'indirectWrites'))
-      verdict.refuse(
-        'query-unsupported',
-        `${describe(call)} would commit by itself with the code in '${service.outbox}'. Run 'outboxify update ${code.isJoined ? '' : '--join '}--write'.`,
-      );
+    if (code.isJoined && supports(workspace, service, 'indirectWrites')) continue;
+    const command = code.isJoined ? 'outboxify update --write' : 'outboxify update --join --write';
+    verdict.refuse(
+      'query-unsupported',
+      `${describe(call)} would commit by itself with the code in '${service.outbox}'. Run '${command}'.`,
+    );
   }
 }

@@ -84,13 +84,18 @@ function findAcquireCall(call: ts.CallExpression, receiver: ts.Expression): ts.C
   const text = receiver.getText();
   const isOpening = (node: ts.Node): boolean => {
     if (!ts.isCallExpression(node) || node.end > call.pos || !ts.isAwaitExpression(node.parent)) return false;
-    const holder = node.parent.parent;
-    const result = ts.isVariableDeclaration(holder) ? holder.name : ts.isBinaryExpression(holder) ? holder.left : null;
-    return result?.getText() === text || (text !== 'this' && node.expression.getText() === `${text}.${methodOf(node)}`);
+    if (findAssignedTarget(node.parent)?.getText() === text) return true;
+    return text !== 'this' && node.expression.getText() === `${text}.${methodOf(node)}`;
   };
   const found = fn === null ? undefined : findIn(fn, isOpening);
   if (found === undefined || !ts.isCallExpression(found)) return null;
   return found;
+}
+
+/** Returns `lock` for the value in `const lock = value` or `lock = value`. */
+function findAssignedTarget({ parent }: ts.Node): ts.Node | null {
+  if (ts.isVariableDeclaration(parent)) return parent.name;
+  return ts.isBinaryExpression(parent) ? parent.left : null;
 }
 
 /** True if the first arguments differ: the calls are then unrelated, such as two requests, and not an acquire and a release. */
@@ -128,6 +133,7 @@ export interface StateAccess {
   readonly key: string;
 }
 
+/** Returns the access to shared state that a call, an assignment, `++`, `--` or `delete` makes, or null. */
 export function accessOf(node: ts.Node): StateAccess | null {
   const found = ts.isCallExpression(node) ? accessByCall(node) : accessByOperator(node);
   if (found === null) return null;
@@ -193,7 +199,8 @@ function accessByCall(call: ts.CallExpression): Access | null {
   const isExclusive = /nx$|^incr$/.test(method) || rest.some((each) => /\bNX\b/i.test(each.getText()));
   if (isExclusive) return { ...access, action: 'take' };
   if (!/^(?:add|set|setex|sadd|hset|push|put)$/.test(method)) return null;
-  return { ...access, action: isTested(call) || isUsedAsLock(access.target) ? 'take' : 'put' };
+  const isClaim = isTested(call) || isUsedAsLock(access.target);
+  return { ...access, action: isClaim ? 'take' : 'put' };
 }
 
 function accessByOperator(node: ts.Node): Access | null {
@@ -250,9 +257,8 @@ function changeOf(node: ts.Node): { readonly changed: ts.Expression; readonly is
 /** The variable or `this` that a path of properties starts from. */
 function rootOf(target: ts.Expression): ts.Expression | null {
   if (ts.isPropertyAccessExpression(target) || ts.isNonNullExpression(target)) return rootOf(target.expression);
-  if (ts.isIdentifier(target)) return target;
-  if (target.kind === ts.SyntaxKind.ThisKeyword) return target;
-  return null;
+  const isRoot = ts.isIdentifier(target) || target.kind === ts.SyntaxKind.ThisKeyword;
+  return isRoot ? target : null;
 }
 
 /** Whether a call's result decides a branch, at once or through a variable. */
@@ -292,7 +298,9 @@ function isNullCheck(node: ts.Node): boolean {
 
 const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => {
   const branches: ts.Node[] = [];
-  walk(source, (node) => void (conditionOf(node) !== undefined && branches.push(node)));
+  walk(source, (node) => {
+    if (conditionOf(node) !== undefined) branches.push(node);
+  });
   return branches;
 });
 
@@ -309,18 +317,17 @@ const PROGRESS =
 export function recordsProgress(call: ts.CallExpression): boolean {
   const method = methodOf(call);
   const callee = unwrap(call.expression);
-  const job =
-    ts.isPropertyAccessExpression(callee) && /job$/i.test(callee.expression.getText())
-      ? callee.expression.getText()
-      : null;
-  if (PROGRESS.test(method) || (job !== null && method === 'update')) return true;
+  if (PROGRESS.test(method)) return true;
+  if (!ts.isPropertyAccessExpression(callee)) return false;
+  const job = callee.expression.getText();
+  if (!/job$/i.test(job)) return false;
+  if (method === 'update') return true;
   // Most jobs only report their progress, and never read it.
   const isRead = (node: ts.Node): boolean =>
     ts.isPropertyAccessExpression(node) &&
-    node.getText() === `${job ?? ''}.progress` &&
+    node.getText() === `${job}.progress` &&
     !(ts.isCallExpression(node.parent) && node.parent.expression === node && node.parent.arguments.length > 0);
   return (
-    job !== null &&
     /^(?:updateProgress|progress)$/.test(method) &&
     call.arguments.length > 0 &&
     findIn(call.getSourceFile(), isRead) !== undefined

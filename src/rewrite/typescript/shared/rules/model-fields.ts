@@ -128,8 +128,7 @@ function toModel(code: Code, node: ts.ClassDeclaration | ts.CallExpression, stem
 function definedNameOf({ expression, arguments: [name] }: ts.CallExpression): string | undefined {
   const isDefinition = /^(?:define|model)$/.test(lastNameOf(expression));
   if (!isDefinition) return undefined;
-  if (name === undefined) return undefined;
-  if (!ts.isStringLiteralLike(name)) return undefined;
+  if (name === undefined || !ts.isStringLiteralLike(name)) return undefined;
   return name.text;
 }
 
@@ -143,14 +142,16 @@ function fieldsOfClass(code: Code, owner: ts.ClassDeclaration, depth: number): r
     (node) => ts.isCallExpression(node) && node.expression.getText() === `${owner.name?.text ?? ''}.init`,
   );
   const schema = findIn(owner, (node) => ts.isPropertyAssignment(node) && keyOf(node) === 'properties');
+  const initFields = init !== undefined && ts.isCallExpression(init) ? init.arguments[0] : undefined;
+  const schemaFields = schema !== undefined && ts.isPropertyAssignment(schema) ? schema.initializer : undefined;
   return [
     ...owner.members
       .filter(ts.isPropertyDeclaration)
       .filter((each) => (ts.getCombinedModifierFlags(each) & ts.ModifierFlags.Static) === 0)
       .filter((each) => !/@(?:(?:One|Many)To|Has(?:One|Many)|BelongsTo)/.test(each.getText()))
       .map(({ name }) => name.getText()),
-    ...keysOf(code, init !== undefined && ts.isCallExpression(init) ? init.arguments[0] : undefined, 0),
-    ...keysOf(code, schema !== undefined && ts.isPropertyAssignment(schema) ? schema.initializer : undefined, 0),
+    ...keysOf(code, initFields, 0),
+    ...keysOf(code, schemaFields, 0),
     ...(base === undefined ? [] : endsOf(code, base.expression))
       .filter(ts.isClassDeclaration)
       .flatMap((parent) => fieldsOfClass(code, parent, depth + 1)),
@@ -168,8 +169,9 @@ function keysOf(code: Code, source: ts.Node | undefined, depth: number): readonl
     if (lastNameOf(node.expression) === 'Schema') return keysIn(node.arguments?.[0]);
     return endsOf(code, node.expression)
       .filter(isFunctionNode)
-      .flatMap(({ body }) =>
-        keysIn(body !== undefined && ts.isBlock(body) ? body.statements.find(ts.isReturnStatement)?.expression : body),
-      );
+      .flatMap(({ body }) => {
+        if (body === undefined || !ts.isBlock(body)) return keysIn(body);
+        return keysIn(body.statements.find(ts.isReturnStatement)?.expression);
+      });
   });
 }

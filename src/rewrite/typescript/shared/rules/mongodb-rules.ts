@@ -1,4 +1,4 @@
-/** Rules for moving a handler's writes into a MongoDB transaction: replica sets, unsupported collections and write conflicts. */
+/** Rules for moving a handler's writes into a MongoDB transaction: it needs a replica set, and cannot write to a capped or time series collection. */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { composesReplicaSet } from '../../../../workspace/compose.js';
@@ -13,8 +13,11 @@ import { describe, isWrite, rangeOf, type QueryStep } from '../trace/trace.js';
 import { rootOf } from './client-rules.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 
+const MAX_DEPTH = 6;
+
 const REPLICA_SET_NOTE = 'The writes run in a MongoDB transaction, which needs a replica set.';
 
+/** Notes that a transaction needs a replica set, or makes that a precondition if the service shows no sign of one. */
 export function checkReplicaSet({ code, verdict }: PlanState): void {
   const { name } = code.context.service;
   if (hasReplicaSet(code, null)) verdict.notes.add(REPLICA_SET_NOTE);
@@ -38,6 +41,7 @@ const hasReplicaSet = oncePerService((code: Code, _: null): boolean => {
   const { workspace, service } = code.context;
   if (composesReplicaSet(workspace) && code.project.dependency(service.root, 'mongodb-memory-server') === null)
     return true;
+  // The lookahead skips lines that are comments.
   return sourcesWith(code, /Transaction\(|replicaSet=/).some(({ text }) =>
     /^(?!\s*(?:\/\/|\/?\*)).*(?:[sS]ession\.(?:start|with)Transaction\(|[?&]replicaSet=\w)/m.test(text),
   );
@@ -74,11 +78,11 @@ function normalize(name: string): string {
 function modelsOf(code: Code, query: ts.Node, root: ts.Node, depth = 0): readonly string[] {
   const inChain = /\.collection(?:<[^()]*>)?\(\s*['"]([^'"]+)/.exec(query.getText())?.[1];
   if (inChain !== undefined) return [inChain];
-  const injection = ts.isExpression(root)
-    ? injectionsOf(root).find(({ expression }) => expression.getText() === 'InjectModel')
-    : undefined;
+  const injections = ts.isExpression(root) ? injectionsOf(root) : [];
+  const injection = injections.find(({ expression }) => expression.getText() === 'InjectModel');
   if (injection !== undefined) return namesIn(code, injection.arguments[0]);
-  return (depth > 6 ? [] : endsOf(code, root)).flatMap((end): readonly string[] => {
+  if (depth > MAX_DEPTH) return [];
+  return endsOf(code, root).flatMap((end): readonly string[] => {
     if (ts.isCallExpression(end) && /^(?:model|collection)$/.test(methodOf(end)))
       return namesIn(code, end.arguments[0]);
     if (ts.isBinaryExpression(end)) return modelsOf(code, end.right, end.right, depth + 1);
@@ -90,9 +94,11 @@ function modelsOf(code: Code, query: ts.Node, root: ts.Node, depth = 0): readonl
 
 /** Returns the model names that an argument may be: a literal `'Reading'`, a constant, or `Reading.name`. */
 function namesIn(code: Code, node: ts.Node | undefined): readonly string[] {
-  return (node === undefined ? [] : endsOf(code, node)).flatMap((end) =>
-    ts.isStringLiteralLike(end) ? end.text : (/^(\w+)\.name$/.exec(end.getText())?.[1] ?? []),
-  );
+  if (node === undefined) return [];
+  return endsOf(code, node).flatMap((end) => {
+    if (ts.isStringLiteralLike(end)) return end.text;
+    return /^(\w+)\.name$/.exec(end.getText())?.[1] ?? [];
+  });
 }
 
 /** A capped or time series collection. `option` is the setting that makes it one. */
@@ -106,45 +112,35 @@ const SPECIAL = /\b(?:timeseries|capped)\b/;
 
 /** Finds `capped` or `timeseries` in `new Schema(…, options)`, `@Schema(options)`, `schema.set(…)` and `createCollection(…)`. */
 const findSpecialCollections = oncePerService((code, _: null): readonly SpecialCollection[] => {
-  const isOn = (node: ts.Node): boolean => node.kind !== ts.SyntaxKind.FalseKeyword;
-  const optionsIn = (given: ts.Node | undefined): readonly ts.Node[] => {
-    if (given === undefined) return [];
-    return ['timeseries', 'capped'].flatMap((name) => propertiesOf(code, given, name)).filter(isOn);
-  };
   if (!isInSources(code, SPECIAL)) return [];
   return findInSources(code, /Schema\b|createCollection/, ts.isCallOrNewExpression).flatMap(
-    (call): readonly SpecialCollection[] => {
-      const [first, second] = call.arguments ?? [];
-      const callee = call.expression.getText();
-      if (
-        ts.isPropertyAccessExpression(call.expression) &&
-        callee.endsWith('.set') &&
-        /^['"](?:timeseries|capped)['"]$/.test(first?.getText() ?? '')
-      )
-        return second !== undefined && isOn(second)
-          ? [
-              {
-                option: call,
-                names: endsOf(code, call.expression.expression).flatMap((schema) => modelsWith(code, schema)),
-              },
-            ]
-          : [];
-      const decorated =
-        ts.isDecorator(call.parent) && ts.isClassDeclaration(call.parent.parent) ? call.parent.parent : null;
-      const options = decorated === null ? second : first;
-      const [value] = /(?:Schema|createCollection)$/.test(callee) ? optionsIn(options) : [];
-      if (value === undefined || options === undefined) return [];
-      const names = callee.endsWith('createCollection')
-        ? namesIn(code, first)
-        : [
-            decorated?.name?.text ?? [],
-            modelsWith(code, call),
-            propertiesOf(code, options, 'collection').flatMap((each) => namesIn(code, each)),
-          ].flat();
-      return [{ option: value.parent, names }];
-    },
+    (call) => toSpecialCollection(code, call) ?? [],
   );
 });
+
+function toSpecialCollection(code: Code, call: ts.CallExpression | ts.NewExpression): SpecialCollection | null {
+  const isOn = (node: ts.Node): boolean => node.kind !== ts.SyntaxKind.FalseKeyword;
+  const { expression, parent } = call;
+  const [first, second] = call.arguments ?? [];
+  const callee = expression.getText();
+  const setsOption = callee.endsWith('.set') && /^['"](?:timeseries|capped)['"]$/.test(first?.getText() ?? '');
+  if (setsOption && ts.isPropertyAccessExpression(expression)) {
+    if (second === undefined || !isOn(second)) return null;
+    return { option: call, names: endsOf(code, expression.expression).flatMap((schema) => modelsWith(code, schema)) };
+  }
+  const decorated = ts.isDecorator(parent) && ts.isClassDeclaration(parent.parent) ? parent.parent : null;
+  const options = decorated === null ? second : first;
+  if (options === undefined || !/(?:Schema|createCollection)$/.test(callee)) return null;
+  const [value] = ['timeseries', 'capped'].flatMap((name) => propertiesOf(code, options, name)).filter(isOn);
+  if (value === undefined) return null;
+  if (callee.endsWith('createCollection')) return { option: value.parent, names: namesIn(code, first) };
+  const names = [
+    decorated?.name?.text ?? [],
+    modelsWith(code, call),
+    propertiesOf(code, options, 'collection').flatMap((each) => namesIn(code, each)),
+  ].flat();
+  return { option: value.parent, names };
+}
 
 /** Returns the names under which a schema is registered: `model(name, schema)`, or Nest's `{ name, schema }`. */
 function modelsWith(code: Code, schema: ts.Node): readonly string[] {

@@ -1,4 +1,7 @@
-/** Reads the transactions and connections that the code itself has in a span. */
+/**
+ * Rules for the transactions and connections that the user's code opens or is given, such as `db.transaction((tx) => …)` in a span.
+ * Inside a scope, they must commit and roll back the same work as before.
+ */
 import { transactionsOf, type Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -66,7 +69,7 @@ export function isRelevant(state: PlanState, step: QueryStep): boolean {
   const { lost } = flowOf(step, true);
   if (step.isLazy && lost !== null && step.enlistment !== 'present' && ts.isCallExpression(lost.node.parent))
     return false;
-  const isInTransaction = levelsOf(step).some(({ frame }) => frame.kind === 'transaction');
+  const isInTransaction = isInTransactionCallback(step);
   const opened = indexOf(state.steps)
     .queries.before(step)
     .some(({ action }) => action !== 'read');
@@ -143,11 +146,10 @@ export function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean
   const { steps, verdict, code } = state;
   if (step.enlistment !== 'session' || (code.isJoined && isInCallersTransaction(state, step))) return;
   const earlier = [...indexOf(steps).queries.before(step), step];
-  if (
-    !earlier.some(
-      ({ action, enlistment }) => enlistment !== 'session' && (action === 'session' || action === 'transaction'),
-    )
-  )
+  const opensHandle = earlier.some(
+    ({ action, enlistment }) => enlistment !== 'session' && (action === 'session' || action === 'transaction'),
+  );
+  if (!opensHandle)
     verdict.refuse('transaction-handed-in', {
       cause: `${describe(step.node)} runs on a connection that the handler shares or is given.`,
       advice: "Take the connection from a pool in the handler, or call 'store' on it by hand.",
@@ -164,14 +166,13 @@ function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: Qu
   if (orm.id === 'knex' || orm.id === 'sequelize') return true;
   const writes = findings.flatMap((finding) => finding.writes);
   const own = writes.filter(({ span }) => isWithin(span, rangeOf(node)));
-  return (
-    kind !== 'subscriber' && (own.length > 0 ? own : writes).flatMap(transactionsOf).every((each) => each !== null)
-  );
+  const relevant = own.length > 0 ? own : writes;
+  return kind !== 'subscriber' && relevant.flatMap(transactionsOf).every((each) => each !== null);
 }
 
 /** Checks that each write that the scan reports is a traced query, and refuses or notes transactions that the span does not open. */
 export function checkCovered(state: PlanState): void {
-  const { findings, steps, verdict, span, host, kind, code } = state;
+  const { findings, steps, verdict, kind, code } = state;
   const queries = steps.filter(isQuery);
   const runs = findings.flatMap(({ writes }) =>
     writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
@@ -192,20 +193,17 @@ export function checkCovered(state: PlanState): void {
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
     const bypasses = (step: QueryStep): boolean =>
       !(step.isInferred === true && passesHandle(step) && /\btransaction\b/.test(step.node.getText())) &&
-      (levelsOf(step).some(({ frame }) => frame.kind === 'transaction') || isBesideTransaction(state, step)) &&
+      (isInTransactionCallback(step) || isBesideTransaction(state, step)) &&
       !/\.transacting\(/.test(step.node.getText());
-    const bypass =
-      transaction === null ? matching.filter((step) => isOnWay(step) || !passesHandle(step)).find(bypasses) : undefined;
-    if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
-    const isOuter =
-      transaction !== null &&
-      kind !== 'caller' &&
-      !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)));
-    if (isOuter && code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);
-    else if (
-      isOuter &&
-      !(code.isJoined && matching.every((step) => levelsOf(step).some(({ frame }) => frame.kind === 'transaction')))
-    )
+    if (transaction === null) {
+      const bypass = matching.filter((step) => isOnWay(step) || !passesHandle(step)).find(bypasses);
+      if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
+      continue;
+    }
+    const isOuter = kind !== 'caller' && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)));
+    if (!isOuter) continue;
+    if (code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);
+    else if (!code.isJoined || !matching.every(isInTransactionCallback))
       verdict.refuse('transaction-handed-in', {
         cause: `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own.`,
         advice: "Call 'store' with that transaction by hand.",
@@ -217,15 +215,18 @@ export function checkCovered(state: PlanState): void {
       cause: `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs.`,
       advice: 'Await it in a statement of its own.',
     });
-  // Look for a transaction that callers pass in, such as a parameter `trx` or `options.transaction`.
+  checkPassedHandle(state);
+}
+
+/** Notes or refuses a transaction that callers pass in, such as a parameter `trx` or `options.transaction`. */
+function checkPassedHandle({ code, host, kind, span, verdict }: PlanState): void {
   const parameterNames = host.parameters.map(({ name }) => name.getText());
   const isPassedHandle = (node: ts.Node): boolean => {
-    const isPath = ts.isIdentifier(node) || ts.isPropertyAccessExpression(node);
-    const names =
-      (isPath && !ts.isPropertyAccessExpression(node.parent)) ||
-      (isPath && isInside(node, (node.parent as ts.PropertyAccessExpression).expression))
-        ? node.getText().split(/\??\./)
-        : [];
+    if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
+    const { parent } = node;
+    const isPropertyName = ts.isPropertyAccessExpression(parent) && !isInside(node, parent.expression);
+    if (isPropertyName) return false;
+    const names = node.getText().split(/\??\./);
     return (
       HANDLE.test(names.at(-1) ?? '') &&
       parameterNames.some((text) => text.split(/\W+/).includes(names[0] ?? '')) &&
@@ -239,6 +240,10 @@ export function checkCovered(state: PlanState): void {
       cause: `Callers can pass their own transaction as ${describe(passedHandle)}, and the publish cannot wait for its commit.`,
       advice: "Move the publish to those callers, after their transactions, or call 'store' with it by hand.",
     });
+}
+
+function isInTransactionCallback(step: TraceStep): boolean {
+  return levelsOf(step).some(({ frame }) => frame.kind === 'transaction');
 }
 
 /** True if a write runs between a transaction's begin and its commit, but is not passed that transaction. */

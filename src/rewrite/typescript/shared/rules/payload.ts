@@ -16,10 +16,10 @@ export function payloadNotes(code: Code, findings: readonly Finding[]): readonly
   const records = findings.flatMap(({ publish }) =>
     partsOf(code, publish).flatMap((part) => findRecords(code, part, 0)),
   );
-  const warnings = records.flatMap(
-    ({ node, model }) =>
-      (model && describeSecrets(`the message with ${describe(node)}`, model.fields, model.name)) ?? [],
-  );
+  const warnings = records.flatMap(({ node, model }) => {
+    if (model === null) return [];
+    return describeSecrets(`the message with ${describe(node)}`, model.fields, model.name) ?? [];
+  });
   const withoutModel = new Set(records.flatMap(({ node, model }) => (model === null ? describe(node) : [])));
   return [
     ...new Map(warnings.map((each) => [each.text, each])).values(),
@@ -101,9 +101,8 @@ function isRecord(node: ts.Node): boolean {
   if (!ts.isIdentifier(node)) return /\.(?:body|data|rows(?:\[0\])?)$/.test(node.getText());
   const variable = findVariable(node, node.text);
   if (variable === null || isIdName(node.text)) return false;
-  const { type, initializer } = ts.isBindingElement(variable)
-    ? ts.walkUpBindingElementsAndPatterns(variable)
-    : variable;
+  const declaration = ts.isBindingElement(variable) ? ts.walkUpBindingElementsAndPatterns(variable) : variable;
+  const { type, initializer } = declaration;
   const isOneField = ts.isObjectBindingPattern(variable.parent);
   if (!isOneField && initializer !== undefined && ts.isAwaitExpression(initializer)) return true;
   if (!isOneField && type !== undefined) return ts.isTypeReferenceNode(type) && type.getText() !== 'Date';
@@ -120,14 +119,14 @@ function hashingNotes(code: Code, findings: readonly Finding[]): readonly Note[]
   const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);
   const senders = findings
     .flatMap(({ publish }) => [...publish.path, publish])
-    .map(({ span }) => code.callAt(span))
-    .map((call) => call && enclosingFunction(call));
+    .flatMap(({ span }) => code.callAt(span) ?? [])
+    .flatMap((call) => enclosingFunction(call) ?? []);
   const receivers = code.context.analysis.result.subscribers
     .filter(({ destination }) => destination !== null && names.includes(destination))
-    .map(({ span }) => code.functionAt(span));
+    .flatMap(({ span }) => code.functionAt(span) ?? []);
   const isDigest = (node: ts.Node): boolean =>
     ts.isCallExpression(node) && /\bcreate(?:Hash|Hmac|Sign|Verify)$/.test(node.expression.getText());
-  const [digest] = [...senders, ...receivers].flatMap((fn) => (fn && findIn(fn, isDigest)) ?? []);
+  const [digest] = [...senders, ...receivers].flatMap((fn) => findIn(fn, isDigest) ?? []);
   if (digest === undefined) return [];
   return [
     note(

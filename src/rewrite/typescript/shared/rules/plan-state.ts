@@ -1,4 +1,7 @@
-/** The state that the rewrite rules share. The rewrite wraps some statements (the span) in a scope: `withOutbox` or `withInbox`. */
+/**
+ * The state that the rewrite rules share, with lookups in its steps and the ids of its questions.
+ * The rewrite wraps some statements (the span) in a scope: `withOutbox` or `withInbox`.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import type { Choice } from '../../../../core/outcome.js';
@@ -63,7 +66,9 @@ export function followsWrite(
 
 function mayPrecede({ steps }: PlanState, write: TraceStep, step: TraceStep): boolean {
   const { positionOf } = indexOf(steps);
-  return positionOf(write) < positionOf(step) ? !cannotFollow(write, step) : write !== step && sharesLoop(write, step);
+  if (positionOf(write) < positionOf(step)) return !cannotFollow(write, step);
+  // A later write may have run in an earlier round of a loop.
+  return write !== step && sharesLoop(write, step);
 }
 
 export function publishesAfter({ steps }: PlanState, step: TraceStep): readonly TraceStep[] {
@@ -85,9 +90,9 @@ const supportsCommitSoFar = oncePerObject(({ context }: Code): boolean =>
 
 /** Returns the id under which the user's answer is stored, for a question about this handler and optionally one call that it reaches. */
 export function handlerQuestionId({ subject: handler }: PlanState, kind: string, call?: ts.Node): string {
-  const file = call === undefined || fileOf(call) === handler.file ? [] : fileOf(call).split('/').slice(-1);
-  const callee = call === undefined ? [] : [calleeOf(call)];
-  return questionId(kind, handler.file, handler.name, ...file, ...callee);
+  if (call === undefined) return questionId(kind, handler.file, handler.name);
+  const file = fileOf(call) === handler.file ? [] : fileOf(call).split('/').slice(-1);
+  return questionId(kind, handler.file, handler.name, ...file, calleeOf(call));
 }
 
 /**
@@ -108,15 +113,12 @@ function findCallId(state: PlanState, kind: string, call: ts.Node, choices: read
       (step) =>
         step.kind === 'external' && isOwnCall(step.node) && handlerQuestionId(state, kind, step.node) === handlerId,
     );
-  if (
+  const usesOwnAnswer =
     verdict.answerTo(handlerId) !== undefined &&
-    (!isTaken() || (hasValidAnswer(handlerId) && !hasValidAnswer(sharedId)))
-  )
-    return handlerId;
-  if (verdict.answerTo(sharedId) === undefined) return sharedId;
-  if (hasValidAnswer(sharedId)) return sharedId;
-  if (sharedId in verdict.answered) return sharedId;
-  return handlerId;
+    (!isTaken() || (hasValidAnswer(handlerId) && !hasValidAnswer(sharedId)));
+  if (usesOwnAnswer) return handlerId;
+  const canShare = verdict.answerTo(sharedId) === undefined || hasValidAnswer(sharedId) || sharedId in verdict.answered;
+  return canShare ? sharedId : handlerId;
 }
 
 /** Returns the question id for a call. Calls of one function share it, unless its answer is not among this call's `choices`. */

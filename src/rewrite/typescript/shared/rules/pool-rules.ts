@@ -88,11 +88,12 @@ export function checkForeignScopes({ code, span, verdict }: PlanState): void {
     ({ scope, paths }) =>
       leadsFrom(ownPaths, scope) || span.statements.some((statement) => leadsFrom(paths, statement)),
   );
-  if (nested !== undefined)
-    verdict.refuse(
-      'shared-library',
-      `This scope would run inside or around ${describe(ts.isCallExpression(nested.scope) ? nested.scope.expression : nested.scope.parent)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
-    );
+  if (nested === undefined) return;
+  const place = ts.isCallExpression(nested.scope) ? nested.scope.expression : nested.scope.parent;
+  verdict.refuse(
+    'shared-library',
+    `This scope would run inside or around ${describe(place)}, whose package shares no joined pool with '${service.name}'. Make the pool in a library that both import and run 'outboxify update --join --write', or store the event by hand.`,
+  );
 }
 
 /** Warns or asks if several applications run this library: its rows go to each one's database, but its relay reads only one. */
@@ -100,21 +101,18 @@ export function checkSharedLibrary({ code, verdict }: PlanState): void {
   const { workspace, service } = code.context;
   // A library and two applications make at least three services.
   const isApplication = code.context.services.length < 3 || applicationRoots(workspace).includes(service.root);
-  const runners = isApplication
-    ? []
-    : findImportingServices(code, null).filter((runner) => findImportingServices(runner, null).length === 0);
+  if (isApplication) return;
+  const runners = findImportingServices(code, null).filter(
+    (runner) => findImportingServices(runner, null).length === 0,
+  );
   if (runners.length < 2) return;
   const names = runners.map(({ context }) => `'${context.service.name}'`).join(', ');
   const needs = `Each database in which '${service.name}' writes needs the tables, and a relay of '${service.name}' for its events.`;
   const pool = sharedPoolOf(workspace, service);
   // A library that has both the pool and the schema gives every application the tables.
-  if (
-    pool !== null &&
-    filesIn(workspace, pool).some(
-      (file) => /\.prisma$|\/(?:migrations?|drizzle)\//.test(file) && !/outbox|inbox/i.test(file),
-    )
-  )
-    verdict.notes.add(`${names} run this code. ${needs}`);
+  const isSchema = (file: string): boolean =>
+    /\.prisma$|\/(?:migrations?|drizzle)\//.test(file) && !/outbox|inbox/i.test(file);
+  if (pool !== null && filesIn(workspace, pool).some(isSchema)) verdict.notes.add(`${names} run this code. ${needs}`);
   else
     verdict.decide({
       id: questionId('database', service.name, 'applications'),

@@ -22,7 +22,7 @@ import { injectionsOf } from '../trace/constants.js';
 import { choosePool } from '../trace/pool-choice.js';
 import { isDefaultConnection } from '../trace/pool-makers.js';
 import { findClients, findPools } from '../trace/pools.js';
-import { isInSources, sourcesWith } from '../trace/sources.js';
+import { isInSources, sourcesWith, type Source } from '../trace/sources.js';
 import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
 import { checkClients, describeClients, clientNamesOf } from './client-rules.js';
 import { checkIndirectWrites } from './indirect-writes.js';
@@ -35,12 +35,6 @@ import {
   checkTenants,
   pointsToOtherPool,
 } from './pool-rules.js';
-
-/** Adds imported workspace libraries to the sources if one creates the pool: it also holds the settings, models and hooks. */
-export function withPoolLibrary(state: PlanState): PlanState {
-  const { workspace, service } = state.code.context;
-  return sharedPoolOf(workspace, service) === null ? state : { ...state, code: state.code.withLibraries() };
-}
 
 /** Checks that all queries go to the outbox's database. Returns their ORM and the state from `withPoolLibrary`; null if no one ORM fits. */
 export function checkDatabase(initial: PlanState): { readonly state: PlanState; readonly orm: OrmRewriter } | null {
@@ -59,7 +53,8 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
     if (usesMongooseClient(state, step)) return serviceOrm;
     return step.orm;
   };
-  const [orm = state.kind === 'subscriber' ? serviceOrm : undefined] = steps.filter(isWrite).map(ormOf);
+  const fallback = state.kind === 'subscriber' ? serviceOrm : undefined;
+  const [orm = fallback] = steps.filter(isWrite).map(ormOf);
   if (orm === undefined) return null;
   const foreign = queries.find((step) => ormOf(step) !== serviceOrm && state.edits.isEnlisted(step));
   if (foreign !== undefined) {
@@ -69,25 +64,7 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
     );
     return null;
   }
-  const unfitSource =
-    service.database === 'mongodb'
-      ? undefined
-      : orm.withoutTransactions &&
-        sourcesWith(code, orm.withoutTransactions).find(
-          ({ text }) => service.database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
-        );
-  if (unfitSource !== undefined)
-    verdict.refuse(
-      'database-unsupported',
-      `'${unfitSource.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
-    );
-  else if (service.database === null && isOnMongodb(code.context.workspace, { ...service, orm: 'prisma' }))
-    verdict.refuse('database-unsupported', PRISMA_ON_MONGODB);
-  else if (service.database === null || service.database === 'sqlite')
-    verdict.refuse(
-      'database-unsupported',
-      `The database of '${service.name}' is ${service.database === null ? "not known. Set 'database' of the service in outboxify.json" : 'SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand'}.`,
-    );
+  checkTransactionSupport(state, orm);
   for (const { message } of findOldLibraries(code.context.workspace, service))
     verdict.refuse('database-unsupported', message);
   if (orm.id === 'mongoose' && hasMongoose5(code.context.workspace, service.root)) checkMongoose5(state);
@@ -102,6 +79,44 @@ export function checkDatabase(initial: PlanState): { readonly state: PlanState; 
   checkConnections(state, orm, enlisted);
   checkClients(state, orm, enlisted);
   return { state, orm };
+}
+
+/** Adds imported workspace libraries to the sources if one creates the pool: it also holds the settings, models and hooks. */
+export function withPoolLibrary(state: PlanState): PlanState {
+  const { workspace, service } = state.code.context;
+  return sharedPoolOf(workspace, service) === null ? state : { ...state, code: state.code.withLibraries() };
+}
+
+/** Refuses a database that is unknown, or on which the ORM cannot give each request a transaction. */
+function checkTransactionSupport({ code, verdict }: PlanState, orm: OrmRewriter): void {
+  const { workspace, service } = code.context;
+  const unfitSource = findUnfitSource(code, orm);
+  if (unfitSource !== undefined)
+    verdict.refuse(
+      'database-unsupported',
+      `'${unfitSource.file}' connects ${orm.id} to a database on which it has no transactions. Write through that database's own driver.`,
+    );
+  else if (service.database === null && isOnMongodb(workspace, { ...service, orm: 'prisma' }))
+    verdict.refuse('database-unsupported', PRISMA_ON_MONGODB);
+  else if (service.database === null)
+    verdict.refuse(
+      'database-unsupported',
+      `The database of '${service.name}' is not known. Set 'database' of the service in outboxify.json.`,
+    );
+  else if (service.database === 'sqlite')
+    verdict.refuse(
+      'database-unsupported',
+      `The database of '${service.name}' is SQLite, whose one connection cannot hold a transaction for each request. Store the event by hand.`,
+    );
+}
+
+/** Returns a file that connects the ORM to a database on which it has no transactions. */
+function findUnfitSource(code: Code, { withoutTransactions }: OrmRewriter): Source | undefined {
+  const { database } = code.context.service;
+  if (database === 'mongodb' || withoutTransactions === undefined) return undefined;
+  return sourcesWith(code, withoutTransactions).find(
+    ({ text }) => database === null || /typeorm|\b(?:entities|synchronize)\b/i.test(text),
+  );
 }
 
 /** True for a handler's native MongoDB query on Mongoose's joined client. An inbox needs a Mongoose model or connection. */
@@ -178,22 +193,18 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
       `The handler uses the connections ${one ?? ''} and ${other}, and one transaction cannot span both. Use one of them between the write and the publish.`,
     );
   const pools = code.isJoined ? filesOfPools(code, orm) : findPools(code, orm);
-  if (code.isJoined && one !== undefined && one !== 'default' && !isInSources(code, 'joinPool('))
+  const isNamed = one !== undefined && one !== 'default';
+  if (code.isJoined && isNamed && !isInSources(code, 'joinPool('))
     return verdict.refuse(
       'several-data-sources',
       `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,
     );
   if (names.every((name) => name === 'default') && !(code.isJoined && choosePool(code).hasTwin)) return;
-  if (pools.length < 2 && (one ?? 'default') === 'default') return;
-  if (
-    code.isJoined &&
-    (one ?? 'default') === 'default' &&
-    areOnJoinedPool(
-      state,
-      queries.filter((step) => connectionOf(step) === undefined),
-    )
-  )
-    return;
+  if (pools.length < 2 && !isNamed) return;
+  if (code.isJoined && !isNamed) {
+    const untraced = queries.filter((step) => connectionOf(step) === undefined);
+    if (areOnJoinedPool(state, untraced)) return;
+  }
   const question: Decision = {
     id: questionId(
       'database',
@@ -207,12 +218,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
     }),
   };
   // A precondition is enough: other pools stay outside the transaction, and messages are sent directly if it has seen no write.
-  if (
-    code.isJoined &&
-    state.kind === 'handler' &&
-    (one ?? 'default') === 'default' &&
-    !pointsToOtherPool(state, queries)
-  )
+  if (code.isJoined && state.kind === 'handler' && !isNamed && !pointsToOtherPool(state, queries))
     verdict.require(
       question,
       `check that the queries on ${describeClients(queries)} use the joined pool: the service has several connections (${[...new Set(pools)].join(', ')}). A write on another one commits by itself, as it does today, and a crash can still lose its event. A read there misses the handler's writes.`,

@@ -50,7 +50,9 @@ export function findSharedChanges(
     if (event.kind === 'write' || beforeWrite === null) continue;
     const kind = event.kind === 'access' ? roleOf(event.access, beforeWrite) : event.kind;
     if (kind === 'release') releases.push(event);
-    if (kind === 'mark') (event.kind === 'access' ? marks : markingCalls).push(event);
+    if (kind !== 'mark') continue;
+    if (event.kind === 'access') marks.push(event);
+    else markingCalls.push(event);
   }
   return { releases, marks, markingCalls };
 }
@@ -120,7 +122,9 @@ class EventReader {
     const inner: Event[] = [];
     for (const fn of callees) inner.push(...this.summaryOf(fn));
     if (inner.length === 0) return;
-    for (const event of this.code.resolved(node)?.effects.write === true ? inner : eventsForCaller(inner))
+    const isWriting = this.code.resolved(node)?.effects.write === true;
+    const relevant = isWriting ? inner : eventsForCaller(inner);
+    for (const event of relevant)
       events.push(event.kind === 'write' ? event : { ...event, calls: [node, ...event.calls] });
   }
 

@@ -46,8 +46,10 @@ export const sitesIn = oncePerView((code, root: ts.Node): readonly Site[] => {
     const waits = waitsOf(node);
     const isCall = ts.isCallExpression(node);
     const { callees, event } = isCall ? readCall(code, node) : { callees: NONE, event: accessEventOf(node) };
-    if (event !== null || waits.length > 0 || isInvocation(node) || ts.isAwaitExpression(node.parent))
-      sites.push({ node, inner: sites.length === start ? NONE : sites.splice(start), waits, callees, event });
+    const isSite = event !== null || waits.length > 0 || isInvocation(node) || ts.isAwaitExpression(node.parent);
+    if (!isSite) return;
+    const inner = sites.length === start ? NONE : sites.splice(start);
+    sites.push({ node, inner, waits, callees, event });
   };
   visit(root);
   return sites;
@@ -84,7 +86,10 @@ function readCall(code: Code, node: ts.CallExpression): Pick<Site, 'callees' | '
 function callEventOf(code: Code, node: ts.CallExpression, runsCallback: boolean): Event | null {
   const { callee, effects } = code.resolved(node) ?? {};
   if (passesRelease(node)) return { kind: 'release', node, calls: NONE };
-  if (effects?.write === true) return callee?.kind !== 'project' ? WRITE : runsCallback ? CALLBACK_WRITE : null;
+  if (effects?.write === true) {
+    if (callee?.kind !== 'project') return WRITE;
+    return runsCallback ? CALLBACK_WRITE : null;
+  }
   if (effects?.read === true || findChain(code, node) !== null) return null;
   if (releasesLock(node)) return { kind: 'release', node, calls: NONE };
   return recordsProgress(node) ? { kind: 'mark', node, calls: NONE } : accessEventOf(node);

@@ -1,3 +1,4 @@
+/** The broker clients whose publishes the rewrite can capture, and their other calls that matter to a publish. */
 import type { BusRewriter } from './seams.js';
 
 const amqpMethods = { publish: [0], sendToQueue: [0] } as const;

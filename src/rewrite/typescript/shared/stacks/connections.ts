@@ -1,3 +1,5 @@
+/** The calls that connect to each broker, such as `new Kafka(…)` or `amqp.connect(url)`. */
+
 /** A function or class of a package that connects to a broker, and is given its address. */
 export interface ConnectionMaker {
   readonly transports: readonly string[];

@@ -1,3 +1,4 @@
+/** What the rewrite knows about each ORM and database driver. `seams.ts` explains the fields. */
 import type { OrmRewriter } from './seams.js';
 
 function provided(module: RegExp, token: string, from: string): NonNullable<OrmRewriter['provider']> {

@@ -1,3 +1,4 @@
+/** The broker clients that have no bus of their own in the generated code. The relay sends their messages by repeating the call. */
 import type { ts } from '../../../../core/typescript.js';
 
 /** Where a publish is captured that has no bus of its own. */

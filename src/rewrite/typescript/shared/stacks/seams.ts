@@ -1,3 +1,4 @@
+/** The two interfaces that describe a library to the rewrite: `OrmRewriter`, filled in by `orms.ts`, and `BusRewriter`, by `buses.ts`. */
 import type { OrmId } from '../../../../core/config.js';
 import type { ClientSource } from '../../../../scaffold/node/route-file.js';
 

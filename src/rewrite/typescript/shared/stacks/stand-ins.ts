@@ -1,3 +1,4 @@
+/** The values that a captured publish returns in place of the broker's answer, for each bus. */
 import type { Repeated } from './repeated-clients.js';
 import type { BusRewriter } from './seams.js';
 

@@ -1,3 +1,4 @@
+/** Tells from the language, bus and ORM of a finding or subscriber whether a codemod exists for it, without planning a rewrite. */
 import { adapters } from '../../../../adapters/registry.js';
 import { isMail, OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../../core/finding.js';
 import { isJavaScript, isPhp } from '../../../engine/languages.js';

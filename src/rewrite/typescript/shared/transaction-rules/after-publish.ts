@@ -5,13 +5,6 @@ import { cannotFollow } from '../trace/branches.js';
 import { indexOf } from '../trace/step-index.js';
 import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type TraceStep } from '../trace/trace.js';
 
-/** Returns the first publish that may have run before a step. */
-export function findPublishBefore({ steps }: PlanState, step: TraceStep): TraceStep | undefined {
-  return indexOf(steps)
-    .publishes.before(step)
-    .find((each) => !cannotFollow(each, step));
-}
-
 /** Refuses a loop that sleeps and polls the database after a publish: the message would wait for the loop, whose queries bar an early commit. */
 export function checkPolling(state: PlanState): void {
   const { steps, verdict } = state;
@@ -32,4 +25,11 @@ export function checkPolling(state: PlanState): void {
         `The loop around ${describe(step.node)} polls the database after ${describe(publish.node)}, which would not be sent until the loop has ended. Move the wait out of the block that publishes.`,
       );
   }
+}
+
+/** Returns the first publish that may have run before a step. */
+export function findPublishBefore({ steps }: PlanState, step: TraceStep): TraceStep | undefined {
+  return indexOf(steps)
+    .publishes.before(step)
+    .find((each) => !cannotFollow(each, step));
 }

@@ -20,12 +20,12 @@ export function placeBackgroundWork(
   isGuarded: boolean,
 ): void {
   const { verdict } = state;
-  if (
+  const mustStay =
     (isGuarded && block === undefined) ||
     !isDeferrable(step) ||
     readsChangingVariable(step) ||
-    (isInFailurePath(step) && (!isInCatch(step) || levelsOf(step).some(isBeforeThrow)))
-  )
+    (isInFailurePath(step) && (!isInCatch(step) || levelsOf(step).some(isBeforeThrow)));
+  if (mustStay)
     return verdict.refuse(
       'write-not-awaited',
       `Nothing waits for ${describe(step.node)}, and it cannot be started after the commit. Await it, or move it after the publish.`,

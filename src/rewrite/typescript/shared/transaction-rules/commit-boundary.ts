@@ -47,7 +47,8 @@ export function findEarlyCommit(
   if (publish !== undefined && positionOf(publish) < positionOf(write)) return null;
   // Today the event is sent even if an unawaited write fails, so it must not depend on that write.
   if (flowOf(write, true).isUnawaited) return null;
-  if (state.kind === 'subscriber' ? !canCommitInboxBefore(state, statement) : publish === undefined) return null;
+  if (state.kind === 'subscriber' && !canCommitInboxBefore(state, statement)) return null;
+  if (state.kind !== 'subscriber' && publish === undefined) return null;
   // The commit sends the earlier messages, and a `catch` meant for the call would catch their errors too.
   const tryAround = ancestorsOf(place).find(
     (node) => ts.isTryStatement(node) && node.catchClause !== undefined && isInside(statement, node.tryBlock),

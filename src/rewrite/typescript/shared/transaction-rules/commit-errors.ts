@@ -1,4 +1,4 @@
-/** Rules for a `catch` that would get the error of a query or a commit, now that the work shares one transaction. */
+/** Rules for error handling in a span that becomes one transaction: a `catch` that would miss a failed commit, and a publish that reports a failure. */
 import { ts } from '../../../../core/typescript.js';
 import { isInTry } from '../../../../editing/ast.js';
 import { commitQuestion } from '../../../engine/questions/errors.js';

@@ -54,7 +54,8 @@ export function capturePublishes(state: ScopeState): Captured {
     const isCall = step.bus === callBusRewriter;
     const block = step.isCaptured || isCall ? null : blockOf(state, step);
     const statements = block === null ? [] : [...block.moved, ...block.statements];
-    for (const each of block === null ? indexOf(steps).externals.all : steps)
+    const candidates = block === null ? indexOf(steps).externals.all : steps;
+    for (const each of candidates)
       if (isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node })))
         deferred.add(each);
     const flow = flowOfSend(step, block);
@@ -72,8 +73,9 @@ export function capturePublishes(state: ScopeState): Captured {
     const isScoped = levelsOf(step).some(
       ({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null,
     );
+    const isCaught = uses?.swallowsError === true && !flow.isUnawaited;
     if (!isScoped && isStoredByHandler(state, step)) stored.push(step);
-    else if (!isScoped) modes.set(step, uses?.swallowsError === true && !flow.isUnawaited ? 'caught' : modeOf(flow));
+    else if (!isScoped) modes.set(step, isCaught ? 'caught' : modeOf(flow));
     blocks.set(step, block);
   }
   // Of two wraps that start at one offset, the outer one must come first.

@@ -53,10 +53,8 @@ function findMovable(state: PlanState, eviction: ts.Node, calls: readonly ts.Nod
     (each) => findIn(enclosingFunction(each) ?? each, usesSameCache) !== undefined,
   );
   const isPlain = isStatementList(statement.parent) && findIn(statement, isOtherWork) === undefined;
-  if (!isPlain) return null;
-  if (isSeenElsewhere) return null;
-  if (seesOtherValues(state, place)) return null;
-  if (readsChangingVariable(place)) return null;
+  if (!isPlain || isSeenElsewhere) return null;
+  if (seesOtherValues(state, place) || readsChangingVariable(place)) return null;
   return statement;
 }
 

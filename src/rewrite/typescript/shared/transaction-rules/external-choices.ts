@@ -16,17 +16,14 @@ import { isErrorCaught } from './default-places.js';
 
 /** Builds the choice "inside the transaction". `losesEvent`: a caught failure skips the publish. `isNewWait`: it is not awaited today. */
 export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent: boolean, isNewWait: boolean): Choice {
-  const poolWarning = code.isJoined
-    ? 'If it takes more than a minute, the scope commits early.'
-    : 'If it queries the database, enough calls at once wait for ever for a second connection.';
-  const caught = losesEvent
-    ? ' Here its failure is caught, so the write then commits without its event, as it does today.'
-    : '';
-  const wait = isNewWait ? ' The handler does not wait for it today, and now answers only when it is done.' : '';
-  const cache = usesCache(code, step)
-    ? ' Another request can cache the old row between this call and the commit, and that entry stays stale.'
-    : '';
-  return { ...INSIDE, text: `${INSIDE.text}${cache}${caught}${wait} ${poolWarning}` };
+  let text: string = INSIDE.text;
+  if (usesCache(code, step))
+    text += ' Another request can cache the old row between this call and the commit, and that entry stays stale.';
+  if (losesEvent) text += ' Here its failure is caught, so the write then commits without its event, as it does today.';
+  if (isNewWait) text += ' The handler does not wait for it today, and now answers only when it is done.';
+  if (code.isJoined) text += ' If it takes more than a minute, the scope commits early.';
+  else text += ' If it queries the database, enough calls at once wait for ever for a second connection.';
+  return { ...INSIDE, text };
 }
 
 /** Builds the choice "after the commit". It warns about object arguments, since the call may mutate them unseen. */
@@ -36,16 +33,13 @@ export function afterChoice(state: PlanState, step: ExternalStep): Choice {
   const shared = identifiersIn(frame.fn).find(
     ({ text, pos, parent }) => pos >= node.end && argumentNames.includes(text) && ts.isPropertyAccessExpression(parent),
   );
-  const argumentWarning =
-    shared === undefined
-      ? ''
-      : ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
+  let warnings = '';
+  if (shared !== undefined)
+    warnings += ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
   const isOvertaken = useOf(node).kind === 'awaited' && flowOf({ node, frame }, true).isUnawaited;
-  const order = isOvertaken ? ' Its function no longer waits for it, so a later send can overtake it.' : '';
-  return {
-    ...AFTER_COMMIT,
-    text: AFTER_COMMIT.text + argumentWarning + order + describeDifferences(state, step, argumentWarning !== ''),
-  };
+  if (isOvertaken) warnings += ' Its function no longer waits for it, so a later send can overtake it.';
+  warnings += describeDifferences(state, step, shared !== undefined);
+  return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + warnings };
 }
 
 /** Describes how behaviour changes if a call is deferred. `hasWarned`: the text already warns about one of its arguments. */
@@ -106,9 +100,7 @@ export function recommend(
 ): Pick<Question, 'recommended'> {
   const effect = mainEffectOf(code, ...calls);
   const isNeededFirst = effect === 'storage' || effect === 'index' || effect === 'cache-write';
-  const inside = isNeededFirst
-    ? 'A subscriber may need what it stores, and the event is sent only if that has succeeded.'
-    : `The ${hasLaterWrite ? 'later write commits' : 'event is sent'} only if it has succeeded, as today.${effect === 'payment' ? ' Give it an idempotency key.' : ''}`;
+  const inside = explainInside(isNeededFirst, hasLaterWrite, effect);
   const ranked = [
     { value: 'commit-before', reason: 'It keeps the order of today, and the call holds no locks.' },
     ...(isNeededFirst || hasLaterWrite || effect === 'payment' ? [{ value: 'inside', reason: inside }] : []),
@@ -120,4 +112,12 @@ export function recommend(
   const recommended = ranked.find(({ value }) => choices.some((each) => each.value === value));
   if (recommended === undefined || choices.length === 1) return {};
   return { recommended };
+}
+
+/** Returns the reason to recommend that a call stays inside the transaction. */
+function explainInside(isNeededFirst: boolean, hasLaterWrite: boolean, effect: Effect): string {
+  if (isNeededFirst) return 'A subscriber may need what it stores, and the event is sent only if that has succeeded.';
+  const outcome = hasLaterWrite ? 'later write commits' : 'event is sent';
+  const advice = effect === 'payment' ? ' Give it an idempotency key.' : '';
+  return `The ${outcome} only if it has succeeded, as today.${advice}`;
 }

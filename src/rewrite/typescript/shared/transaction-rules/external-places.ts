@@ -31,22 +31,6 @@ import { describeBlock, findGuards, flowOfBlock, type GuardedBlock } from './gua
 import { skipsPublish } from './query-rules.js';
 import { checkRemoval, isReplacement } from './removals.js';
 
-/** Asks about a batching loader such as DataLoader, which runs a whole batch in the async context of its first caller. */
-function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
-  state.verdict.decide({ id: handlerQuestionId(state, 'loader', node), ...loaderQuestion(describe(node)) });
-}
-
-/** True if a call starts before a write but holds the transaction open: it is in unawaited (`detached`) work that the commit must wait for. */
-function outlastsWrite({ steps }: PlanState, step: TraceStep, { detached }: Flow): boolean {
-  const { queries, publishes, writes } = indexOf(steps);
-  return detached.some(
-    (work) =>
-      work.node !== step.node &&
-      [...queries.after(step), ...publishes.after(step)].some((each) => isUnder(each, work)) &&
-      writes.after(step).some((each) => !isUnder(each, work)),
-  );
-}
-
 /** Decides where each external call runs. `deferred` holds the calls already deferred together with a send. */
 export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<TraceStep>): void {
   const { steps, verdict } = state;
@@ -124,15 +108,17 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
       (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
     const boundary = mustDefer ? null : findEarlyCommit(state, step, block, lookups);
     const laterWrite = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
+    const commitChoice = state.kind === 'subscriber' ? COMMIT_BEFORE_RECORD : COMMIT_FIRST;
     // The choices, in order of preference. Deferring comes last if a later write depends on the call's success.
     const [first, ...rest] = [
       ...(canDefer && laterWrite === undefined ? [afterChoice(state, step)] : []),
       ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
-      ...(boundary === null ? [] : [state.kind === 'subscriber' ? COMMIT_BEFORE_RECORD : COMMIT_FIRST]),
+      ...(boundary === null ? [] : [commitChoice]),
       ...(canDefer && laterWrite !== undefined ? [afterWriteChoice(state, step, laterWrite)] : []),
     ];
     if (first === undefined) {
-      verdict.refuse('external-await', mark === undefined ? unplaceableMessage(step) : markMessage(mark));
+      const message = mark === undefined ? unplaceableMessage(step) : markMessage(mark);
+      verdict.refuse('external-await', message);
       continue;
     }
     const choices = [first, ...rest] as const;
@@ -148,9 +134,8 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
           (guards.lookups.get(call) ?? []).every((read) => statements.some((node) => isUnder(read, { frame, node }))),
       );
     const canUseDefault = verdict.answerTo(id) === undefined && mark === undefined && !mustDefer;
-    const defaultPlace = canUseDefault
-      ? findDefaultPlace(state, step, { canStay, canDeferAlone, guarded: block, canMove })
-      : null;
+    const allowed = { canStay, canDeferAlone, guarded: block, canMove };
+    const defaultPlace = canUseDefault ? findDefaultPlace(state, step, allowed) : null;
     const question = {
       id,
       text: externalText({
@@ -176,6 +161,22 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
     else if (answer === 'after') defer(state, step, flow);
     if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);
   }
+}
+
+/** Asks about a batching loader such as DataLoader, which runs a whole batch in the async context of its first caller. */
+function askAboutLoader(state: PlanState, { node }: ExternalStep): void {
+  state.verdict.decide({ id: handlerQuestionId(state, 'loader', node), ...loaderQuestion(describe(node)) });
+}
+
+/** True if a call starts before a write but holds the transaction open: it is in unawaited (`detached`) work that the commit must wait for. */
+function outlastsWrite({ steps }: PlanState, step: TraceStep, { detached }: Flow): boolean {
+  const { queries, publishes, writes } = indexOf(steps);
+  return detached.some(
+    (work) =>
+      work.node !== step.node &&
+      [...queries.after(step), ...publishes.after(step)].some((each) => isUnder(each, work)) &&
+      writes.after(step).some((each) => !isUnder(each, work)),
+  );
 }
 
 function unplaceableMessage({ node, role }: ExternalStep): string {

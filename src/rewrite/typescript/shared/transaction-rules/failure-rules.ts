@@ -32,6 +32,40 @@ import { isRejection, useOf } from '../trace/uses.js';
 /** Names of functions that only convert a value. A `throw` in one signals a bug, not a business decision. */
 const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;
 
+/** Returns whether the scope gets `keep: true`. A write that survives a deliberate `throw` today is kept by default. */
+export function checkThrows(state: PlanState): boolean {
+  const { steps, verdict } = state;
+  const canKeep = canCommitSoFar(state);
+  const failureRecord = findFailureRecord(state);
+  const keep = keepChoice(state);
+  const isBeforePublish = (step: TraceStep): boolean =>
+    publishesAfter(state, step).some((publish) => !isInFailurePath(publish)) && !followsPublish(state, step);
+  const throwing = steps.find(
+    (step) => undoesWrite(state, step) && (failureRecord === undefined || isBeforePublish(step)),
+  );
+  if (throwing === undefined) {
+    if (failureRecord !== undefined)
+      verdict.notes.add(
+        `${describe(failureRecord.node)} has to outlast an error, so the scope has 'keep: true'. ${keep.text}`,
+      );
+    return failureRecord !== undefined;
+  }
+  const [first = keep, ...rest] = [...(failureRecord === undefined ? [ROLL_BACK] : []), ...(canKeep ? [keep] : [])];
+  let question = 'May it roll that write back?';
+  if (failureRecord !== undefined)
+    question = `A rollback would also undo ${describe(failureRecord.node)}. May the write stay without its event?`;
+  const decision = {
+    id: handlerQuestionId(state, 'throw'),
+    text: throwText(describe(throwing.node), question),
+    choices: [first, ...rest],
+  } as const;
+  if (!canKeep) return verdict.decide(decision) === 'keep';
+  const again = state.kind === 'subscriber' ? ' A redelivery repeats it.' : '';
+  const stricter = failureRecord === undefined ? " 'roll-back' is the stricter choice." : '';
+  const note = `${describe(throwing.node)} can follow a write. As today, that write then stays without its event ('keep: true').${again}${stricter}`;
+  return verdict.assume(decision, 'keep', note) === 'keep';
+}
+
 export function keepChoice({ kind }: PlanState): Choice {
   const again =
     'The delivery is not recorded then, so a redelivery or a copy of the message repeats those writes and messages. An acknowledgement before the error is still sent.';
@@ -53,52 +87,19 @@ export function needsNoCapture(state: PlanState, step: PublishStep): boolean {
   return !canCommitSoFar(state) || uses.every((each) => !followsWrite(state, each));
 }
 
-/** Returns whether the scope gets `keep: true`. A write that survives a deliberate `throw` today is kept by default. */
-export function checkThrows(state: PlanState): boolean {
-  const { steps, verdict } = state;
-  const canKeep = canCommitSoFar(state);
-  const failureRecord = findFailureRecord(state);
-  const keep = keepChoice(state);
-  const isBeforePublish = (step: TraceStep): boolean =>
-    publishesAfter(state, step).some((publish) => !isInFailurePath(publish)) && !followsPublish(state, step);
-  const throwing = steps.find(
-    (step) => undoesWrite(state, step) && (failureRecord === undefined || isBeforePublish(step)),
-  );
-  if (throwing === undefined) {
-    if (failureRecord !== undefined)
-      verdict.notes.add(
-        `${describe(failureRecord.node)} has to outlast an error, so the scope has 'keep: true'. ${keep.text}`,
-      );
-    return failureRecord !== undefined;
-  }
-  const [first = keep, ...rest] = [...(failureRecord === undefined ? [ROLL_BACK] : []), ...(canKeep ? [keep] : [])];
-  const question =
-    failureRecord === undefined
-      ? 'May it roll that write back?'
-      : `A rollback would also undo ${describe(failureRecord.node)}. May the write stay without its event?`;
-  const decision = {
-    id: handlerQuestionId(state, 'throw'),
-    text: throwText(describe(throwing.node), question),
-    choices: [first, ...rest],
-  } as const;
-  if (!canKeep) return verdict.decide(decision) === 'keep';
-  const again = state.kind === 'subscriber' ? ' A redelivery repeats it.' : '';
-  const stricter = failureRecord === undefined ? " 'roll-back' is the stricter choice." : '';
-  const note = `${describe(throwing.node)} can follow a write. As today, that write then stays without its event ('keep: true').${again}${stricter}`;
-  return verdict.assume(decision, 'keep', note) === 'keep';
-}
-
 /** True if a step runs while an error may propagate: in a `finally`, in a `catch` that may rethrow, or as a publish before a `throw`. */
 function precedesError(step: TraceStep): boolean {
   const rethrows = (node: ts.Node): boolean =>
     findIn(node, (each) => ts.isThrowStatement(each) || isRejection(each)) !== undefined;
+  const letsErrorPass = (node: ts.Node): boolean => {
+    if (ts.isCatchClause(node)) return rethrows(node);
+    return ts.isTryStatement(node.parent) && node.parent.finallyBlock === node;
+  };
   return levelsOf(step).some(
     (level) =>
       (isPublish(step) && isBeforeThrow(level)) ||
       level.frame.kind === 'catch' ||
-      ancestorsOf(level).some((node) =>
-        ts.isCatchClause(node) ? rethrows(node) : ts.isTryStatement(node.parent) && node.parent.finallyBlock === node,
-      ),
+      ancestorsOf(level).some(letsErrorPass),
   );
 }
 
@@ -132,6 +133,7 @@ function changedNoRow(write: TraceStep, step: TraceStep): boolean {
   const result = useOf(write.node).node.parent;
   if (write.frame !== step.frame || sharesLoop(write, step) || !ts.isVariableDeclaration(result)) return false;
   if (!ts.isIfStatement(guard) || !isInside(step.node, guard.thenStatement)) return false;
+  // The condition is `!x`, `x === 0` or `x < 1`.
   const [, negated, compared = negated ?? ''] =
     /^(?:!([\w.?]+)|([\w.?]+) (?:===? 0n?|< 1))$/.exec(guard.expression.getText()) ?? [];
   const [name = '', ...path] = compared.split(/\??\./);

@@ -89,9 +89,9 @@ function findBlock({ steps }: PlanState, step: ExternalStep, lookups: Guards['lo
   // Any other call between the read and its use needs a question of its own.
   const isSelfContained =
     inner.length === calls.length && reads.every(isInBlock) && guardedCalls.every((each) => lookups.has(each));
-  const block = subject === undefined || !isSelfContained ? null : { frame, statements, subject, calls };
-  if (block === null || sharesVariables(block)) return null;
-  return block;
+  if (subject === undefined || !isSelfContained) return null;
+  const block = { frame, statements, subject, calls };
+  return sharesVariables(block) ? null : block;
 }
 
 /** Returns the smallest deferrable block around a node, or null if it has steps other than external calls. */
@@ -109,10 +109,9 @@ export function findBlockAround(
   const block = { frame, statements, subject, calls };
   // The commit would wait for a promise that the block settles.
   const maySettle = levelsOf({ frame, node }).some((level) => level.frame.kind === 'executor');
-  if (calls.length < inner.length) return null;
-  if (maySettle) return null;
-  if (sharesVariables(block)) return null;
-  return block;
+  const hasOtherSteps = calls.length < inner.length;
+  if (hasOtherSteps || maySettle) return null;
+  return sharesVariables(block) ? null : block;
 }
 
 /** Returns the fewest statements that contain the nodes, all uses of their variables, and all code that their early exits skip. */
@@ -183,5 +182,6 @@ export function flowOfBlock({ frame, statements }: GuardedBlock): Flow {
 export function describeBlock(block: GuardedBlock | undefined): string {
   if (block === undefined) return '';
   const others = block.calls.filter((each) => each !== block.subject).map(({ node }) => describe(node));
-  return ` It goes as one block with ${others.length === 0 ? 'the read that decides it' : others.join(' and ')}.`;
+  const companions = others.length === 0 ? 'the read that decides it' : others.join(' and ');
+  return ` It goes as one block with ${companions}.`;
 }

@@ -25,6 +25,7 @@ import { deferHookPublishes, canDeferInHook } from './hook-publishes.js';
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const { code, verdict } = state;
   const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
+  const unsafeWork = code.isJoined ? 'publishes' : 'publishes or queries by itself';
   for (const hook of hooks) {
     const joins = code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
     const isUnsafe = code.context.analysis
@@ -36,7 +37,7 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
     if (isUnsafe && !(code.isJoined && deferHookPublishes(state, hook, hooks)))
       verdict.refuse(
         'hook',
-        `The hook ${describe(hook)} ${code.isJoined ? 'publishes' : 'publishes or queries by itself'}, and would do so before the commit. Move that work into the handler.`,
+        `The hook ${describe(hook)} ${unsafeWork}, and would do so before the commit. Move that work into the handler.`,
       );
     else if (code.isJoined && hookNames(hook).some((name) => /^\$?after|^post/i.test(name))) {
       const external = stepsOf(code, hook)
@@ -45,7 +46,7 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
           (step) =>
             !levelsOf(step).some(({ node }) => code.resolved(node)?.effects.publish === true || isCommitHook(node)),
         )
-        .find((step) => !isPlacedByDefault(state, hook, step));
+        .find((step) => !placeByDefault(state, hook, step));
       if (external !== undefined)
         askAboutHook(state, external.node, 'is in a hook that follows a write, and may reach outside the process');
     }
@@ -56,7 +57,7 @@ export function checkHooks(state: PlanState, orm: OrmRewriter): void {
 }
 
 /** Places a hook's external call without asking: reads stay, unawaited calls and cache evictions are deferred. False if it cannot. */
-function isPlacedByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep): boolean {
+function placeByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep): boolean {
   const { code, verdict, edits, steps } = state;
   const { node, frame } = step;
   const question = toHookQuestion(code, node, 'is in a hook');

@@ -48,9 +48,14 @@ function duplicateRunsRest({ steps, span }: PlanState, statement: ts.Node): bool
     if (queries.some((query) => isInside(query, each)) || readsResult(each))
       for (const name of [...declaredNames(each), ...assignedNames(each)]) queryResults.add(name);
   const branchesOnResult = (node: ts.Node): boolean => {
-    const isBranch = ts.isIfStatement(node) || ts.isSwitchStatement(node) || ts.isForOfStatement(node);
-    const condition = isBranch ? node.expression : ts.isConditionalExpression(node) ? node.condition : null;
+    const condition = findCondition(node);
     return condition !== null && node.pos >= statement.pos && readsResult(condition);
   };
   return !earlier.some(hasExit) && span.statements.every((each) => findIn(each, branchesOnResult) === undefined);
+}
+
+/** Returns the expression that decides which branch runs, or how often a `for…of` loop does. */
+function findCondition(node: ts.Node): ts.Expression | null {
+  if (ts.isIfStatement(node) || ts.isSwitchStatement(node) || ts.isForOfStatement(node)) return node.expression;
+  return ts.isConditionalExpression(node) ? node.condition : null;
 }

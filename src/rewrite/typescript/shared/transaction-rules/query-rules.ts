@@ -49,13 +49,11 @@ export function enlistQueries(state: PlanState): boolean {
     if (step.action === 'rollback' || (step.action === 'session' && useOf(step.node).kind !== 'awaited')) continue;
     const flow = flowOf(step, true);
     checkAwaited(state, step, flow);
-    if (isInFailurePath(step) && step.action === 'write' && !canCommitSoFar(state))
-      verdict.refuse(
-        'catch-in-span',
-        `${describe(step.node)} runs after a failure or in a 'finally', and would be rolled back with the rest. ${state.kind === 'subscriber' ? "Move it out of the 'catch' or 'finally', or call 'withInbox' by hand inside the 'try'." : "Move the 'try' so that it is around the write and the publish."}`,
-      );
+    if (isInFailurePath(step) && step.action === 'write' && !canCommitSoFar(state)) refuseFailureWrite(state, step);
+    const isSwallowed = flow.swallowers.length > 0;
     if (isInFailurePath(step)) caught.push(step);
-    else if (flow.swallowers.length > 0) (skipsPublish(state, step, flow) ? skipping : caught).push(step);
+    else if (isSwallowed && skipsPublish(state, step, flow)) skipping.push(step);
+    else if (isSwallowed) caught.push(step);
   }
   for (const step of queries) {
     checkHandle(state, step, caught.includes(step));
@@ -84,6 +82,16 @@ export function enlistQueries(state: PlanState): boolean {
   return false;
 }
 
+function refuseFailureWrite({ kind, verdict }: PlanState, { node }: QueryStep): void {
+  const inSubscriber = "Move it out of the 'catch' or 'finally', or call 'withInbox' by hand inside the 'try'.";
+  const inHandler = "Move the 'try' so that it is around the write and the publish.";
+  const advice = kind === 'subscriber' ? inSubscriber : inHandler;
+  verdict.refuse(
+    'catch-in-span',
+    `${describe(node)} runs after a failure or in a 'finally', and would be rolled back with the rest. ${advice}`,
+  );
+}
+
 function askAboutTableLock(state: PlanState, { node }: QueryStep): void {
   state.verdict.decide({ id: handlerQuestionId(state, 'table-lock', node), ...tableLockQuestion(describe(node)) });
 }
@@ -110,8 +118,10 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
     text: failureText({ call: describe(query.node), canFail: first === FAIL }),
     choices: [first, ...rest],
   } as const;
-  const note = `If ${describe(query.node)} fails, the error stays caught, and the earlier write commits without its event, as today.${first === FAIL ? " 'roll-back' is the stricter choice." : ''}`;
-  return (canKeep ? verdict.assume(decision, 'keep', note) : verdict.decide(decision)) === 'keep';
+  if (!canKeep) return verdict.decide(decision) === 'keep';
+  const stricter = first === FAIL ? " 'roll-back' is the stricter choice." : '';
+  const note = `If ${describe(query.node)} fails, the error stays caught, and the earlier write commits without its event, as today.${stricter}`;
+  return verdict.assume(decision, 'keep', note) === 'keep';
 }
 
 /** Makes the commit wait for an unawaited query with `waitFor` (`detached`), or refuses if its promise cannot be followed (`lost`). */

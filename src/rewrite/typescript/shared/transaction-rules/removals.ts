@@ -4,12 +4,6 @@ import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../trace/branches.js';
 import { describe, sharesLoop, isPublish, type ExternalStep, type TraceStep } from '../trace/trace.js';
 
-/** True for a removal that a publish can follow. The removal must run before the commit, or it could remove the job that the relay added. */
-export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean {
-  const follows = (each: TraceStep): boolean => isPublish(each) && !cannotFollow(step, each);
-  return step.role === 'queue' && steps.slice(steps.indexOf(step)).some(follows);
-}
-
 /** Asks about a removal that precedes every publish or is on another branch. Refuses any other: the relay cannot preserve their order. */
 export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {
   const { steps, verdict } = state;
@@ -26,4 +20,10 @@ export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: b
     id: handlerQuestionId(state, 'removal', step.node),
     ...removalQuestion({ call: describe(step.node), isReplacement: isReplacement(state, step) }),
   });
+}
+
+/** True for a removal that a publish can follow. The removal must run before the commit, or it could remove the job that the relay added. */
+export function isReplacement({ steps }: PlanState, step: ExternalStep): boolean {
+  const follows = (each: TraceStep): boolean => isPublish(each) && !cannotFollow(step, each);
+  return step.role === 'queue' && steps.slice(steps.indexOf(step)).some(follows);
 }

@@ -57,10 +57,9 @@ export function isRepeatable(state: PlanState): boolean {
           node.expression.getText(),
         );
       if (!ts.isCallExpression(node)) return false;
-      if (harmless.has(node)) return false;
-      if (isLogging(node)) return false;
-      if (findChain(code, node) !== null) return false;
-      if (code.generatedName(node) !== null) return false;
+      if (harmless.has(node) || isLogging(node)) return false;
+      const isQueryOrGenerated = findChain(code, node) !== null || code.generatedName(node) !== null;
+      if (isQueryOrGenerated) return false;
       const functions = calleeFunctions(code, node);
       if (functions.length > 0) return depth >= MAX_DEPTH || functions.some((fn) => hasEffect([fn], depth + 1));
       const callee = code.resolved(node)?.callee;
@@ -86,9 +85,9 @@ function isStateless(code: Code, { orm, node, root, action }: QueryStep): boolea
   if (orm.id === 'mikro-orm') return false;
   if (/\.\$?(?:save|remove|softRemove|recover|query\(\)|relatedQuery|(?:insert|upsert)Graph)\b/.test(node.getText()))
     return false;
+  if (/\.\$query\(/.test(node.getText())) return false;
   const callee = code.resolved(node)?.callee;
   // A bulk builder of MongoDB can be executed only once.
-  if (/\.\$query\(/.test(node.getText())) return false;
   if (callee?.kind === 'external' && callee.type === 'BulkOperation') return false;
   if (orm.id !== 'sequelize' && orm.id !== 'mongoose') return true;
   return isModel(code, root) || STATIC_CALL.test(node.getText().slice(root.end - node.getStart()));

@@ -1,3 +1,4 @@
+/** Decides which options a scope that is one transaction needs, such as `savepoints` or `retry`, and prints them. */
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 import { supports } from '../../../../scaffold/api-level.js';
 import { renderEvents } from '../capture/routes.js';
@@ -63,6 +64,7 @@ function catchesBelow(state: PlanState): boolean {
   return catchesQueryError(state, [...findHooks(state, orm), ...findQueryingValidators(code, null)]);
 }
 
+/** True if a call that may be slow runs while the transaction is open. */
 function waitsInside(state: ScopeState): boolean {
   const { steps, kind, edits } = state;
   return steps.some(

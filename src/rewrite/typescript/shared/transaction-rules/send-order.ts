@@ -25,7 +25,10 @@ import {
 } from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
 
-/** A write that follows an awaited publish may record that the broker has the message. */
+/**
+ * Asks about a write that follows an awaited publish, as in `await send(); await markSent();`.
+ * It may record that the broker has the message, but will commit before the send.
+ */
 export function askForLaterWrite(
   state: PlanState,
   step: PublishStep,
@@ -86,7 +89,10 @@ function hidesOutcome(swallower: Level, step: PublishStep, write: TraceStep): bo
   if (isUnder(write, swallower) || !(ts.isTryStatement(node) || isCatch)) return false;
   const levels = levelsOf(step);
   const inner = levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1);
-  const staysSilent = inner.every((level) => !leavesTrace(level.frame === frame ? node : level.frame.fn, level.node));
+  const staysSilent = inner.every((level) => {
+    const root = level.frame === frame ? node : level.frame.fn;
+    return !leavesTrace(root, level.node);
+  });
   if (!staysSilent) return false;
   return isCatch || !hasExit(node) || (!isInFrame(write, frame) && isIgnored(frame));
 }

@@ -13,6 +13,16 @@ import { checkHooks } from './hook-rules.js';
 import { isRepeatable } from './repeatable.js';
 import { checkValidators } from './validators.js';
 
+/** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */
+export function checkService(initial: PlanState): void {
+  const found = checkDatabase(initial);
+  if (found === null) return;
+  const { state, orm } = found;
+  checkHooks(state, orm);
+  if (!state.code.isJoined) checkValidators(state);
+  if (state.code.context.service.database === 'mongodb') checkMongodb(state);
+}
+
 /** Runs the MongoDB checks on the span, the statements that become the transaction. */
 function checkMongodb(state: PlanState): void {
   // The handler's own transaction already holds the writes, so nothing changes.
@@ -28,14 +38,13 @@ function checkConflicts(state: PlanState): void {
   const writes = steps.filter(isWrite);
   const update = writes.find((write) => !isInsert(code, write));
   // After `joinPool`, a conflict in the first statement is retried, and the whole transaction too if it has no other side effects.
-  const isRetried =
-    code.isJoined &&
-    ((update === writes[0] &&
-      writes.slice(1).every((write) => isInsert(code, write)) &&
-      state.kind !== 'subscriber' &&
-      update !== undefined &&
-      !sharesLoop(update, update)) ||
-      isRepeatable(state));
+  const conflictsOnlyAtStart = (): boolean =>
+    update === writes[0] &&
+    writes.slice(1).every((write) => isInsert(code, write)) &&
+    state.kind !== 'subscriber' &&
+    update !== undefined &&
+    !sharesLoop(update, update);
+  const isRetried = code.isJoined && (conflictsOnlyAtStart() || isRepeatable(state));
   if (update !== undefined && !isRetried)
     verdict.decide({
       id: handlerQuestionId(state, 'conflict'),
@@ -56,14 +65,4 @@ function isInsert(code: Code, step: QueryStep): boolean {
   return endsOf(code, rootOf(code, step)).every(
     (end) => ts.isNewExpression(end) || (ts.isCallExpression(end) && methodOf(end) === 'create'),
   );
-}
-
-/** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */
-export function checkService(initial: PlanState): void {
-  const found = checkDatabase(initial);
-  if (found === null) return;
-  const { state, orm } = found;
-  checkHooks(state, orm);
-  if (!state.code.isJoined) checkValidators(state);
-  if (state.code.context.service.database === 'mongodb') checkMongodb(state);
 }

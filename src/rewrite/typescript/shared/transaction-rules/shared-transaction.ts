@@ -56,40 +56,6 @@ export interface Hazards {
   readonly staleRead: string | null;
 }
 
-/** `isOpenAtStart`: the transaction begins before the first step, as with an inbox. `keepsWork`: earlier work is committed despite an error. */
-export function findHazards(
-  code: Code,
-  steps: readonly TraceStep[],
-  isOpenAtStart: boolean,
-  keepsWork = false,
-): Hazards {
-  const { database } = code.context.service;
-  const all = steps
-    .filter(isQuery)
-    .flatMap((step) => (step.action === 'read' || isWrite(step) ? (rowChangeOf(code, step) ?? []) : []));
-  // No other request can see or lock a row that this request has inserted.
-  const changes = database === 'mongodb' ? [] : all.filter((change) => !isOnNewRow(code, change, all));
-  const findPair: FindPair = (test, only) => {
-    const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
-    for (const [at, first] of changes.slice(0, end).entries()) {
-      const second = (only === undefined ? changes.slice(at) : [only]).find(
-        (each) => test(first, each) && newlyShareTransaction(steps, first.step, each.step),
-      );
-      if (second !== undefined) return [first, second];
-    }
-    return [];
-  };
-  return {
-    deadlock:
-      findOpposedUpdates(code, findPair) ??
-      findOpposedInserts(code, findPair, keepsWork) ??
-      (isOnMysql(code) ? findSharedLock(code, findPair) : null),
-    blindCheck: findBlindCheck(code, steps, all),
-    tiedTimes: database === 'postgresql' ? findTiedTimes(code, findPair) : null,
-    staleRead: isOnMysql(code) ? findStaleRead(steps, isOpenAtStart) : null,
-  };
-}
-
 /** The options of the scope (the generated `withOutbox` or `withInbox` block) that mitigate the hazards. */
 export interface Remedies {
   readonly isReadCommitted: boolean;
@@ -107,7 +73,8 @@ export function checkSharedTransaction(state: PlanState, keepsWork = false): Rem
     !(keepsWork && steps.filter(isQuery).some(mayHideConflict)) &&
     isRepeatable(state) &&
     !(deadlock !== null && steps.filter(isWrite).some(isCaughtInLoop));
-  if (retry) verdict.notes.add(code.context.service.database === 'postgresql' ? `${RETRY} ${SLOW_DEADLOCK}` : RETRY);
+  if (retry && code.context.service.database === 'postgresql') verdict.notes.add(`${RETRY} ${SLOW_DEADLOCK}`);
+  else if (retry) verdict.notes.add(RETRY);
   else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
   const chunked = steps.filter(isWrite).find((step) => levelsOf(step).flatMap(ancestorsOf).some(isBatchLoop));
   if (chunked !== undefined && !isUndoneWith(state, chunked, chunked))
@@ -124,6 +91,43 @@ export function checkSharedTransaction(state: PlanState, keepsWork = false): Rem
     ask(toIsolationQuestion(staleRead, describe(ownTransaction.node)));
   else if (isReadCommitted) verdict.notes.add(READ_COMMITTED);
   return { isReadCommitted, retry };
+}
+
+/**
+ * Returns the hazards of running `steps` in one transaction. `isOpenAtStart`: it begins before the first step, as with an inbox.
+ * `keepsWork`: earlier work is committed despite an error.
+ */
+export function findHazards(
+  code: Code,
+  steps: readonly TraceStep[],
+  isOpenAtStart: boolean,
+  keepsWork = false,
+): Hazards {
+  const { database } = code.context.service;
+  const all = steps
+    .filter(isQuery)
+    .filter(({ action }) => action === 'read' || action === 'write')
+    .flatMap((step) => rowChangeOf(code, step) ?? []);
+  // No other request can see or lock a row that this request has inserted.
+  const changes = database === 'mongodb' ? [] : all.filter((change) => !isOnNewRow(code, change, all));
+  const findPair: FindPair = (test, only) => {
+    const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
+    for (const [at, first] of changes.slice(0, end).entries()) {
+      const candidates = only === undefined ? changes.slice(at) : [only];
+      const second = candidates.find((each) => test(first, each) && newlyShareTransaction(steps, first.step, each.step));
+      if (second !== undefined) return [first, second];
+    }
+    return [];
+  };
+  return {
+    deadlock:
+      findOpposedUpdates(code, findPair) ??
+      findOpposedInserts(code, findPair, keepsWork) ??
+      (isOnMysql(code) ? findSharedLock(code, findPair) : null),
+    blindCheck: findBlindCheck(code, steps, all),
+    tiedTimes: database === 'postgresql' ? findTiedTimes(code, findPair) : null,
+    staleRead: isOnMysql(code) ? findStaleRead(steps, isOpenAtStart) : null,
+  };
 }
 
 /** True if a `catch` may swallow or replace the step's deadlock error. The runtime discards the work only if it sees that error. */
@@ -243,13 +247,17 @@ function isSameRow(first: RowChange, second: RowChange): boolean {
   const isOfThis = (each: QueryStep): boolean =>
     each.frame === step.frame && /^this\s*\.\$query\(/.test(each.node.getText());
   if (isOfThis(step) && isOfThis(second.step)) return true;
-  const [one = [], other = []] =
-    step.frame === second.step.frame
-      ? [criteria, second.criteria].map(variablesIn)
-      : (commonFrameOf(step, second.step) ?? []).map(({ node }) =>
-          variablesIn(ts.isCallExpression(node) ? node.arguments : [node]),
-        );
+  const [one = [], other = []] = listSelectingVariables(first, second);
   return one.every((name) => other.includes(name)) || other.every((name) => one.includes(name));
+}
+
+/** Returns the variables that select the rows of each change: in its criteria, or else in the call that leads to it from their common frame. */
+function listSelectingVariables(first: RowChange, second: RowChange): readonly (readonly string[])[] {
+  if (first.step.frame === second.step.frame) return [first.criteria, second.criteria].map(variablesIn);
+  return (commonFrameOf(first.step, second.step) ?? []).map(({ node }) => {
+    const given = ts.isCallExpression(node) ? node.arguments : [node];
+    return variablesIn(given);
+  });
 }
 
 function isConstant(node: ts.Node): boolean {

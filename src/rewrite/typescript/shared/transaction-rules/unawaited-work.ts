@@ -1,4 +1,4 @@
-/** Decides whether unawaited work is deferred until after the commit, or wrapped in `waitFor(…)`, so that the transaction waits for it. */
+/** Rules for work that nothing awaits: whether the transaction may wait for it with `waitFor(…)`, and whether it shares tables with other queries. */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
@@ -23,18 +23,6 @@ import {
 import { useOf } from '../trace/uses.js';
 
 export const WAIT = waitChoice;
-
-/**
- * Returns the node to wrap in `waitFor`. Work that writes nothing is wrapped with its `.catch(…)`, so that an error which the handler
- * survives today does not roll it back.
- */
-export function waitedNode({ steps }: Pick<PlanState, 'steps'>, work: Detached): ts.Node {
-  if (work.callback !== undefined) return work.callback;
-  const node = useOf(work.node).swallowers.findLast(({ pos }) => pos === work.node.pos);
-  if (node === undefined) return work.node;
-  const inner = steps.filter((step) => isUnder(step, { frame: work.frame, node }));
-  return inner.some((step) => (isUnder(step, work) ? isWrite(step) : step.kind !== 'await')) ? work.node : node;
-}
 
 /** Asks the user whether the handler may wait for `work`. Assumes yes if the work only publishes and reads, and catches the reads' errors. */
 export function decideWait(state: PlanState, work: Detached): void {
@@ -61,6 +49,20 @@ export function decideWait(state: PlanState, work: Detached): void {
       `The handler now waits for the reads of ${call}, so that its message commits with the write.`,
     );
   else verdict.decide(question);
+}
+
+/**
+ * Returns the node to wrap in `waitFor`. Work that writes nothing is wrapped with its `.catch(…)`, so that an error which the handler
+ * survives today does not roll it back.
+ */
+export function waitedNode({ steps }: Pick<PlanState, 'steps'>, work: Detached): ts.Node {
+  if (work.callback !== undefined) return work.callback;
+  const node = useOf(work.node).swallowers.findLast(({ pos }) => pos === work.node.pos);
+  if (node === undefined) return work.node;
+  const inner = steps.filter((step) => isUnder(step, { frame: work.frame, node }));
+  // A write in the work, or any step but an `await` in its `.catch(…)`.
+  const excludesCatch = (step: TraceStep): boolean => (isUnder(step, work) ? isWrite(step) : step.kind !== 'await');
+  return inner.some(excludesCatch) ? work.node : node;
 }
 
 /** Whether a read gives the same rows inside and outside the transaction, so that other requests may get them too. */

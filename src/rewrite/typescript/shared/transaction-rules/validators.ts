@@ -1,3 +1,4 @@
+/** Finds the validators of Sequelize and Mongoose models that query the database, such as `validate: (email) => User.exists({ email })`. */
 import { ts } from '../../../../core/typescript.js';
 import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
@@ -16,9 +17,9 @@ export function checkValidators({ code, findings, steps, verdict }: PlanState): 
   ].map(toModelName);
   const validator = findQueryingValidators(code, null).find((node) => {
     const owner = toModelName(modelNameAround(node));
-    return models.some((name) =>
-      owner === '' ? node.getSourceFile().text.toLowerCase().includes(name) : name === owner,
-    );
+    if (owner !== '') return models.includes(owner);
+    // Without a name, the validator may belong to any model that its file mentions.
+    return models.some((name) => node.getSourceFile().text.toLowerCase().includes(name));
   });
   if (validator !== undefined)
     verdict.refuse(
@@ -27,12 +28,13 @@ export function checkValidators({ code, findings, steps, verdict }: PlanState): 
     );
 }
 
+/** Captures the name in `User.init(`, `userSchema.path(`, `sequelize.define('User'` or `model('User'`. */
+const DEFINITION = /^(?:(\w+)\.(?:init|path)\(|[\w.]*\b(?:define|model)\(\s*['"](\w+))/;
+
 /** Returns the name of the model or schema that a validator is written in, or '' if that has none. */
 function modelNameAround(validator: ts.Node): string {
   for (let node = validator; !ts.isSourceFile(node); node = node.parent) {
-    const call = ts.isCallExpression(node)
-      ? /^(?:(\w+)\.(?:init|path)\(|[\w.]*\b(?:define|model)\(\s*['"](\w+))/.exec(node.getText())
-      : null;
+    const call = ts.isCallExpression(node) ? DEFINITION.exec(node.getText()) : null;
     if (call !== null) return call[1] ?? call[2] ?? '';
     if (ts.isClassLike(node)) return node.name?.text ?? '';
     if (ts.isVariableDeclaration(node)) return /schema$/i.test(node.name.getText()) ? node.name.getText() : '';
@@ -59,9 +61,8 @@ export const findQueryingValidators = oncePerService((code: Code, _: null): read
     code,
     [/\bvalidate['"]?\s*[:/]|\.path\(/, /\bvalidate\b/, /Schema\b|\.(?:define|init)\(|@(?:Column|Table)\b/],
     isValidator,
-  ).filter((node) =>
-    (ts.isCallExpression(node) ? node.arguments : [node.initializer]).some((validator) =>
-      originOf(code, validator).nodes.some(isQuery),
-    ),
-  );
+  ).filter((node) => {
+    const validators = ts.isCallExpression(node) ? node.arguments : [node.initializer];
+    return validators.some((validator) => originOf(code, validator).nodes.some(isQuery));
+  });
 });
