@@ -71,12 +71,11 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
   const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);
   const runnable = node.arguments.map(unwrap).flatMap((argument, index) => {
-    const [tracked] =
-      ts.isCallExpression(argument) && code.generatedName(argument) === 'waitFor' ? argument.arguments : [];
+    const isWaitFor = ts.isCallExpression(argument) && code.generatedName(argument) === 'waitFor';
+    const tracked = isWaitFor ? argument.arguments[0] : undefined;
     const callback = tracked ?? argument;
-    if (hasEffects || isFunctionNode(callback) || callbackKind(code, node, index) !== null)
-      return { index, written: callback };
-    return [];
+    const mayBeCalled = hasEffects || isFunctionNode(callback) || callbackKind(code, node, index) !== null;
+    return mayBeCalled ? [{ index, written: callback }] : [];
   });
   const role = continuesPromise(code, node) ? null : externalRole(node, call);
   const isLocal =

@@ -38,7 +38,8 @@ function findPatterns(code: Code, bound: Bound, depth: number): readonly string[
   if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.PlusToken)
     return concat([patternsOf(node.left), patternsOf(node.right)]);
   const values = ts.isIdentifier(node) ? assignedValues(node) : [];
-  return values.length > 0 ? limited(values.flatMap(patternsOf)) : [toPattern(code, { node, frame })];
+  if (values.length > 0) return limited(values.flatMap(patternsOf));
+  return [toPattern(code, { node, frame })];
 }
 
 /** Deduplicates patterns. Returns just `*` if one of them is `*`, or if there are too many. */
@@ -55,13 +56,13 @@ function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
   if (!ts.isVariableStatement(declaration.parent.parent)) return [];
   if ((declaration.parent.flags & ts.NodeFlags.Let) === 0) return [];
   const values = declaration.initializer === undefined ? [] : [declaration.initializer];
-  const other = findIn(fn, (node) => {
+  const irregularAssignment = findIn(fn, (node) => {
     if (ts.isForOfStatement(node) || ts.isForInStatement(node)) return node.initializer.getText() === name.text;
     if (!ts.isBinaryExpression(node) || !isAssignment(node) || !referencedNames(node.left).has(name.text)) return false;
     values.push(node.right);
     return !ts.isIdentifier(node.left) || node.operatorToken.kind !== ts.SyntaxKind.EqualsToken;
   });
-  if (other !== undefined) return [];
+  if (irregularAssignment !== undefined) return [];
   return values;
 }
 
@@ -78,7 +79,10 @@ export function fieldOf(code: Code, object: Bound, name: string, depth = 0): Bou
   const source = moduleOf(code, value.node);
   if (source === null) return propertyOf(code, value, name);
   const [assigned, again] = exportsIn(source, name);
-  if (assigned !== undefined) return again === undefined && isAtTop(assigned) ? { node: assigned, frame: null } : null;
+  if (assigned !== undefined) {
+    const isFixed = again === undefined && isAtTop(assigned);
+    return isFixed ? { node: assigned, frame: null } : null;
+  }
   const whole = wholeExportOf(source);
   if (whole !== null) return depth > MAX_DEPTH ? null : fieldOf(code, whole, name, depth + 1);
   const declaration = resolveTopLevel(code, source.fileName, name, 1);
@@ -139,10 +143,10 @@ function exportsIn(source: ts.SourceFile, name: string): readonly ts.Expression[
   return [...named, ...assignmentsIn(source, ['module.exports'])];
 }
 
+/** Returns the value of a file's only `module.exports = …`, if that is a top-level statement. */
 function wholeExportOf(source: ts.SourceFile): Bound | null {
   const [only, other] = assignmentsIn(source, ['module.exports']);
-  if (only === undefined) return null;
-  if (other !== undefined) return null;
+  if (only === undefined || other !== undefined) return null;
   if (!isAtTop(only)) return null;
   return { node: unwrap(only), frame: null };
 }

@@ -37,10 +37,8 @@ export function isBackgroundWork(code: Code, call: Level, inner: readonly TraceS
   if (code.resolved(node)?.callee.kind !== 'project' && !CALLBACK_RUNNERS.test(methodOf(node))) return false;
   const flows = work.map((step) => flowOf(step, true));
   const isHere = (level: Level | null): boolean => level?.frame === call.frame && isUnder(level, call);
-  return (
-    flows.every(({ detached, lost }) => [...detached, lost].some(isHere)) &&
-    (hasRefusal || inner.some(({ kind }) => kind === 'external') || flows.some(({ lost }) => lost !== null))
-  );
+  if (!flows.every(({ detached, lost }) => [...detached, lost].some(isHere))) return false;
+  return hasRefusal || inner.some(({ kind }) => kind === 'external') || flows.some(({ lost }) => lost !== null);
 }
 
 /** True if the call cannot be deferred: it may settle a `new Promise`, or a flag like `this.started = true` would be wrong after a rollback. */

@@ -7,7 +7,7 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 
-/** Links with one argument, whose names tell a promise. */
+/** Links (methods in a promise chain) that take one argument, and whose names suggest that the receiver is a promise. */
 const LINKS = /^(?:tap|spread|return|thenReturn|mapSeries)$/;
 /** Links that run their callback for each element. Arrays and collections have most of these names too. */
 const ITERATIONS = /^(?:map|mapSeries|each|filter|reduce)$/;
@@ -80,7 +80,7 @@ function mayBePromise(node: ts.Expression): boolean {
   return declaration !== null && enclosingFunction(declaration) !== null;
 }
 
-/** An array has no `then`. */
+/** True if `.then` or the like follows the call, which shows that it returns a promise and not an array. */
 function isContinued({ parent }: ts.CallExpression): boolean {
   return ts.isPropertyAccessExpression(parent) && /^(?:then|catch|finally|tapCatch)$/.test(parent.name.text);
 }

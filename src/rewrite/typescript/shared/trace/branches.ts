@@ -10,6 +10,7 @@ export function commonFrameOf(first: Level, second: Level): readonly [Level, Lev
   countComparison(first.frame);
   let { frame: one, node: inOne } = first;
   let { frame: other, node: inOther } = second;
+  // Move the deeper of the two up to its caller, until both are in one frame.
   for (let deeper = depthOf(one) - depthOf(other); one !== other;) {
     const { parent, site } = deeper > 0 ? one : other;
     if (parent === null || site === null) return null;
@@ -51,7 +52,8 @@ function excludes(one: Level, other: Level): boolean {
     ts.isTryStatement(node) &&
     !isInside(other.node, node.tryBlock) &&
     (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock));
-  return !around.some(isCaught) && around.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
+  if (around.some(isCaught)) return false;
+  return around.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
 }
 
 /** True if a block (or single statement) always ends in a `return`, `throw` or `break` that skips `node`. */

@@ -21,7 +21,7 @@ export function findBridgeListeners(
     ),
   );
   if (bridgeSpans.length === 0) return null;
-  const [{ handler } = { handler: null }] = findings;
+  const handler = findings[0]?.handler ?? null;
   const published = code.context.analysis.result.findings
     .filter(
       (each) => handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),

@@ -24,7 +24,10 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
   const module = call?.callee.kind === 'external' ? call.callee.module : null;
   if (method === 'then') return index === 0 ? 'then' : 'catch';
   if (method === 'catch' || method === 'finally') return 'catch';
-  if (continuesPromise(code, node)) return method === 'tapCatch' ? 'catch' : isIterationName(method) ? 'map' : 'then';
+  if (continuesPromise(code, node)) {
+    if (method === 'tapCatch') return 'catch';
+    return isIterationName(method) ? 'map' : 'then';
+  }
   const staticName = module === 'bluebird' ? method : (findStaticName(node) ?? '');
   if (code.isJoined && isIterationName(staticName)) return 'map';
   if (code.isJoined && /^(?:try|attempt|join)$/.test(staticName)) return 'then';
@@ -73,10 +76,13 @@ const COMBINATORS =
 
 /**
  * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has `joinPool`:
- * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns null if the call is not awaited.
+ * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns `unawaited` for any other call.
  */
-export function awaitedCallback(node: ts.CallExpression, call: ResolvedCall | undefined): 'awaited' | 'unknown' | null {
-  if (!/^(?:awaited|returned)$/.test(useOf(node).kind)) return null;
+export function awaitedCallback(
+  node: ts.CallExpression,
+  call: ResolvedCall | undefined,
+): 'awaited' | 'unknown' | 'unawaited' {
+  if (!/^(?:awaited|returned)$/.test(useOf(node).kind)) return 'unawaited';
   const module = call?.callee.kind === 'external' ? call.callee.module : '';
   return COMBINATORS.test(`${module}:${methodOf(node)}`) || isLocalLimiter(node) ? 'awaited' : 'unknown';
 }
@@ -86,13 +92,9 @@ function isLocalLimiter({ expression }: ts.CallExpression): boolean {
   const callee = unwrap(expression);
   const name = ts.isPropertyAccessExpression(callee) && callee.name.text === 'add' ? callee.expression : callee;
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
-  const creation =
-    declaration !== null && !ts.isParameter(declaration) ? declaration.initializer?.getText() : undefined;
-  return (
-    /^(?:pLimit|limit|new PQueue)\(/i.test(creation ?? '') &&
-    declaration !== null &&
-    enclosingFunction(declaration) !== null
-  );
+  if (declaration === null || ts.isParameter(declaration)) return false;
+  const isLimiter = /^(?:pLimit|limit|new PQueue)\(/i.test(declaration.initializer?.getText() ?? '');
+  return isLimiter && enclosingFunction(declaration) !== null;
 }
 
 /** True for `list.push(x)` where `list = []` is declared in a function on the current call stack. */

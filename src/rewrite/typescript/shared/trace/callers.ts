@@ -1,3 +1,4 @@
+/** Finds the callers that open a transaction and pass it to a handler, as `db.transaction((tx) => place(tx))` does. */
 import { transactionsOf } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -26,7 +27,8 @@ export function findTransactionCallers(code: Code, findings: HandlerFindings): r
   const isHandedIn = findings
     .flatMap(({ writes }) => writes.flatMap(transactionsOf))
     .every((transaction) => transaction !== null && !isWithin(transaction.span, handler.span));
-  return (fn !== null && isHandedIn ? findOpeningCallers(code, fn, 0) : null) ?? [];
+  if (fn === null || !isHandedIn) return [];
+  return findOpeningCallers(code, fn, 0) ?? [];
 }
 
 /** Returns the callers that open the transactions passed to `fn`, tests aside. Null if `fn` has no caller, or one passes no transaction. */
@@ -42,13 +44,7 @@ function findOpeningCallers(code: Code, fn: FunctionNode, depth: number): readon
 function openersOf(code: Code, call: ts.CallExpression, depth: number): readonly TransactionCaller[] | null {
   const passed = call.arguments.flatMap(identifiersIn).flatMap((name) => findVariable(name, name.text) ?? []);
   for (const declaration of passed) {
-    const owner = declaration.parent.parent;
-    const isHandle = ts.isParameter(declaration) && opensTransaction(code, owner);
-    const opener = isHandle
-      ? owner
-      : !ts.isParameter(declaration) && holdsSession(code, declaration)
-        ? declaration
-        : null;
+    const opener = findOpener(code, declaration);
     const fn = opener === null ? null : enclosingFunction(opener);
     if (opener !== null && fn !== null) return [{ fn, anchors: [opener, call] }];
   }
@@ -58,6 +54,13 @@ function openersOf(code: Code, call: ts.CallExpression, depth: number): readonly
     .findLast(isFunctionNode);
   if (forwarder === undefined) return null;
   return findOpeningCallers(code, forwarder, depth + 1);
+}
+
+/** Returns the node that opens the transaction held by a name: the call around a callback's parameter, or the variable itself. */
+function findOpener(code: Code, declaration: ts.Node): ts.Node | null {
+  if (!ts.isParameter(declaration)) return holdsSession(code, declaration) ? declaration : null;
+  const host = declaration.parent.parent;
+  return opensTransaction(code, host) ? host : null;
 }
 
 /** True for a call on an ORM's object (`findChain`) that opens a transaction. */

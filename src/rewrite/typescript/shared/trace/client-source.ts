@@ -12,6 +12,8 @@ import { fileOf } from './trace.js';
 
 const GLOBALS = /^(?:process|undefined|Number|String|Boolean|JSON|parseInt|URL)$/;
 export const NEST_CLASSES = /^(?:Injectable|Controller|Resolver|Processor|(?:Command|Query|Events)Handler)$/;
+/** Stands for any use of an object other than a member access, such as passing it on. */
+const OTHER_USE = '(other use)';
 const MAX_DEPTH = 6;
 
 /**
@@ -55,9 +57,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
       if (text === null) return null;
       return `ClientProxyFactory.create(${text})`;
     }
-    const values = [...(ts.isParameter(member) ? [] : [member.initializer]), ...assignmentsTo(node)].flatMap(
-      (each) => each ?? [],
-    );
+    const initializer = ts.isParameter(member) ? undefined : member.initializer;
+    const values = [initializer, ...assignmentsTo(node)].flatMap((each) => each ?? []);
     const [value] = values;
     if (value === undefined) return renderInjected(member, depth === 0 && node === unwrap(client));
     const isSetOnce = values.length === 1 && !ts.isParameter(member) && runsAtStart(value);
@@ -67,7 +68,10 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
 
   const renderName = (node: ts.Identifier, depth: number): string | null => {
     const declaration = findVariable(node, node.text);
-    if (declaration === null) return GLOBALS.test(node.text) || addImport(node.text, node) ? node.text : null;
+    if (declaration === null) {
+      const isAvailable = GLOBALS.test(node.text) || addImport(node.text, node);
+      return isAvailable ? node.text : null;
+    }
     if (ts.isParameter(declaration))
       return ts.isConstructorDeclaration(declaration.parent) ? renderInjected(declaration, false) : null;
     if (ts.findAncestor(declaration, isFunctionNode) === undefined && addImport(node.text, node)) return node.text;
@@ -107,7 +111,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
 
 /** Returns the replacement for a node, expanding a shorthand property: `{ url }` becomes `{ url: text }`. */
 function inPlaceOf(node: ts.Node, text: string): string {
-  return ts.isShorthandPropertyAssignment(node.parent) && text !== node.getText() ? `${node.getText()}: ${text}` : text;
+  const needsKey = ts.isShorthandPropertyAssignment(node.parent) && text !== node.getText();
+  return needsKey ? `${node.getText()}: ${text}` : text;
 }
 
 /** True if evaluating `value` again gives an equivalent object, that is, the code does no further setup on `reference`. */
@@ -115,17 +120,15 @@ function needsNoSetup(reference: ts.Expression, value: ts.Expression): boolean {
   if (findIn(value, ts.isCallOrNewExpression) === undefined) return true;
   const members = new Set<string>();
   const declaration = ts.isIdentifier(reference) ? findVariable(reference, reference.text) : null;
-  walk(
-    ts.findAncestor(declaration ?? reference, (each) => (declaration ? ts.isBlock(each) : ts.isClassLike(each))) ??
-      reference.getSourceFile(),
-    (node) => {
-      const { parent } = node;
-      if (node.kind !== reference.kind || node.getText() !== reference.getText() || node === declaration?.name) return;
-      if (isAssignment(parent) && (parent as ts.BinaryExpression).left === node) return;
-      // '' stands for any use other than a member access, such as passing the object on.
-      members.add(ts.isPropertyAccessExpression(parent) && parent.expression === node ? parent.name.text : '');
-    },
-  );
+  const scope =
+    declaration === null ? ts.findAncestor(reference, ts.isClassLike) : ts.findAncestor(declaration, ts.isBlock);
+  walk(scope ?? reference.getSourceFile(), (node) => {
+    const { parent } = node;
+    if (node.kind !== reference.kind || node.getText() !== reference.getText() || node === declaration?.name) return;
+    if (isAssignment(parent) && (parent as ts.BinaryExpression).left === node) return;
+    const isMemberAccess = ts.isPropertyAccessExpression(parent) && parent.expression === node;
+    members.add(isMemberAccess ? parent.name.text : OTHER_USE);
+  });
   // A single member in use is the publish itself. Nest's clients may use more, because they connect by themselves.
   const isNest =
     members.has('emit') &&
@@ -133,12 +136,12 @@ function needsNoSetup(reference: ts.Expression, value: ts.Expression): boolean {
   return isNest || members.size === 1;
 }
 
+/** True for a value outside any function, or one that a constructor or `onModuleInit` assigns unconditionally. */
 function runsAtStart(value: ts.Expression): boolean {
   const fn = ts.findAncestor(value, isFunctionNode);
-  const isUnconditional = fn === undefined || value.parent.parent.parent === fn.body;
-  return (
-    isUnconditional && (fn === undefined || ts.isConstructorDeclaration(fn) || fn.name?.getText() === 'onModuleInit')
-  );
+  if (fn === undefined) return true;
+  const isUnconditional = value.parent.parent.parent === fn.body;
+  return isUnconditional && (ts.isConstructorDeclaration(fn) || fn.name?.getText() === 'onModuleInit');
 }
 
 function memberOf(field: ts.PropertyAccessExpression): ts.ParameterDeclaration | ts.PropertyDeclaration | undefined {
@@ -161,10 +164,10 @@ function assignmentsTo(field: ts.PropertyAccessExpression): readonly ts.Expressi
 /** Returns a member's Nest injection token: the argument of `@Inject`, or the type of an undecorated parameter. */
 export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.Node | null {
   const [decorator, other] = (ts.getDecorators(member) ?? []).map(({ expression }) => expression);
-  if (decorator === undefined)
-    return ts.isParameter(member) && member.type !== undefined && ts.isTypeReferenceNode(member.type)
-      ? member.type.typeName
-      : null;
+  if (decorator === undefined) {
+    const type = ts.isParameter(member) ? member.type : undefined;
+    return type !== undefined && ts.isTypeReferenceNode(type) ? type.typeName : null;
+  }
   const isInject = other === undefined && ts.isCallExpression(decorator) && decorator.expression.getText() === 'Inject';
   const token = isInject ? decorator.arguments[0] : undefined;
   if (token === undefined || ts.isCallExpression(token)) return null;
@@ -210,11 +213,13 @@ function findImport(code: Code, source: ts.SourceFile, name: string): RouteImpor
   const isConstant = (variable.parent.flags & ts.NodeFlags.Const) !== 0;
   const isExported =
     (ts.getCombinedModifierFlags(variable) & ts.ModifierFlags.Export) !== 0 ||
-    (isConstant &&
-      /^module\.exports = \{([^}]*)\}/m
-        .exec(source.text)?.[1]
-        ?.split(/\s*,\s*/)
-        .some((each) => each.trim() === name) === true);
+    (isConstant && isListedInModuleExports(source, name));
   if (!isExported) return null;
   return { name, file: fileOf(source) };
+}
+
+/** True if a file has `module.exports = { …, name, … }`. */
+function isListedInModuleExports(source: ts.SourceFile, name: string): boolean {
+  const list = /^module\.exports = \{([^}]*)\}/m.exec(source.text)?.[1];
+  return list !== undefined && list.split(/\s*,\s*/).some((each) => each.trim() === name);
 }

@@ -55,15 +55,17 @@ function receiverOf(
     if (callee === undefined || !ts.isPropertyAccessExpression(callee)) break;
     const object = follow(code, { node: callee.expression, frame: frame.parent });
     const caller = ts.findAncestor(object.node, ts.isClassLike);
-    if (ts.isNewExpression(object.node))
-      return narrow(classNamed(code, object.node.expression)) ? { known, made: object } : { known, made: null };
+    if (ts.isNewExpression(object.node)) {
+      const isNarrowed = narrow(classNamed(code, object.node.expression));
+      return { known, made: isNarrowed ? object : null };
+    }
     if (/^(?:this|super)$/.test(object.node.getText())) {
       narrow(caller);
       continue;
     }
     const name = /^this\.(\w+)$/.exec(object.node.getText())?.[1];
-    const type =
-      caller === undefined ? undefined : membersOf(caller).find((each) => each.name.getText() === name)?.type;
+    const members = caller === undefined ? [] : membersOf(caller);
+    const type = members.find((each) => each.name.getText() === name)?.type;
     if (type !== undefined && ts.isTypeReferenceNode(type)) narrow(classNamed(code, type.typeName));
     break;
   }
@@ -80,10 +82,10 @@ function sourceOf(lineage: readonly Class[], field: string): Member | null {
     .find((each) => each.name.getText() === field && (ts.isParameter(each) || injectedToken(each) !== null));
   const [value, other] = assigned;
   if (other !== undefined) return null;
-  if (value === undefined)
-    return declared !== undefined && ts.isParameter(declared)
-      ? followSuperCalls(lineage, declared)
-      : (declared ?? null);
+  if (value === undefined) {
+    if (declared === undefined) return null;
+    return ts.isParameter(declared) ? followSuperCalls(lineage, declared) : declared;
+  }
   const parameter = parameterOf(value);
   const isUnconditional = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
   if (isUnconditional && (declared === undefined || declared === parameter))
@@ -107,19 +109,19 @@ function followSuperCalls(lineage: readonly Class[], start: ts.ParameterDeclarat
   return parameter;
 }
 
+/** Returns the argument that a call passes for a parameter. Undefined if there is none, or if a spread hides the positions. */
 export function argumentFor(
   call: ts.CallExpression | ts.NewExpression,
   parameter: ts.ParameterDeclaration,
 ): ts.Expression | undefined {
-  if (call.arguments?.some(ts.isSpreadElement) !== false) return undefined;
+  if (call.arguments === undefined || call.arguments.some(ts.isSpreadElement)) return undefined;
   return call.arguments[parameter.parent.parameters.indexOf(parameter)];
 }
 
 function parameterOf(value: ts.Expression): ts.ParameterDeclaration | null {
   const name = unwrap(value);
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
-  if (declaration === null) return null;
-  if (!ts.isParameter(declaration)) return null;
+  if (declaration === null || !ts.isParameter(declaration)) return null;
   if (!ts.isConstructorDeclaration(declaration.parent)) return null;
   return declaration;
 }

@@ -1,3 +1,4 @@
+/** `Code` gives the tracer and the rules the project's syntax trees, with the callee and the effects that the analysis found for each call. */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
@@ -52,7 +53,10 @@ export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (c
   return (code, key) => {
     const facts = factsOf(code.view);
     let fact = facts.get(key);
-    if (fact === undefined) facts.set(key, (fact = find(code, key)));
+    if (fact === undefined) {
+      fact = find(code, key);
+      facts.set(key, fact);
+    }
     return fact;
   };
 }

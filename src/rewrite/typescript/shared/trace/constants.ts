@@ -16,9 +16,8 @@ const MAX_DEPTH = 12;
 
 /** Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`. */
 export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
-  const value = bound === null || depth > MAX_DEPTH ? null : follow(code, bound);
-  if (value === null) return '*';
-  const { node, frame } = value;
+  if (bound === null || depth > MAX_DEPTH) return '*';
+  const { node, frame } = follow(code, bound);
   if (ts.isStringLiteralLike(node)) return node.text;
   if (!ts.isTemplateExpression(node)) return '*';
   const parts = node.templateSpans.map(
@@ -30,15 +29,14 @@ export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
 /** Follows constants, parameters, imports, enum members and properties of literals to the expression that gives the value. */
 export function follow(code: Code, { node: wrapped, frame }: Bound, depth = 0): Bound {
   const node = unwrap(wrapped);
-  const next =
-    depth > MAX_DEPTH
-      ? null
-      : ts.isIdentifier(node)
-        ? variableOf(code, node, frame)
-        : ts.isPropertyAccessExpression(node)
-          ? propertyOf(code, { node: node.expression, frame }, node.name.text, depth + 1)
-          : null;
+  const next = depth > MAX_DEPTH ? null : followOnce(code, { node, frame }, depth + 1);
   return next === null ? { node, frame } : follow(code, next, depth + 1);
+}
+
+function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | null {
+  if (ts.isIdentifier(node)) return variableOf(code, node, frame);
+  if (!ts.isPropertyAccessExpression(node)) return null;
+  return propertyOf(code, { node: node.expression, frame }, node.name.text, depth);
 }
 
 /** Returns the value of a property of an object literal, or of an enum member. Null if unknown, or if a later spread may override it. */
@@ -48,16 +46,14 @@ export function propertyOf(code: Code, object: Bound, name: string, depth = 0): 
   const literal = ts.isNewExpression(node) && /Command$/.test(node.expression.getText()) ? node.arguments?.[0] : node;
   if (literal !== undefined && ts.isObjectLiteralExpression(literal)) {
     const property = literal.properties.findLast((each) => ts.isSpreadAssignment(each) || each.name.getText() === name);
-    if (property !== undefined && ts.isShorthandPropertyAssignment(property)) return { node: property.name, frame };
     if (property === undefined) return null;
+    if (ts.isShorthandPropertyAssignment(property)) return { node: property.name, frame };
     if (!ts.isPropertyAssignment(property)) return null;
     return { node: property.initializer, frame };
   }
   const declaration = ts.isIdentifier(node) ? resolveTopLevel(code, fileOf(node), node.text) : null;
-  const member =
-    declaration !== null && ts.isEnumDeclaration(declaration)
-      ? declaration.members.find((each) => each.name.getText() === name)
-      : undefined;
+  if (declaration === null || !ts.isEnumDeclaration(declaration)) return null;
+  const member = declaration.members.find((each) => each.name.getText() === name);
   if (member?.initializer === undefined) return null;
   return { node: member.initializer, frame: null };
 }
@@ -73,8 +69,9 @@ function variableOf(code: Code, name: ts.Identifier, frame: TraceFrame | null): 
     if (declaringFrame.site === null) return null;
     if (!ts.isCallExpression(declaringFrame.site)) return null;
     if (assignedNames(declaringFrame.fn).has(name.text)) return null;
-    const leadingArgs = declaringFrame.site.arguments.slice(0, declaringFrame.fn.parameters.indexOf(declaration) + 1);
-    const argument = leadingArgs[declaringFrame.fn.parameters.indexOf(declaration)];
+    const position = declaringFrame.fn.parameters.indexOf(declaration);
+    const leadingArgs = declaringFrame.site.arguments.slice(0, position + 1);
+    const argument = leadingArgs[position];
     if (argument === undefined) return null;
     if (leadingArgs.some(ts.isSpreadElement)) return null;
     if (declaration.dotDotDotToken) return null;

@@ -12,17 +12,20 @@ import type { TraceFrame } from './trace.js';
 type Condition = { readonly test: ts.Expression } & (
   { readonly holds: boolean } | { readonly cases: readonly ts.Expression[] }
 );
-/** Null means unknown, whereas `{ value: undefined }` is known to be `undefined`, as an omitted argument is. */
-type Constant = { readonly value: string | boolean | undefined } | null;
+/** What is known of a value. `{ value: undefined }` is known to be `undefined`, as an omitted argument is. */
+type Constant = { readonly value: string | boolean | undefined } | 'unknown';
 
 /** True if `node` cannot run in this frame, as `send()` in `if (notify) send()` when the caller passes `false` for `notify`. */
 export function isRuledOut(node: ts.Node, frame: TraceFrame): boolean {
   if (frame.kind !== 'call') return false;
   return conditionsOf(node).some((condition) => {
     const known = constantOf(condition.test, frame);
-    if (known === null) return false;
+    if (known === 'unknown') return false;
     if ('holds' in condition) return Boolean(known.value) !== condition.holds;
-    return condition.cases.every((each) => (constantOf(each, frame) ?? known).value !== known.value);
+    return condition.cases.every((each) => {
+      const label = constantOf(each, frame);
+      return label !== 'unknown' && label.value !== known.value;
+    });
   });
 }
 
@@ -51,43 +54,42 @@ function constantOf(wrapped: ts.Expression, frame: TraceFrame): Constant {
   if (node.kind === ts.SyntaxKind.FalseKeyword) return { value: false };
   if (ts.isPrefixUnaryExpression(node) && node.operator === ts.SyntaxKind.ExclamationToken) {
     const operand = constantOf(node.operand, frame);
-    return operand && { value: !operand.value };
+    return operand === 'unknown' ? 'unknown' : { value: !operand.value };
   }
   if (ts.isPropertyAccessChain(node)) {
     // `options?.notify` is `undefined` if `options` is, and otherwise unknown.
     const holder = constantOf(node.expression, frame);
-    if (holder?.value !== undefined) return null;
+    if (holder === 'unknown' || holder.value !== undefined) return 'unknown';
     return holder;
   }
   if (!ts.isBinaryExpression(node)) return argumentFor(node, frame);
   const operator = node.operatorToken.getText();
   const left = constantOf(node.left, frame);
-  if (left === null) return null;
+  if (left === 'unknown') return 'unknown';
   const right = constantOf(node.right, frame);
   if (operator === '&&') return left.value ? right : left;
-  if (right === null || !/^[=!]==$/.test(operator)) return null;
+  if (right === 'unknown' || !/^[=!]==$/.test(operator)) return 'unknown';
   return { value: (left.value === right.value) === (operator === '===') };
 }
 
 /** Returns the constant passed for a parameter. Only a direct call by name is certain to pass its arguments unchanged. */
 function argumentFor(name: ts.Expression, { fn, site, parent, kind }: TraceFrame): Constant {
   const parameter = parameterOf(name);
-  if (parameter?.parent !== fn) return null;
-  if (kind !== 'call') return null;
-  if (parent === null) return null;
-  if (site === null) return null;
-  if (!ts.isCallExpression(site)) return null;
+  if (parameter?.parent !== fn) return 'unknown';
+  if (kind !== 'call') return 'unknown';
+  if (parent === null || site === null) return 'unknown';
+  if (!ts.isCallExpression(site)) return 'unknown';
   const isDirect =
     methodOf(site) === ts.getNameOfDeclaration(fn)?.getText() &&
     decoratorsOf(fn).length === 0 &&
     fn.parameters[0]?.name.getText() !== 'this' &&
     !site.arguments.some(ts.isSpreadElement);
-  if (!isDirect) return null;
-  if (!ts.isIdentifier(parameter.name)) return null;
-  if (parameter.dotDotDotToken) return null;
-  if (assignedNames(fn).has(name.getText())) return null;
+  if (!isDirect) return 'unknown';
+  if (!ts.isIdentifier(parameter.name)) return 'unknown';
+  if (parameter.dotDotDotToken) return 'unknown';
+  if (assignedNames(fn).has(name.getText())) return 'unknown';
   const argument = site.arguments[fn.parameters.indexOf(parameter)];
-  const passed = argument === undefined ? { value: undefined } : constantOf(argument, parent);
-  if (passed === null || passed.value !== undefined || parameter.initializer === undefined) return passed;
+  const passed: Constant = argument === undefined ? { value: undefined } : constantOf(argument, parent);
+  if (passed === 'unknown' || passed.value !== undefined || parameter.initializer === undefined) return passed;
   return constantOf(parameter.initializer, { fn, site: null, parent, kind });
 }

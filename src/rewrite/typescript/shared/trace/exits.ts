@@ -24,6 +24,7 @@ export function findExits(fn: FunctionNode, statements: readonly ts.Node[]): rea
   return exits;
 }
 
+/** Returns the loop, `switch` or labelled statement that a `break` or `continue` refers to. */
 export function targetOf(jump: ts.BreakOrContinueStatement): ts.Node {
   const isTarget = (node: ts.Node): boolean => {
     if (jump.label === undefined)
@@ -78,9 +79,11 @@ function callMayBePromise(code: Code, node: ts.CallExpression, helpers: readonly
   return callee.functions.some(({ span }) => {
     const fn = code.functionAt(span);
     if (fn?.body === undefined || isAsync(fn) || helpers.includes(fn)) return true;
-    const values = ts.isBlock(fn.body)
-      ? findExits(fn, [fn.body]).flatMap((exit) => (ts.isReturnStatement(exit) ? (exit.expression ?? []) : []))
-      : [fn.body];
+    const values = ts.isBlock(fn.body) ? findExits(fn, [fn.body]).flatMap(returnedValuesOf) : [fn.body];
     return values.some((value) => mayBePromise(code, value, [...helpers, fn]));
   });
+}
+
+function returnedValuesOf(exit: Exit): readonly ts.Expression[] {
+  return ts.isReturnStatement(exit) && exit.expression !== undefined ? [exit.expression] : [];
 }

@@ -23,6 +23,7 @@ const TELEMETRY =
 /** Methods of meters, tracers and error reporters, whatever they are called on. */
 const MEASURING =
   /^(?:inc|dec|observe|startTimer|timing|gauge|histogram|putMetric|setAttributes?|setTags?|recordException|addBreadcrumb|capture(?:Exception|Error|Message))$/;
+const LOG_METHODS = /^(?:log|info|debug|verbose|trace|warn(?:ing)?|error|fatal|silly|http|notice|crit(?:ical)?)$/;
 const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async)?)$/;
 /** Methods of the role 'answer': they acknowledge a message, or complete a request. */
 const ANSWER_METHODS =
@@ -57,8 +58,10 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
     /conn\w*\.createChannel\(\)$/i.test(node.getText()) ||
     (callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? ''));
   if (kind !== 'awaited' && sendsResponse(node, callee)) return 'answer';
-  if (kind === 'value' && !isStarted)
-    return text === 'fetch' || isAwaitedLater(node) || isRequest(node, call) ? 'other' : null;
+  if (kind === 'value' && !isStarted) {
+    const startsWork = text === 'fetch' || isAwaitedLater(node) || isRequest(node, call);
+    return startsWork ? 'other' : null;
+  }
   if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;
   if (isBrokerSetUp) return 'broker';
   const isResponse =
@@ -67,17 +70,23 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   // `response.json()` needs no question: the user is already asked about the HTTP request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
   if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text)) return null;
-  const isIteratorOrUpload =
-    text !== method &&
-    (method === 'next' ||
-      (method === 'done' && /upload|lib-storage/i.test(callee.kind === 'external' ? callee.module + text : text)));
-  if ((ANSWER_METHODS.test(method) && !isIteratorOrUpload) || (isResponse && kind !== 'awaited' && !readsBody))
-    return 'answer';
+  const isAnswerMethod = ANSWER_METHODS.test(method) && !isIteratorOrUpload(node, callee);
+  if (isAnswerMethod || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';
   if (VALIDATION.test(method)) return null;
   if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
   if (kind === 'discarded' && isLocalMutation(node, method)) return null;
   return 'other';
+}
+
+/** True for `iterator.next()` and `upload.done()`, which only share their names with the callbacks `next` and `done`. */
+function isIteratorOrUpload(call: ts.CallExpression, callee: ResolvedCall['callee']): boolean {
+  const text = call.expression.getText();
+  const method = methodOf(call);
+  if (text === method) return false;
+  if (method === 'next') return true;
+  const origin = callee.kind === 'external' ? callee.module + text : text;
+  return method === 'done' && /upload|lib-storage/i.test(origin);
 }
 
 /** True for a parameter of a promise's executor. */
@@ -248,29 +257,22 @@ function isLocalMutation({ expression }: ts.CallExpression, method: string): boo
 function mayReturnPromise(node: ts.CallExpression): boolean {
   const fn = enclosingFunction(node);
   if (fn?.type !== undefined && !isAsync(fn) && !/Promise|Observable|any/.test(fn.type.getText())) return false;
-  const isBuiltIn =
+  const builtInMethods =
     /^(?:to\w+|map|filter|find\w*|reduce|some|every|includes|join|split|slice|concat|trim\w*|replace\w*|flat\w*|sort|has|keys|values|entries|startsWith|endsWith|test|match|pad\w+|substring|getTime|indexOf|at|charAt|valueOf|hasOwnProperty|localeCompare|equals|format|isSame|isBefore|isAfter)$/;
   const isOnField = /^this\.\w+\.\w+$/.test(node.expression.getText());
-  return !isBuiltIn.test(methodOf(node)) || (isOnField && /^find\w+/.test(methodOf(node)));
+  return !builtInMethods.test(methodOf(node)) || (isOnField && /^find\w+/.test(methodOf(node)));
 }
 
 /** True for a call such as `this.logger.info(…)` or `console.log(…)`, judged by the names of the method and the receiver. */
 export function isLogging(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return false;
-  if (
-    !/^(?:log|info|debug|verbose|trace|warn(?:ing)?|error|fatal|silly|http|notice|crit(?:ical)?)$/.test(
-      callee.name.text,
-    )
-  )
-    return false;
+  if (!LOG_METHODS.test(callee.name.text)) return false;
   const name = loggerNameOf(callee.expression);
+  if (/^(?:console|_?log|.*[lL]ogger)$/.test(name)) return true;
+  const mayBeLogger = /^_?(?:log|logging|winston|pino|\w*logger)(?:service|utils?|helper|instance)?$/i.test(name);
   // An awaited call such as `await logService.info(…)` may write an audit log elsewhere, so it does not count.
-  return (
-    /^(?:console|_?log|.*[lL]ogger)$/.test(name) ||
-    (/^_?(?:log|logging|winston|pino|\w*logger)(?:service|utils?|helper|instance)?$/i.test(name) &&
-      useOf(call).kind !== 'awaited')
-  );
+  return mayBeLogger && useOf(call).kind !== 'awaited';
 }
 
 /** Returns `logger` for `this.logger.child(…)`, and `getLogger` for `getLogger()`. */

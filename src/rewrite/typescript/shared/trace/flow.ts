@@ -67,8 +67,8 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
       hasResult = resultUse === 'returned' && reader === null;
     }
     if (isPromise) swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
-    if (!isPromise || kind === 'awaited')
-      swallowers.push(...swallowingTries({ frame, node: isPromise ? use.node : level.node }));
+    if (!isPromise) swallowers.push(...swallowingTries({ frame, node: level.node }));
+    else if (kind === 'awaited') swallowers.push(...swallowingTries({ frame, node: use.node }));
     const canWait = isRunning && !isKeptInField(use.node);
     if (isPromise && (kind === 'discarded' || (kind === 'value' && canWait))) detached.push(level);
     else if (isPromise && kind === 'value') lost ??= level;
@@ -92,11 +92,12 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
         isForEach(frame.site) ||
         (isRunning && isIteration(frame.site));
       if (isUnawaitedList && hasResult && useOf(frame.site).kind !== 'discarded') reader ??= site;
-      if (isPromise && !isTracked && canTrack)
-        detached.push({ ...site, callback: frame.kind === 'listener' ? (frame.fn.body ?? callback) : callback });
+      const toWrap = frame.kind === 'listener' ? (frame.fn.body ?? callback) : callback;
+      if (isPromise && !isTracked && canTrack) detached.push({ ...site, callback: toWrap });
       else if (isPromise && !isTracked) lost ??= site;
       isUnawaited ||= isPromise || frame.kind === 'listener';
-      isPromise = hasResult = false;
+      isPromise = false;
+      hasResult = false;
     }
   }
   return { detached, lost, isUnawaited, swallowers, reader };
@@ -104,8 +105,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
 
 /** Returns where the span awaits the list that a callback of `forEach` fills with promises, or null. */
 function gatheredAfter({ fn, site, parent }: TraceFrame, use: Use): Use | null {
-  if (site === null) return null;
-  if (parent === null) return null;
+  if (site === null || parent === null) return null;
   if (fn.parent !== site) return null;
   if (!(isForEach(site) || returnsList(site))) return null;
   if (isAsync(fn)) return null;
@@ -127,12 +127,8 @@ function isGathered({ frame, node }: Level): boolean {
   const use = useOf(node);
   const kind = kindIn(frame, cutAtChainEnd(frame.chain, use));
   if (use.isStarted) return kind === 'awaited' || kind === 'returned' || kind === 'tracked';
-  return (
-    kind === 'returned' &&
-    frame.parent !== null &&
-    frame.site !== null &&
-    isGathered({ frame: frame.parent, node: frame.site })
-  );
+  if (kind !== 'returned' || frame.parent === null || frame.site === null) return false;
+  return isGathered({ frame: frame.parent, node: frame.site });
 }
 
 /** `forEach` calls its callback at once and ignores the result, so `waitFor` can wrap that callback. */
@@ -165,6 +161,7 @@ function kindIn(frame: TraceFrame, use: Use): Use['kind'] {
   return settles && isTail(use.node, frame.fn) ? 'returned' : use.kind;
 }
 
+/** Returns the `try` statements around a level whose `catch` may not rethrow, or whose `finally` exits. */
 function swallowingTries(level: Level): readonly Level[] {
   return swallowersAmong(ancestorsOf(level))
     .filter(({ tryBlock }) => isInside(level.node, tryBlock))

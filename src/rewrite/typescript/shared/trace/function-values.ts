@@ -25,8 +25,7 @@ export function functionsOf(code: Code, value: ts.Expression, frame: TraceFrame)
 export const parameterOf = oncePerObject((expression: ts.Expression): ts.ParameterDeclaration | null => {
   const node = unwrap(expression);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  if (declaration === null) return null;
-  if (!ts.isParameter(declaration)) return null;
+  if (declaration === null || !ts.isParameter(declaration)) return null;
   return declaration;
 });
 
@@ -86,9 +85,9 @@ function comesFromCaller(code: Code, callee: ts.Expression, frame: TraceFrame): 
   let base = follow(code, { node: callee, frame }).node;
   while (ts.isPropertyAccessExpression(base) || ts.isElementAccessExpression(base)) base = unwrap(base.expression);
   const declaration = ts.isIdentifier(base) ? findVariable(base, base.text) : null;
-  const holder =
-    declaration && ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
-  if (!holder || !ts.isParameter(holder)) return false;
+  if (declaration === null) return false;
+  const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
+  if (holder === undefined || !ts.isParameter(holder)) return false;
   for (let each: TraceFrame | null = frame; each !== null; each = each.parent)
     if (each.fn === holder.parent) return each.kind === 'call';
   // The parameter belongs to a function that has already returned, such as a decorator that wraps methods.

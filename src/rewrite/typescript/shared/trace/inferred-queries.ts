@@ -1,3 +1,4 @@
+/** Recognises queries whose receiver the analysis could not resolve, such as `models.Order.create(…)`, by their method names. */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
@@ -36,7 +37,8 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const isEnlisted = code.generatedName(unwrap(root)) === 'enlist';
   const isWrite = resolved.effects.write;
   const { kind, isStarted } = useOf(node);
-  if (!isWrite && !isEnlisted && kind !== 'awaited' && kind !== 'returned' && !isStarted) return null;
+  const isRun = kind === 'awaited' || kind === 'returned' || isStarted;
+  if (!isWrite && !isEnlisted && !isRun) return null;
   // A write that is passed its own transaction would stay outside the one that the rewrite opens.
   if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
     return null;

@@ -11,7 +11,7 @@ import { findPackage } from './outside-effects.js';
 import { findChain, isInvocation } from './queries.js';
 import { useOf } from './uses.js';
 
-/** A name that says that rows go somewhere, or change. */
+/** Words in a package or method name which suggest that the call sends rows elsewhere, or changes them. */
 const PASSES_ROWS_ON =
   /send|upload|export|sync|post|push|publish|stream|write|index|cache|mail|notify|dump|backup|save|insert|update|delete|remove/i;
 const QUERY_TYPE = /^(?:\w+\.)?(?:\w*QueryBuilder|\w*Repository)\b/;
@@ -34,7 +34,8 @@ function isQueryObject(code: Code, written: ts.Node, depth = 0): boolean {
     const links = findChain(code, node)?.links ?? [];
     return links.length > 0 && links.every(({ call }) => call?.effects.write !== true);
   }
-  if (QUERY_TYPE.test(findDeclaredType(node))) return true;
+  const type = findDeclaredType(node);
+  if (type !== undefined && QUERY_TYPE.test(type.getText())) return true;
   if (isPrismaModel(code, node)) return true;
   const values = valuesOf(code, node);
   return values.length > 0 && values.every((value) => isQueryObject(code, value, depth + 1));
@@ -44,22 +45,21 @@ function isPrismaModel({ context }: Code, node: ts.Node): boolean {
   return context.service.orm === 'prisma' && /^(?:this\.)?(?:prisma\w*|db)\.\w+$/.test(node.getText());
 }
 
-/** Returns the type that a variable, a parameter or a field of `this` is declared with, or ''. */
-function findDeclaredType(node: ts.Node): string {
+/** Returns the type that a variable, a parameter or a field of `this` is declared with, if any. */
+function findDeclaredType(node: ts.Node): ts.TypeNode | undefined {
   if (ts.isIdentifier(node)) {
     const declaration = findVariable(node, node.text);
-    if (declaration === null) return '';
-    if (ts.isBindingElement(declaration)) return '';
-    return declaration.type?.getText() ?? '';
+    if (declaration === null || ts.isBindingElement(declaration)) return undefined;
+    return declaration.type;
   }
-  if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return '';
+  if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return undefined;
   const members = ts.findAncestor(node, ts.isClassLike)?.members ?? [];
   const fields = members.flatMap((member): readonly (ts.ParameterDeclaration | ts.PropertyDeclaration)[] => {
     if (ts.isConstructorDeclaration(member)) return member.parameters;
     if (!ts.isPropertyDeclaration(member)) return [];
     return [member];
   });
-  return fields.find(({ name }) => name.getText() === node.name.text)?.type?.getText() ?? '';
+  return fields.find(({ name }) => name.getText() === node.name.text)?.type;
 }
 
 /** False for a callback, and for the client of another package, through which the library could reach outside. */

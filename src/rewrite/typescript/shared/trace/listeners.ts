@@ -28,8 +28,7 @@ export function asyncOptionOf(code: Code, { fn, site, kind }: TraceFrame): ts.No
   if (site === null) return null;
   if (!['emit', 'emitAsync'].some((method) => callsEventEmitter2(code, site, method))) return null;
   const [only, other] = otherDecoratorsOf(fn).map(({ expression }) => expression);
-  if (only === undefined) return null;
-  if (other !== undefined) return null;
+  if (only === undefined || other !== undefined) return null;
   if (!ts.isCallExpression(only)) return null;
   if (only.expression.getText() !== 'OnEvent') return null;
   const [, options] = only.arguments;
@@ -48,13 +47,11 @@ function callsEventEmitter2(code: Code, node: ts.Node, method: string): boolean 
 /** True if the level's listener can pass its own promise, which the emitter would drop, to `waitFor`, so that the transaction waits for it. */
 export function isTrackableListener(level: Level): boolean {
   const { kind, fn } = level.frame;
-  return (
-    kind === 'listener' &&
-    (isAsync(fn) || !ts.isBlock(fn.body ?? fn)) &&
-    !levelsOf(level)
-      .slice(1)
-      .some(({ frame }) => isInside(fn, frame.fn))
-  );
+  if (kind !== 'listener') return false;
+  const mayReturnPromise = isAsync(fn) || !ts.isBlock(fn.body ?? fn);
+  if (!mayReturnPromise) return false;
+  const callers = levelsOf(level).slice(1);
+  return !callers.some(({ frame }) => isInside(fn, frame.fn));
 }
 
 /** True if a function's body is just `waitFor(…)` or `{ return waitFor(…) }`, as an earlier rewrite leaves it. */

@@ -57,7 +57,8 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
     .flatMap((each) => receiverOf(each) ?? [])
     .filter((each) => each !== 'this');
   const functions = calleeFunctions(code, call);
-  return (functions.length === 0 ? [call] : functions.flatMap(callsIn)).some(
+  const calls = functions.length === 0 ? [call] : functions.flatMap(callsIn);
+  return calls.some(
     (each) =>
       READ.test(wordsOf(each)) &&
       (isOnCache(code, each) || receivers.includes(receiverOf(each) ?? '')) &&
@@ -73,7 +74,7 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
     const { frame, node } = level;
     // Whether a callback runs depends on the receiver: the list or promise that it is passed to.
     const hasCallback = depth > 0 && levels[depth - 1]?.frame.kind !== 'call';
-    const inputs = !ts.isCallExpression(node) ? [] : hasCallback ? [node.expression] : mayEvict ? node.arguments : [];
+    const inputs = findInputs(node, hasCallback, mayEvict);
     return [...withDependencies([...conditionsOf(level), ...inputs], level)]
       .flatMap(callsIn)
       .filter((call) => {
@@ -84,6 +85,13 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
       })
       .map((call) => ({ frame, node: call }));
   });
+}
+
+/** Returns the parts of a call that a lookup may feed: the callee if it runs a callback, or else the arguments of a possible eviction. */
+function findInputs(node: ts.Node, hasCallback: boolean, mayEvict: boolean): readonly ts.Node[] {
+  if (!ts.isCallExpression(node)) return [];
+  if (hasCallback) return [node.expression];
+  return mayEvict ? node.arguments : [];
 }
 
 /** Returns the conditions of the branches and loops around a node, and of the earlier exits that skip it. */

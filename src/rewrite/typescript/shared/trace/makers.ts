@@ -54,11 +54,11 @@ export function baseCallOf(
   return { callee: callee.expression, first: args[0] };
 }
 
-/** A node that a value may come from. `undefined` stands for an unknown source, and stops the search. */
-type Source = ts.Node | undefined;
+/** A node that a value may come from. An unknown source stops the search. */
+type Source = ts.Node | 'unknown';
 
 function isValue(node: Source): node is ts.Expression {
-  return node !== undefined && ts.isExpression(node);
+  return node !== 'unknown' && ts.isExpression(node);
 }
 
 /** Returns the immediate sources of a value, such as the branches of `?:` or what a call returns. Empty if there are none to follow. */
@@ -78,10 +78,11 @@ function directSourcesOf(code: Code, node: ts.Expression): readonly Source[] {
 
 function resultsOf(fn: ts.Node): readonly Source[] {
   const body = isFunctionNode(fn) ? fn.body : undefined;
-  if (body === undefined || !ts.isBlock(body)) return [body];
+  if (body === undefined) return ['unknown'];
+  if (!ts.isBlock(body)) return [body];
   const results: Source[] = [];
   walk(body, (node) => {
-    if (ts.isReturnStatement(node) && enclosingFunction(node) === fn) results.push(node.expression);
+    if (ts.isReturnStatement(node) && enclosingFunction(node) === fn) results.push(node.expression ?? 'unknown');
   });
   return results;
 }
@@ -94,14 +95,15 @@ function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly
   if (declared.some((each) => decoratorsOf(each).length > 0)) return [];
   const assigned = assignmentsOf(code, field.name.text).flatMap(({ left, right }): readonly Source[] => {
     // `other.queue = …` may or may not assign this field.
-    if (!left.getText().startsWith('this.')) return [undefined];
+    if (!left.getText().startsWith('this.')) return ['unknown'];
     if (!family.some((each) => each === ts.findAncestor(left, ts.isClassLike))) return [];
     return [right];
   });
-  return [
-    ...declared.flatMap((each) => (ts.isParameter(each) ? argumentsFor(code, each) : (each.initializer ?? []))),
-    ...assigned,
-  ].filter((each) => each === undefined || !/^(?:null|undefined)$/.test(each.getText()));
+  const initial = declared.flatMap((each): readonly Source[] => {
+    if (ts.isParameter(each)) return argumentsFor(code, each);
+    return each.initializer === undefined ? [] : [each.initializer];
+  });
+  return [...initial, ...assigned].filter((each) => each === 'unknown' || !/^(?:null|undefined)$/.test(each.getText()));
 }
 
 const assignmentsOf = oncePerService((code, field: string) =>
@@ -120,21 +122,21 @@ function parameterNamed(node: ts.Node): ts.ParameterDeclaration | null {
   return found;
 }
 
-/** Returns the arguments for a constructor parameter at every `new`. Undefined means unknown: the class is decorated, extended, renamed or passed on. */
+/** Returns the arguments for a constructor parameter at every `new`. They are unknown if the class is decorated, extended, renamed or passed on. */
 function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly Source[] {
   const owner = parameter.parent.parent;
-  if (!ts.isClassDeclaration(owner) || owner.name === undefined || decoratorsOf(owner).length > 0) return [undefined];
+  if (!ts.isClassDeclaration(owner) || owner.name === undefined || decoratorsOf(owner).length > 0) return ['unknown'];
   // A default export can be imported under any name.
   const isDefault = new RegExp(`(?:export default (?:class )?|module\\.exports = )${owner.name.text}\\b`).test(
     owner.getSourceFile().text,
   );
-  if (isDefault && isImportedUnderAnotherName(code, owner.name)) return [undefined];
+  if (isDefault && isImportedUnderAnotherName(code, owner.name)) return ['unknown'];
   const found = usesOf(code, owner.name.text).flatMap(({ parent }): readonly Source[] => {
-    if (!ts.isNewExpression(parent) || parent.expression.getText() !== owner.name?.text) return [undefined];
-    if (parent.arguments?.some(ts.isSpreadElement) === true) return [undefined];
-    return [argumentFor(parent, parameter) ?? parameter.initializer];
+    if (!ts.isNewExpression(parent) || parent.expression.getText() !== owner.name?.text) return ['unknown'];
+    if (parent.arguments?.some(ts.isSpreadElement) === true) return ['unknown'];
+    return [argumentFor(parent, parameter) ?? parameter.initializer ?? 'unknown'];
   });
-  return found.length === 0 ? [undefined] : found;
+  return found.length === 0 ? ['unknown'] : found;
 }
 
 /** Returns where a class is used as a value, apart from its static members, and from imports and exports under its own name. */

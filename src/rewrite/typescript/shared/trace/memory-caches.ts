@@ -11,14 +11,12 @@ const EMPTY = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
 
 /** For `cache.delete(id)`, `delete cache[id]` or `cache = null` on state that requests share, returns `cache`. Otherwise null. */
 export const clearedObjectOf = oncePerObject((node: ts.Node): string | null => {
-  const target = ts.isCallExpression(node)
-    ? /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]
-    : ts.isDeleteExpression(node)
-      ? node.expression.getText()
-      : ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText())
-        ? node.left.getText()
-        : undefined;
-  return findSharedHolder(node, target);
+  if (ts.isCallExpression(node))
+    return findSharedHolder(node, /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]);
+  if (ts.isDeleteExpression(node)) return findSharedHolder(node, node.expression.getText());
+  const isReset = ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText());
+  if (!isReset) return null;
+  return findSharedHolder(node, node.left.getText());
 });
 
 /** Like `clearedObjectOf`, for `cache.set(id, row)` and `cache[id] = row`. */
@@ -29,6 +27,7 @@ export const filledObjectOf = oncePerObject((node: ts.Node): string | null => {
   return findSharedHolder(node, node.left.getText());
 });
 
+/** Returns the object that `target` names or indexes, if it starts at `this`, a module's variable or a capitalised name that is no variable. */
 function findSharedHolder(node: ts.Node, target: string | undefined): string | null {
   // For `this.cache[id]`, `holder` is `this.cache` and `name` is `this`.
   const [, holder, name] = /^(([\w$]+)[\w$#.?]*)(?:\[|$)/.exec(target ?? '') ?? [];
@@ -54,13 +53,10 @@ export const findFillers = oncePerView((code, eviction: ts.Node): readonly Funct
   const found: FunctionNode[] = [];
   walk(eviction.getSourceFile(), (node) => {
     const fn = fills(node) ? enclosingFunction(node) : null;
-    const effects = fn === null ? [] : code.context.analysis.callsIn(rangeOf(fn)).map((call) => call.effects);
-    if (
-      fn !== null &&
-      effects.some(({ read }) => read) &&
-      !effects.some(({ write, transaction }) => write || transaction)
-    )
-      found.push(fn);
+    if (fn === null) return;
+    const effects = code.context.analysis.callsIn(rangeOf(fn)).map((call) => call.effects);
+    const onlyReads = effects.some(({ read }) => read) && !effects.some(({ write, transaction }) => write || transaction);
+    if (onlyReads) found.push(fn);
   });
   return found;
 });

@@ -17,8 +17,7 @@ export function findMessageType(
   if (destination === null || !/^[\w.:/-]+$/.test(destination) || !takesMessageType(workspace, service)) return null;
   const decorators = ts.canHaveDecorators(fn) ? (ts.getDecorators(fn) ?? []) : [];
   const [pattern, second] = decorators.flatMap(({ expression }) => patternOf(expression) ?? []);
-  if (pattern === undefined) return null;
-  if (second !== undefined) return null;
+  if (pattern === undefined || second !== undefined) return null;
   if (ts.isArrayLiteralExpression(pattern)) return null;
   return destination;
 }
@@ -28,7 +27,7 @@ function patternOf(decorator: ts.Expression): ts.Node | undefined {
   if (!ts.isCallExpression(decorator)) return undefined;
   const name = decorator.expression.getText();
   if (name === 'EventPattern') return decorator.arguments[0];
-  const key =
-    name === 'RabbitSubscribe' ? findIn(decorator, (node) => propertyNameOf(node) === 'routingKey') : undefined;
+  if (name !== 'RabbitSubscribe') return undefined;
+  const key = findIn(decorator, (node) => propertyNameOf(node) === 'routingKey');
   return key !== undefined && ts.isPropertyAssignment(key) ? key.initializer : key;
 }

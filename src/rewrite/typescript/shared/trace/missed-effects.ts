@@ -24,6 +24,6 @@ export function findMissedEffect(
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
   const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';
   if (lacksQuery) return 'query';
-  if (!lacksPublish) return null;
-  return 'publish';
+  if (lacksPublish) return 'publish';
+  return null;
 }

@@ -46,16 +46,15 @@ function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
 /** Whether a value is a row that a model has loaded, or is declared as an instance of a model. */
 export function isRow(code: Code, value: ts.Node): boolean {
   const variable = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
-  const type =
-    variable !== null && (ts.isVariableDeclaration(variable) || ts.isParameter(variable))
-      ? variable.type?.getText()
-      : undefined;
+  const mayHaveType = variable !== null && (ts.isVariableDeclaration(variable) || ts.isParameter(variable));
+  const type = mayHaveType ? variable.type?.getText() : undefined;
   if (type !== undefined && findModelClasses(code, null).has(type)) return true;
   const isLoad = (end: ts.Node): boolean =>
     ts.isCallExpression(end) &&
     /^(?:find(?:All|One|ByPk|ById)?|exec)$/.test(methodOf(end)) &&
     findChain(code, end) !== null;
-  const ends = endsOf(code, ts.isElementAccessExpression(value) ? value.expression : (iteratedBy(value) ?? value));
+  const list = ts.isElementAccessExpression(value) ? value.expression : iteratedBy(value);
+  const ends = endsOf(code, list ?? value);
   return ends.length > 0 && ends.every(isLoad);
 }
 

@@ -60,8 +60,12 @@ function usesAfter({ list, statements }: StatementSpan): readonly ts.Node[] {
   const later = list.statements.filter(({ pos }) => pos >= (statements.at(-1) ?? list).end);
   const declared = statements.flatMap(declaredNames);
   const isGuard = (node: ts.Node): boolean => !ts.isIfStatement(node) || alwaysExits(node.thenStatement);
+  const pathsNarrowedBy = (node: ts.Node): readonly string[] => {
+    const guarded = isGuard(node) ? guardedPaths(node) : [];
+    return [...guarded, ...assignedPaths(node)];
+  };
   return statements
-    .flatMap((node) => [...(isGuard(node) ? guardedPaths(node) : []), ...assignedPaths(node)])
+    .flatMap(pathsNarrowedBy)
     .filter((path) => !declared.includes(path))
     .flatMap((path) => findUses(later, path).filter(isDereferenced));
 }
@@ -107,7 +111,7 @@ function guardedPaths(node: ts.Node): readonly string[] {
 function assignedPaths(node: ts.Node): readonly string[] {
   if (!ts.isExpressionStatement(node)) return [];
   const assignment = node.expression;
-  if (assignment === null || !ts.isBinaryExpression(assignment)) return [];
+  if (!ts.isBinaryExpression(assignment)) return [];
   if (!/^(?:\?\?|\|\|)?=$/.test(assignment.operatorToken.getText())) return [];
   return [assignment.left.getText()];
 }

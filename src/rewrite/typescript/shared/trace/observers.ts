@@ -58,8 +58,8 @@ export function canFollowSettling(continuation: ts.CallExpression, frame: TraceF
 export function settlerOf(node: ts.Node, { kind, fn }: TraceFrame): 'resolve' | 'reject' | null {
   const declaration = kind === 'executor' && ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   if (declaration === fn.parameters[0]) return 'resolve';
-  if (declaration !== fn.parameters[1]) return null;
-  return 'reject';
+  if (declaration === fn.parameters[1]) return 'reject';
+  return null;
 }
 
 export function isNullish(node: ts.Node | undefined): boolean {

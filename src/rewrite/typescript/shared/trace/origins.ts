@@ -43,9 +43,9 @@ function findProperties(code: Code, object: ts.Node, name: string, depth: number
     .flatMap((each): readonly ts.Node[] => {
       if (ts.isSpreadAssignment(each)) return propertiesOf(code, each.expression, name, depth + 1);
       if (keyOf(each) !== name) return [];
-      return [
-        ts.isPropertyAssignment(each) ? each.initializer : ts.isShorthandPropertyAssignment(each) ? each.name : each,
-      ];
+      if (ts.isPropertyAssignment(each)) return [each.initializer];
+      if (ts.isShorthandPropertyAssignment(each)) return [each.name];
+      return [each];
     });
 }
 
@@ -75,6 +75,7 @@ export function bare(node: ts.Node): ts.Node {
   return ts.isAwaitExpression(inner) ? bare(inner.expression) : inner;
 }
 
+/** Returns the name of a property without quotes, or '' for a spread. */
 export function keyOf({ name }: ts.ObjectLiteralElementLike): string {
   return name?.getText().replace(/['"]/g, '') ?? '';
 }
@@ -115,9 +116,11 @@ const readValue = oncePerView((code, value: ts.Node) => {
     if (ts.isIdentifier(node) && !isReference(node)) return false;
     const found = [...valuesOf(code, node), ...(ts.isCallExpression(node) ? calleeFunctions(code, node) : [])];
     for (const each of found) values.add(each);
-    const mayBePassedIn = ts.isIdentifier(node)
-      ? findVariable(node, node.text) !== null && importOf(code, node.getSourceFile(), node.text) === null
-      : node.kind === ts.SyntaxKind.ThisKeyword;
+    const isVariable =
+      ts.isIdentifier(node) &&
+      findVariable(node, node.text) !== null &&
+      importOf(code, node.getSourceFile(), node.text) === null;
+    const mayBePassedIn = isVariable || node.kind === ts.SyntaxKind.ThisKeyword;
     if (found.length === 0 && mayBePassedIn) isComplete = false;
     return found.length === 0 || !ts.isPropertyAccessExpression(node);
   };
@@ -182,9 +185,8 @@ function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): rea
     return propertiesOf(code, object, declaration.propertyName?.getText() ?? name, depth + 1);
   }
   const isConstant = (declaration.parent.flags & ts.NodeFlags.Const) !== 0;
-  const assigned = isConstant
-    ? []
-    : assignedTo(source, name).filter((each) => findVariable(each, name) === declaration);
+  const candidates = isConstant ? [] : assignedTo(source, name);
+  const assigned = candidates.filter((each) => findVariable(each, name) === declaration);
   return [declaration.initializer ?? [], assigned].flat().filter(isNotNullish);
 }
 

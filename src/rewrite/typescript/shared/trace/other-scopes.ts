@@ -1,3 +1,4 @@
+/** Finds the scopes that a service has already, such as `withOutbox(…)`, and the calls that lead to a node. */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { serviceOf } from '../../../../workspace/services.js';

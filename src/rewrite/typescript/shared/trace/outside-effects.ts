@@ -56,16 +56,22 @@ export function startsWork(code: Code, step: ExternalStep): boolean {
 
 export const effectOfCall = oncePerView((code: Code, node: ts.Node): Effect => {
   if (!ts.isCallExpression(node)) return 'unknown';
-  const calleePackage = findPackage(code, node) ?? '';
-  // `send` of every AWS client is declared in `@smithy`, so the command's package tells the service: `send(new PutObjectCommand(…))`.
-  const module = calleePackage.startsWith('@smithy/')
-    ? (findPackage(code, node.arguments[0] ?? node) ?? calleePackage)
-    : calleePackage;
+  const module = findClientPackage(code, node);
   const names = namesOf(code, node, module);
   const client = outsideClients.find(({ packages }) => packages.test(module));
   const [, effect] = client?.methods.find(([pattern]) => names.some((name) => pattern.test(name))) ?? [];
-  return effect ?? (code.resolved(node)?.deliveries !== undefined || methodOf(node) === 'emit' ? 'event' : 'unknown');
+  if (effect !== undefined) return effect;
+  const isEvent = code.resolved(node)?.deliveries !== undefined || methodOf(node) === 'emit';
+  return isEvent ? 'event' : 'unknown';
 });
+
+/** Returns the package by which a call is classified, or '' if there is none. */
+function findClientPackage(code: Code, call: ts.CallExpression): string {
+  const calleePackage = findPackage(code, call) ?? '';
+  if (!calleePackage.startsWith('@smithy/')) return calleePackage;
+  // `send` of every AWS client is declared in `@smithy`, so the command's package tells the service: `send(new PutObjectCommand(…))`.
+  return findPackage(code, call.arguments[0] ?? call) ?? calleePackage;
+}
 
 /** Returns the package of a call, or of the client that its chain starts from. */
 export function findPackage(code: Code, node: ts.Node, depth = 0): string | undefined {
@@ -90,13 +96,16 @@ function namesOf(code: Code, call: ts.CallExpression, module: string): readonly 
   const [first, options] = call.arguments.map((each) => endsOf(code, each));
   if (module.startsWith('@aws-sdk/') && method === 'send')
     return first?.length === 1 ? first.filter(ts.isNewExpression).map(({ expression }) => expression.getText()) : [];
-  if (method === 'fetch')
-    return [(options?.every(isGetOptions) ?? !call.getText().includes('Request')) ? 'get' : method];
+  if (method === 'fetch') {
+    const isGet = options?.every(isGetOptions) ?? !call.getText().includes('Request');
+    return isGet ? ['get'] : [method];
+  }
   const isGetByOptions = options === undefined && first !== undefined && first.length > 0 && first.every(isGetOptions);
   if (/^(?:axios|request)$/.test(method) && /axios$/.test(module) && isGetByOptions) return ['get'];
   const inner = ts.isPropertyAccessExpression(call.expression) ? unwrap(call.expression.expression) : call.expression;
   if (/^(?:json|text|pipe)$/.test(method) && ts.isCallExpression(inner)) return namesOf(code, inner, module);
-  return [/\bmessages\s*\.create$/.test(call.expression.getText()) ? 'messages.create' : method];
+  if (/\bmessages\s*\.create$/.test(call.expression.getText())) return ['messages.create'];
+  return [method];
 }
 
 /** True for a literal of request options that has no `method`, or `method: 'GET'`, and that nothing may override. */

@@ -37,10 +37,8 @@ export function findPackagePublish(
   // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
   const allFindings = findings.length === 0 ? [] : code.context.analysis.result.findings;
   const knownClient = repeatedClientOf(code, call, frame);
-  if (
-    knownClient !== undefined &&
-    (hasCallBus || allFindings.some(({ publish }) => isSameSpan(publish.span, rangeOf(call))))
-  )
+  const isAtCall = ({ publish }: Finding): boolean => isSameSpan(publish.span, rangeOf(call));
+  if (knownClient !== undefined && (hasCallBus || allFindings.some(isAtCall)))
     return { ...step, repeated: { at: 'client', client: knownClient } };
   if (hasCallBus || findings.some(isBound)) return step;
   const repeated = allFindings.length === 0 ? null : findPublishWrapper(code, call, trace);
@@ -50,16 +48,15 @@ export function findPackagePublish(
 
 function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean {
   if (!ts.isCallExpression(node) || node.arguments[0]?.getText().startsWith('callBus(') !== true) return false;
-  return code.generatedName(node) === (node === call.parent.parent ? 'captureCall' : 'capture');
+  const wrapper = node === call.parent.parent ? 'captureCall' : 'capture';
+  return code.generatedName(node) === wrapper;
 }
 
 /** Returns the object that a publish is made on, without its `capture`. For a plain function, the function. */
 export function calledObject(code: Code, { client }: PublishStep): ts.Expression {
   const receiver = unwrap(client);
-  return (
-    (ts.isCallExpression(receiver) && code.generatedName(receiver) === 'capture' ? receiver.arguments[1] : null) ??
-    client
-  );
+  if (!ts.isCallExpression(receiver) || code.generatedName(receiver) !== 'capture') return client;
+  return receiver.arguments[1] ?? client;
 }
 
 export function isPlainFunction({ client, call }: PublishStep): boolean {
@@ -71,6 +68,7 @@ export function callName(code: Code, step: PublishStep): string {
   if (isPlainFunction(step)) return step.method;
   const object = calledObject(code, step);
   const { node } = follow(code, { node: object, frame: null });
-  const name = (ts.isNewExpression(node) ? node.expression : object).getText().replace(/^this\.|\([^]*/g, '');
+  const named = ts.isNewExpression(node) ? node.expression : object;
+  const name = named.getText().replace(/^this\.|\([^]*/g, '');
   return `${name}.${step.method}`;
 }

@@ -17,13 +17,13 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Trac
   const { fn, site, parent, kind } = frame;
   const name = unwrap(node.expression);
   if (kind !== 'call') return false;
-  if (parent === null) return false;
-  if (site === null) return false;
+  if (parent === null || site === null) return false;
   if (!ts.isCallExpression(site)) return false;
   if (!ts.isIdentifier(name)) return false;
   const argument = site.arguments[fn.parameters.findIndex((each) => each === findVariable(name, name.text))];
-  const passed = argument === undefined ? undefined : unwrap(argument);
-  if (argument === undefined || passed === undefined || !isInvocation(passed)) return false;
+  if (argument === undefined) return false;
+  const passed = unwrap(argument);
+  if (!isInvocation(passed)) return false;
   const effects = calleeFunctions(code, passed).length > 0 ? code.resolved(passed)?.effects : undefined;
   const isQuery = findChain(code, passed) !== null || effects?.read === true || effects?.write === true;
   const isOnEveryPath = ancestorsOf({ frame, node }).every((each) => {
@@ -33,8 +33,9 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Trac
       !ts.isIfStatement(each) && !ts.isConditionalExpression(each) && !ts.isCatchClause(each) && !ts.isCaseBlock(each)
     );
   });
-  if (isQuery && isOnEveryPath) wrappersIn(parent).set(argument, site);
-  return isQuery && isOnEveryPath;
+  if (!isQuery || !isOnEveryPath) return false;
+  wrappersIn(parent).set(argument, site);
+  return true;
 }
 
 /** Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded wrappers. */

@@ -74,10 +74,10 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     ({ at }) => isInFolder(fileOf(at), code.context.service.root),
     ({ name }) => MAIN_NAME.test(wordsOf(name)),
   ];
-  const best = preferences.reduce(
-    (remaining, test) => (isOneGroup(remaining) || !remaining.some(test) ? remaining : remaining.filter(test)),
-    all,
-  );
+  const best = preferences.reduce((remaining, test) => {
+    if (isOneGroup(remaining) || !remaining.some(test)) return remaining;
+    return remaining.filter(test);
+  }, all);
   const isRepeated = ({ maker, at }: PoolInstance): boolean =>
     !isCached(code, maker) && (runsPerElement(at) || hasManyObjects(code, at));
   const isClear = isOneGroup(best) && !best.some(isRepeated);
@@ -155,11 +155,11 @@ function isSamePool(code: Code, one: PoolInstance, other: PoolInstance): boolean
 function isAlike(one: PoolInstance, other: PoolInstance): boolean {
   if (namesReplica(one.name) !== namesReplica(other.name)) return false;
   const [mine, theirs] = [one, other].map(({ at }) => enclosingFunction(at) ?? at.getSourceFile());
+  if (mine === theirs) return false;
   const isSameText = one.at.getText() === other.at.getText();
-  return (
-    mine !== theirs &&
-    (one.maker === other.maker ? isSameText || one.name === other.name : isSameText && one.name === other.name)
-  );
+  const isSameName = one.name === other.name;
+  if (one.maker === other.maker) return isSameText || isSameName;
+  return isSameText && isSameName;
 }
 
 /** Returns a key for a pool that is shared per process, however often it is created. Null for other pools. */
@@ -171,7 +171,8 @@ function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
   if (isCached(code, maker)) return `${fileOf(maker)} ${maker.pos}`;
   if (!name.endsWith(':PrismaClient') || ts.isIdentifier(maker) || !hasPlainOptions(maker)) return null;
   // The clients of one schema and address share a scope's transaction.
-  const [base = ''] = (ts.isClassLike(maker) ? baseOf(maker) : maker.expression)?.getText().split('.') ?? [];
+  const client = ts.isClassLike(maker) ? baseOf(maker) : maker.expression;
+  const [base = ''] = client?.getText().split('.') ?? [];
   const imported = importOf(code, maker.getSourceFile(), base);
   if (imported === null) return `${fileOf(maker)} ${base}`;
   return 'file' in imported ? imported.file : imported.package;
@@ -203,9 +204,8 @@ function opensDefaultConnection(code: Code, maker: ts.Node): boolean {
 
 /** Whether a Prisma client takes its address from its schema. */
 function hasPlainOptions(maker: ts.Node): boolean {
-  const call = ts.isClassLike(maker)
-    ? findIn(maker, (node) => ts.isCallExpression(node) && node.expression.getText() === 'super')
-    : maker;
+  const isSuperCall = (node: ts.Node): boolean => ts.isCallExpression(node) && node.expression.getText() === 'super';
+  const call = ts.isClassLike(maker) ? findIn(maker, isSuperCall) : maker;
   if (call === undefined) return ts.isClassLike(maker) && ts.getDecorators(maker) !== undefined;
   return (
     ts.isCallOrNewExpression(call) &&
@@ -223,7 +223,8 @@ function findWrittenPools(code: Code, all: readonly PoolInstance[]): readonly Po
   const spans = analysis.result.findings
     .filter(({ handler }) => isInFolder(handler.file, service.root))
     .flatMap(({ writes }) => writes.slice(0, 2).map(({ span }) => span));
-  const calls = new Set(spans.slice(0, all.length === 0 ? 0 : MAX_WRITES).flatMap((span) => code.callAt(span) ?? []));
+  const sample = all.length === 0 ? [] : spans.slice(0, MAX_WRITES);
+  const calls = new Set(sample.flatMap((span) => code.callAt(span) ?? []));
   const origins = [...calls].map(({ expression }) => originOf(code, expression).nodes);
   const counts = all.map(({ at }) => origins.filter((nodes) => nodes.has(at)).length);
   // Writes whose origin is not known may all go to one pool.

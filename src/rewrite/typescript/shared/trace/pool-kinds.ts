@@ -13,8 +13,8 @@ const KIND_OPTIONS: Readonly<Record<string, string>> = { typeorm: 'type', sequel
 function toKind(name: string): Kind | null {
   if (/\b(?:pg|postgres(?:ql)?|cockroachdb)\b/.test(name)) return 'postgresql';
   if (/\b(?:mysql2?|mariadb)\b/.test(name)) return 'mysql';
-  if (!name.includes('sqlite')) return null;
-  return 'sqlite';
+  if (name.includes('sqlite')) return 'sqlite';
+  return null;
 }
 
 /** Returns the kind of a pool's database if the source shows that it is not the service's. Otherwise null. */

@@ -141,9 +141,9 @@ function isForTool(code: Code, file: string): boolean {
 export function nameOf(code: Code, node: Maker): string {
   if (ts.isIdentifier(node)) return '';
   const callee = ts.isClassLike(node) ? baseOf(node) : node.expression;
+  if (callee === undefined) return '';
   // Prisma's client can be generated into any folder, and is often not committed, so its package is left empty.
-  if (callee === undefined || /(?:^|\.)PrismaClient$/.test(callee.getText()))
-    return callee === undefined ? '' : ':PrismaClient';
+  if (/(?:^|\.)PrismaClient$/.test(callee.getText())) return ':PrismaClient';
   if (ts.isIdentifier(callee) && prismaAliasesIn(node.getSourceFile()).includes(callee.text)) return ':PrismaClient';
   const isMember = ts.isPropertyAccessExpression(callee) && ts.isCallOrNewExpression(callee.expression);
   const isMethodOfResult = isMember && !/^require\(|^joinPool\(\w+\)$/.test(callee.expression.getText());
@@ -176,11 +176,13 @@ function findTag(setUp: ts.Node): Token | null {
 }
 
 function findOption(call: ts.Node, key: RegExp): ts.Expression | undefined {
-  const option = (ts.isCallExpression(call) ? call.arguments.filter(ts.isObjectLiteralExpression) : [])
+  if (!ts.isCallExpression(call)) return undefined;
+  const option = call.arguments
+    .filter(ts.isObjectLiteralExpression)
     .flatMap(({ properties }) => [...properties])
     .find((each) => key.test(keyOf(each)));
-  if (option !== undefined && ts.isShorthandPropertyAssignment(option)) return option.name;
   if (option === undefined) return undefined;
+  if (ts.isShorthandPropertyAssignment(option)) return option.name;
   if (!ts.isPropertyAssignment(option)) return undefined;
   return option.initializer;
 }

@@ -113,16 +113,16 @@ export function findClients(code: Code, className: string): readonly string[] {
     if (ts.isNewExpression(node) && (node.arguments ?? []).length === 0) places.set(from, [file]);
     else {
       const count = ts.isNewExpression(node) ? countRuns(code, node) : countInstances(code, node, 0);
-      const target =
-        ts.isBinaryExpression(node.parent) && isAssignment(node.parent)
-          ? `${file} ${node.parent.left.getText()}`
-          : node;
+      const { parent } = node;
+      const isAssigned = ts.isBinaryExpression(parent) && isAssignment(parent);
+      const target = isAssigned ? `${file} ${parent.left.getText()}` : node;
       places.set(target, count > 1 ? [file, file] : [file]);
     }
   }
   return [...places.values()].flat();
 }
 
+/** Returns what a class extends. */
 export function baseOf({ heritageClauses }: ts.ClassLikeDeclaration): ts.Expression | undefined {
   return heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression;
 }
@@ -138,8 +138,10 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
     return countInstances(code, owner, depth + 1);
   if (fn === null) return 1;
   const kept = findOuterAssignment(fn);
-  if (kept !== null)
-    return owner !== undefined && kept.startsWith('this.') ? countInstances(code, owner, depth + 1) : 1;
+  if (kept !== null) {
+    const isPerInstance = owner !== undefined && kept.startsWith('this.');
+    return isPerInstance ? countInstances(code, owner, depth + 1) : 1;
+  }
   const callers = code.callersOf(fn).filter((call) => sourcesOf(code).some(({ file }) => file === fileOf(call)));
   return Math.max(1, sum(callers.slice(0, 2).map((call) => countRuns(code, call, depth + 1))));
 }
@@ -175,8 +177,7 @@ function findOuterAssignment(fn: FunctionNode): string | null {
     const declaration = findVariable(node, node.left.getText().split('.')[0] ?? '');
     return declaration === null || !isInside(declaration, fn);
   });
-  if (found === undefined) return null;
-  if (!ts.isBinaryExpression(found)) return null;
+  if (found === undefined || !ts.isBinaryExpression(found)) return null;
   return found.left.getText();
 }
 
@@ -201,7 +202,8 @@ function usesOf<Use extends ts.Node>(
   classOf: (use: Use) => ts.Expression | undefined,
 ): readonly Use[] {
   const name = owner.name?.text.replaceAll('$', '\\$');
-  return (name === undefined ? [] : findInSources(code, new RegExp(name), isUse)).filter((use) => {
+  if (name === undefined) return [];
+  return findInSources(code, new RegExp(name), isUse).filter((use) => {
     const named = classOf(use);
     return named !== undefined && endsOf(code, named).includes(owner);
   });

@@ -137,25 +137,8 @@ export function readQuery(
       !(code.isJoined && orm.joinable?.test(link.method) === true),
   );
   const action = isRawFragment(code, chain) ? null : actionOf(chain, isSession, isLazy);
-  if (
-    unsupported !== undefined ||
-    (action !== null &&
-      (links.some((link) => (hasUnsupportedSql(code, link) && !locksTable(code, link)) || truncates(code, link)) ||
-        changesSchema(code, chain)))
-  ) {
-    verdict.refuse(
-      'query-unsupported',
-      /^(?:withTransaction|transaction|startSession)$/.test(unsupported?.method ?? '')
-        ? {
-            cause: `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one.`,
-            advice:
-              "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
-          }
-        : {
-            cause: `${describe(node)} cannot run inside the transaction.`,
-            advice: 'Move it before the write or after the publish.',
-          },
-    );
+  if (unsupported !== undefined || (action !== null && breaksTransaction(code, chain))) {
+    refuseUnsupported(verdict, node, unsupported);
     return null;
   }
   if (action === null) return null;
@@ -165,19 +148,18 @@ export function readQuery(
     hasTransactionOptions(code, method, argumentsOf(call), frame);
   const namesCallback = ({ node: call }: Link): boolean =>
     argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
-  if (action === 'transaction' && links.some(hasOptions))
-    verdict.refuse(
-      'transaction-shape',
-      !code.isJoined && links.some(namesCallback)
-        ? {
-            cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
-            advice: "Run 'outboxify update --join --write', or write the function in place.",
-          }
-        : {
-            cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
-            advice: "Call 'store' inside this transaction by hand.",
-          },
-    );
+  if (action === 'transaction' && links.some(hasOptions)) {
+    if (!code.isJoined && links.some(namesCallback))
+      verdict.refuse('transaction-shape', {
+        cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
+        advice: "Run 'outboxify update --join --write', or write the function in place.",
+      });
+    else
+      verdict.refuse('transaction-shape', {
+        cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
+        advice: "Call 'store' inside this transaction by hand.",
+      });
+  }
   const args = argumentsOf(links.at(-1)?.node ?? node);
   const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
   const hasCallback =
@@ -209,6 +191,28 @@ export function readQuery(
       advice: 'Write the whole query in one expression, starting from the client, repository or model.',
     });
   return { ...step, enlistment: 'needed' };
+}
+
+/** True if a chain runs a statement that cannot be part of a transaction, or that commits it implicitly. */
+function breaksTransaction(code: Code, chain: Chain): boolean {
+  const isUnsupported = (link: Link): boolean =>
+    (hasUnsupportedSql(code, link) && !locksTable(code, link)) || truncates(code, link);
+  return chain.links.some(isUnsupported) || changesSchema(code, chain);
+}
+
+/** Refuses a query that cannot run in the transaction. `link` is the call of an unsupported method, if that is the reason. */
+function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | undefined): void {
+  const isOwnTransaction = /^(?:withTransaction|transaction|startSession)$/.test(link?.method ?? '');
+  if (isOwnTransaction)
+    verdict.refuse('query-unsupported', {
+      cause: `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one.`,
+      advice: "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
+    });
+  else
+    verdict.refuse('query-unsupported', {
+      cause: `${describe(node)} cannot run inside the transaction.`,
+      advice: 'Move it before the write or after the publish.',
+    });
 }
 
 /** `db.raw(…)` among the arguments of another query is a part of that query's SQL. */
@@ -248,7 +252,8 @@ function isContainer(node: ts.Node): boolean {
 /** `isSession`: the receiver is a dedicated connection, such as a query runner. `isLazy`: the chain is a builder that runs only when awaited. */
 function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boolean): QueryStep['action'] | null {
   const method = links.at(-1)?.method ?? '';
-  const control = (isSession ? TRANSACTION_CONTROL.exec(argumentsOf(node)[0]?.getText() ?? '')?.[1] : null) ?? method;
+  const sqlCommand = isSession ? TRANSACTION_CONTROL.exec(argumentsOf(node)[0]?.getText() ?? '')?.[1] : undefined;
+  const control = sqlCommand ?? method;
   if (isSession && /^commit/i.test(control)) return 'commit';
   if (isSession && /^(?:rollback|release)/i.test(control)) return 'rollback';
   if (isSession && /^connect$/.test(method)) return null;
@@ -291,12 +296,12 @@ const locksTable = oncePerView((code: Code, { node }: Link): boolean => {
 
 /** Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options. */
 export function sqlOf(code: Code, statement: ts.Node, depth = 0): readonly string[] {
-  const inner = (depth > 3 ? [] : endsOf(code, statement)).flatMap((end): readonly string[] => {
+  const ends = depth > 3 ? [] : endsOf(code, statement);
+  const inner = ends.flatMap((end): readonly string[] => {
     if (ts.isTaggedTemplateExpression(end)) return [end.template.getText()];
-    const parts = ts.isCallExpression(end)
-      ? end.arguments.slice(0, 1)
-      : ['text', 'sql'].flatMap((name) => propertiesOf(code, end, name));
     if (ts.isStringLiteralLike(end) || ts.isTemplateExpression(end)) return [end.getText()];
+    if (ts.isCallExpression(end)) return end.arguments.slice(0, 1).flatMap((each) => sqlOf(code, each, depth + 1));
+    const parts = ['text', 'sql'].flatMap((name) => propertiesOf(code, end, name));
     return parts.flatMap((each) => sqlOf(code, each, depth + 1));
   });
   return [statement.getText(), ...inner];
@@ -355,10 +360,11 @@ function isHandle(code: Code, root: ts.Expression): boolean {
 /** Returns the call that gives a variable its session or transaction, or null. */
 export function sessionOf(code: Code, declaration: ts.Node): ts.CallExpression | null {
   const initializer = ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
-  const value = initializer && unwrap(ts.isAwaitExpression(initializer) ? initializer.expression : initializer);
-  if (value === undefined || !ts.isCallExpression(value)) return null;
+  if (initializer === undefined) return null;
+  const value = unwrap(ts.isAwaitExpression(initializer) ? initializer.expression : initializer);
+  if (!ts.isCallExpression(value)) return null;
   const chain = findChain(code, value);
-  if (chain === null || value === undefined || !ts.isCallExpression(value)) return null;
+  if (chain === null) return null;
   const opens = value.arguments.length === 0 && code.resolved(value)?.effects.transaction === true;
   if (opens) return value;
   if (chain.orm.opensSession?.test(chain.links.at(-1)?.method ?? '') === true) return value;

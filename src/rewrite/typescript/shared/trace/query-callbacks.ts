@@ -1,3 +1,4 @@
+/** Recognises queries that report to a callback, as in `pool.query(sql, (error, rows) => …)`, and the `new Promise` that waits for one. */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { referencedNames } from '../../../../editing/scope.js';
@@ -15,8 +16,7 @@ export function callbackOfQuery(code: Code, { node, orm, links }: Chain): Functi
   const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
   const keepsTransaction = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
   if (!keepsTransaction) return null;
-  if (last === undefined) return null;
-  if (!isFunctionNode(last)) return null;
+  if (last === undefined || !isFunctionNode(last)) return null;
   return last;
 }
 
@@ -43,17 +43,18 @@ export function findWaitingPromise(code: Code, fn: FunctionNode): ts.NewExpressi
   if (chain === null || outer === null || callbackOfQuery(code, chain) !== fn) return null;
   const promise = findWaitingPromise(code, outer);
   const executor = promise?.arguments?.find(isFunctionNode);
-  if (executor === undefined) return null;
-  if (!isFunctionNode(executor)) return null;
+  if (executor === undefined || !isFunctionNode(executor)) return null;
   if (!settles(fn, executor)) return null;
   return promise;
 }
 
+/** True if the callback's query is the last thing that its function does, and the callback mentions `resolve` and fails on an error. */
 function settles(callback: FunctionNode, executor: FunctionNode): boolean {
   const error = callback.parameters[0]?.name.getText() ?? '';
   const rejects = (node: ts.Node): boolean => {
     const failure = findFailureBranch(node, error);
-    return failure !== undefined && (ts.isStatement(failure) ? alwaysFails(failure) : isRejection(failure));
+    if (failure === undefined) return false;
+    return ts.isStatement(failure) ? alwaysFails(failure) : isRejection(failure);
   };
   return (
     isTail(callback.parent, enclosingFunction(callback) ?? executor) &&
@@ -64,12 +65,11 @@ function settles(callback: FunctionNode, executor: FunctionNode): boolean {
 
 /** Returns the branch that runs if a variable holds an error. */
 function findFailureBranch(node: ts.Node, error: string): ts.Node | undefined {
-  const [test, whenTrue, whenFalse] = ts.isIfStatement(node)
-    ? [node.expression, node.thenStatement, node.elseStatement]
-    : ts.isConditionalExpression(node)
-      ? [node.condition, node.whenTrue, node.whenFalse]
-      : [];
-  if (test?.getText() === error) return whenTrue;
-  if (test?.getText() !== `!${error}`) return undefined;
-  return whenFalse;
+  const choose = (test: ts.Node, whenTrue: ts.Node, whenFalse: ts.Node | undefined): ts.Node | undefined => {
+    if (test.getText() === error) return whenTrue;
+    return test.getText() === `!${error}` ? whenFalse : undefined;
+  };
+  if (ts.isIfStatement(node)) return choose(node.expression, node.thenStatement, node.elseStatement);
+  if (ts.isConditionalExpression(node)) return choose(node.condition, node.whenTrue, node.whenFalse);
+  return undefined;
 }

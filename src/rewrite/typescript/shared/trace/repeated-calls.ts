@@ -44,13 +44,13 @@ export function repeatedClientOf(
     .slice(client.bodyAt + 1)
     .some((each) => /\b(?:db|parentCtx)\s*[:,}]/.test(each.getText()));
   const lacksName = client.needsName === true && toPatterns(code, { node: first, frame }).includes('*');
-  if (body === undefined) return undefined;
-  if (isFunctionNode(body)) return undefined;
+  if (body === undefined || isFunctionNode(body)) return undefined;
   if (hasLiveOption) return undefined;
   if (lacksName) return undefined;
   return client;
 }
 
+/** Returns `module:type` of the client that a call is made on, or '' if the callee is not a package's. */
 function clientTypeOf(code: Code, call: ts.CallExpression): string {
   const callee = code.resolved(call)?.callee;
   if (callee?.kind !== 'external') return '';
@@ -71,7 +71,8 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
     passesThrough(each, call),
   );
   const [only, other] = resolved.callee.functions;
-  const fn = only === undefined || other !== undefined || publishes.length === 0 ? null : code.functionAt(only.span);
+  if (only === undefined || other !== undefined || publishes.length === 0) return null;
+  const fn = code.functionAt(only.span);
   if (fn?.body === undefined || publishes.some(({ isCommand }) => isCommand) || callsItsArguments(fn)) return null;
   const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
   // A promisified method has no client at its call, so only the scan knows its bus.
@@ -84,8 +85,11 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   const steps = trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body] });
   if (steps.some(isQuery)) return null;
   const inner = steps.filter(isPublish);
-  if (send !== undefined && inner.every((step) => sends.includes(step.call)))
-    return { at: 'entry', holdsBack: connectionAround(send) ?? (isLeftRunning(code, send) ? send : null) };
+  if (send !== undefined && inner.every((step) => sends.includes(step.call))) {
+    const connection = connectionAround(send);
+    if (connection !== null) return { at: 'entry', holdsBack: connection };
+    return { at: 'entry', holdsBack: isLeftRunning(code, send) ? send : null };
+  }
   const buffers = inner.map(filledBuffer);
   if (buffers[0] === undefined || buffers.includes(null)) return null;
   return { at: 'entry', holdsBack: buffers[0] };

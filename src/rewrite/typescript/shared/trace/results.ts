@@ -78,7 +78,8 @@ export class ResultWalk {
     const key = `${held.as} ${held.lists} ${held.isField === true} ${at.site?.end ?? ''}`;
     if (seen.has(key) || isDiscarded(node)) return;
     seen.add(key);
-    if ((this.visits += 1) > MAX_VISITS || held.lists > 4) return this.markDoubtful(node);
+    this.visits += 1;
+    if (this.visits > MAX_VISITS || held.lists > 4) return this.markDoubtful(node);
     if (isPassedOn(node)) return this.follow(parent, at, held);
     if (isInLog(node)) return this.log();
     if (isTested(node)) return this.test(node, held);
@@ -176,10 +177,11 @@ export class ResultWalk {
     if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
     if (isTelemetry(call)) return this.log();
     const resolved = this.code.resolved(call)?.callee;
-    if (resolved?.kind !== 'project')
-      return ts.isPropertyAccessExpression(callee) && callee.name.text === 'push'
-        ? this.store(callee.expression, at, { ...held, lists: held.lists + 1 })
-        : this.markDoubtful(node);
+    if (resolved?.kind !== 'project') {
+      const isPush = ts.isPropertyAccessExpression(callee) && callee.name.text === 'push';
+      if (!isPush) return this.markDoubtful(node);
+      return this.store(callee.expression, at, { ...held, lists: held.lists + 1 });
+    }
     for (const { span } of resolved.functions) {
       const fn = this.code.functionAt(span);
       const parameter = fn?.parameters[call.arguments.findIndex((each) => each === node)];
@@ -258,7 +260,10 @@ export class ResultWalk {
   /** Handles a read of the property `name`, which is '' for a computed one. */
   private read(name: string, field: ts.Node, at: TraceFrame, held: ResultPosition): void {
     const { kind, fields } = this.standIn;
-    if (held.lists > 0) return name === 'length' ? undefined : this.markNeeded(field);
+    if (held.lists > 0) {
+      if (name !== 'length') this.markNeeded(field);
+      return;
+    }
     if (held.as === 'container') {
       const mayThrow = held.isField === true && !(ts.isPropertyAccessExpression(field) && field.questionDotToken);
       if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.markDoubtful(field);
@@ -363,6 +368,7 @@ function rootAt(node: ts.Node, fallback: TraceFrame): TraceFrame {
   return { parent: null, site: null, kind: 'root', fn: enclosingFunction(node) ?? fallback.fn };
 }
 
+/** True if a value is only tested, as in `if (value)`, `!value` or `value === null`. */
 function isTested(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isPrefixUnaryExpression(parent)) return parent.operator === ts.SyntaxKind.ExclamationToken;

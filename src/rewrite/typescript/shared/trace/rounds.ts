@@ -34,7 +34,8 @@ export function findRounds(fn: FunctionNode, findings: readonly Finding[]): Roun
 /** Returns the call in the handler that leads to an effect. */
 function siteOf(fn: FunctionNode, effect: Publish | Write): ts.Node {
   const site = [...effect.path, effect].find(({ span }) => isWithin(span, rangeOf(fn)));
-  return (site && findNode(fn.getSourceFile(), site.span)) ?? fn;
+  if (site === undefined) return fn;
+  return findNode(fn.getSourceFile(), site.span) ?? fn;
 }
 
 /** True if the handler awaits a write (its order is not 'started'), and holds no transaction open around it. */
@@ -65,7 +66,8 @@ function roundOf(fn: FunctionNode, finding: Finding): ts.Block | undefined {
     .flatMap((variable) => ts.findAncestor(variable, ts.isVariableDeclaration) ?? [])
     .filter((holder) => isInside(holder, fn) && writes.some((write) => isInside(write, holder)));
   // Writes before the loop exist too. A message that carries only their results is their event, and does not belong to the round.
-  if (!(results.length > 0 ? results : variables).some((each) => isInside(each, body.parent))) return undefined;
+  const carried: readonly ts.Node[] = results.length > 0 ? results : variables;
+  if (!carried.some((each) => isInside(each, body.parent))) return undefined;
   return body;
 }
 
@@ -75,12 +77,9 @@ function alwaysFollowsWrite(fn: FunctionNode, { publish, writes }: Finding, root
   const alwaysWrites = (node: ts.Statement | undefined): boolean => {
     if (node === undefined) return false;
     if (ts.isBlock(node)) return node.statements.some(alwaysWrites);
-    const branches = ts.isIfStatement(node)
-      ? [node.thenStatement, node.elseStatement]
-      : ts.isTryStatement(node)
-        ? [node.tryBlock, node.catchClause?.block ?? node.tryBlock]
-        : null;
-    if (branches !== null) return branches.every((each) => alwaysWrites(each) || alwaysExits(each));
+    const writesOrExits = (branch: ts.Statement | undefined): boolean => alwaysWrites(branch) || alwaysExits(branch);
+    if (ts.isIfStatement(node)) return [node.thenStatement, node.elseStatement].every(writesOrExits);
+    if (ts.isTryStatement(node)) return [node.tryBlock, node.catchClause?.block ?? node.tryBlock].every(writesOrExits);
     return (
       (ts.isExpressionStatement(node) || ts.isVariableStatement(node)) && sites.some((site) => isInside(site, node))
     );

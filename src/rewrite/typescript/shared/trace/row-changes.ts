@@ -145,15 +145,20 @@ function parametersAfterWhere(calls: readonly Invocation[], statements: readonly
   if (ts.isTemplateExpression(statement)) return args;
   if (values === undefined) return args;
   if (!ts.isArrayLiteralExpression(values)) return args;
-  return [...text.matchAll(/\$(\d+)|\?/g)].flatMap(({ index, 1: number }, order) =>
-    index < at ? [] : (values.elements[number === undefined ? order : Number(number) - 1] ?? values),
-  );
+  return [...text.matchAll(/\$(\d+)|\?/g)].flatMap(({ index, 1: number }, order): readonly ts.Node[] => {
+    if (index < at) return [];
+    // `$2` names its position, whereas each `?` takes the next value.
+    const position = number === undefined ? order : Number(number) - 1;
+    return [values.elements[position] ?? values];
+  });
 }
 
 const kindOf = oncePerView((code: Code, call: Invocation): RowChange['kind'] | null => {
   if (!ts.isCallExpression(call)) return null;
   const method = methodOf(call);
-  if (method !== 'save') return INSERTS.test(method) ? 'insert' : UPDATES.test(method) ? 'update' : null;
+  if (INSERTS.test(method)) return 'insert';
+  if (UPDATES.test(method)) return 'update';
+  if (method !== 'save') return null;
   // `save` updates a row that was loaded. Any other counts as an insert: nothing is known of a parameter, and most are new rows.
   const isLoaded = (end: ts.Node): boolean =>
     (ts.isCallExpression(end) && /^get(?!\w*Repository)/.test(methodOf(end))) || isLoad(end);
@@ -183,7 +188,9 @@ function tableOf(call: Invocation, calls: readonly Invocation[]): string {
     )
     .flatMap((each) => each.arguments[0] ?? [])
     .find((each) => ts.isStringLiteralLike(each) || isTopLevelName(each));
-  return named?.getText() ?? (isClient(receiver) ? (argumentsOf(call)[0]?.getText() ?? receiver) : receiver);
+  if (named !== undefined) return named.getText();
+  if (!isClient(receiver)) return receiver;
+  return argumentsOf(call)[0]?.getText() ?? receiver;
 }
 
 /** True for the first call of `update(orders).set(…)`, whatever the client is called. */
@@ -201,8 +208,9 @@ function modelNameOf(receiver: ts.Expression): string {
 
 function isTopLevelName(node: ts.Expression): boolean {
   if (ts.isPropertyAccessExpression(node)) return isTopLevelName(node.expression);
-  const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
-  return ts.isIdentifier(node) && (declaration === null || enclosingFunction(declaration) === null);
+  if (!ts.isIdentifier(node)) return false;
+  const declaration = findVariable(node, node.text);
+  return declaration === null || enclosingFunction(declaration) === null;
 }
 
 /** Reduces source text to a table name as in `RowChange.table`: `this.orderRepository` and `'orders'` both give `order`. */

@@ -1,3 +1,4 @@
+/** Tells the generated `@WithOutbox({ stage, … })` from a method's other decorators. */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf } from '../../../../editing/ast.js';
 
@@ -13,8 +14,8 @@ export function otherDecoratorsOf(node: ts.Node): readonly ts.Decorator[] {
 
 /** A decorator of that name without a `stage` option is not the generated one, and gives null. */
 function optionsOf({ expression }: ts.Decorator): ts.ObjectLiteralExpression | null {
-  const [options] =
-    ts.isCallExpression(expression) && expression.expression.getText() === 'WithOutbox' ? expression.arguments : [];
+  if (!ts.isCallExpression(expression) || expression.expression.getText() !== 'WithOutbox') return null;
+  const [options] = expression.arguments;
   if (options === undefined || !ts.isObjectLiteralExpression(options)) return null;
   if (!options.properties.some(({ name }) => name?.getText() === 'stage')) return null;
   return options;

@@ -40,18 +40,21 @@ export function importsOf(project: Project, { file, text }: Source): readonly st
 const findSources = oncePerService((code, _: null): readonly Source[] => {
   const { root } = code.context.service;
   const { project } = code;
+  const pathInService = (file: string): string => (root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
   const isProduction = ({ file }: Source): boolean =>
     !code.isGenerated(file) &&
     !code.context.services.some(({ outbox }) => isInFolder(file, outbox)) &&
-    !TOOLING.test(root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
+    !TOOLING.test(pathInService(file));
   const found = new Set<Source>();
   const add = (file: string): void => {
     const source = sourceAt(project, file);
     if (source !== null && !found.has(source) && isProduction(source)) found.add(source);
   };
   filesIn(project.workspace, root).forEach(add);
-  // The loop also visits the files that it adds.
-  for (const source of code.hasLibraries && root !== '.' ? found : []) importsOf(project, source).forEach(add);
+  if (code.hasLibraries && root !== '.') {
+    // The loop also visits the files that it adds.
+    for (const source of found) importsOf(project, source).forEach(add);
+  }
   return [...found];
 });
 
@@ -118,7 +121,10 @@ export function findInSources<Found extends ts.Node>(
   for (const { file, text } of sourcesWith(code, first)) {
     if (!rest.every((each) => each.test(text))) continue;
     const source = code.project.source(file);
-    if (source !== null) walk(source, (node) => void (test(node) && found.push(node)));
+    if (source === null) continue;
+    walk(source, (node) => {
+      if (test(node)) found.push(node);
+    });
   }
   return found;
 }

@@ -80,11 +80,13 @@ export function findSpanInTransaction(
       const calls = [...effect.path, effect].map(({ span }) => span).filter((span) => isWithin(span, bodyRange));
       // The first of them may be the call that is passed the transaction's callback.
       const innermost = calls.findLast((span) => isWithin(span, calls[0] ?? bodyRange));
-      return (innermost && findNode(handler.getSourceFile(), innermost)) ?? [];
+      if (innermost === undefined) return [];
+      return findNode(handler.getSourceFile(), innermost) ?? [];
     });
   const span = growSpan(code, handler, anchors, () => [], true);
   if (span === null || !isAsync(span.fn)) return null;
-  return !span.isReturned || endsFunction(span) ? span : { ...span, exits: findExits(span.fn, span.statements) };
+  if (!span.isReturned || endsFunction(span)) return span;
+  return { ...span, exits: findExits(span.fn, span.statements) };
 }
 
 /** Like `findSpan`, for a callback that may be skipped and then has no result. The span grows to cover the code that its exits skip. */
@@ -157,7 +159,10 @@ export function covers({ statements }: Region, node: ts.Node): boolean {
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
   return findings.flatMap(({ publish, writes }) => [
     ...[publish, ...writes].flatMap((effect) => findEntry(handler, effect) ?? []),
-    ...writes.flatMap(({ transaction }) => (transaction && findInBody(handler, transaction.span)) ?? []),
+    ...writes.flatMap(({ transaction }) => {
+      if (!transaction) return [];
+      return findInBody(handler, transaction.span) ?? [];
+    }),
   ]);
 }
 
@@ -169,7 +174,7 @@ const findEntry = oncePerPair((handler: FunctionNode, effect: Write | Finding['p
   return findInBody(handler, entry.span);
 });
 
-/** A decorator that opens the transaction stays outside. */
+/** Returns the node at a place in the handler's body. Null for a place outside it, such as a decorator that opens the transaction. */
 function findInBody(handler: FunctionNode, span: Span): ts.Node | null {
   if (!isWithin(span, rangeOfBody(handler))) return null;
   return getOrMake(knownNodes(handler), `${span.start}:${span.end}`, () => findNode(handler.getSourceFile(), span));
@@ -210,7 +215,8 @@ export function openersOf(code: Code, handler: FunctionNode, findings: readonly 
         .callsIn(rangeOf(handler))
         .filter((call) => call.span.start <= (path[0]?.span ?? span).start && opens(call, transaction.span))
         .sort((a, b) => b.span.start - a.span.start);
-      return (latest && code.callAt(latest.span)) ?? [];
+      if (latest === undefined) return [];
+      return code.callAt(latest.span) ?? [];
     });
 }
 
@@ -254,7 +260,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
     )
       required.push(declaration);
   }
-  return [...required, ...(isTyped ? findNarrowings(code, span) : [])];
+  return isTyped ? [...required, ...findNarrowings(code, span)] : required;
 }
 
 /** True if a variable holds a session: a dedicated connection or transaction object, as in `const client = await pool.connect()`. */

@@ -1,3 +1,4 @@
+/** Indexes over a finished trace, which answer questions such as "which writes precede this publish?" without a scan. */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { ts } from '../../../../core/typescript.js';
 import { isPublish, isQuery, isUnder, isWrite, type TraceFrame, type Level, type TraceStep } from './trace.js';
@@ -39,7 +40,9 @@ class StepList<Kind extends TraceStep> {
 /** Indexes a finished trace by kind, so that `indexOf(steps).writes.before(step)` needs no scan. An unknown step has position -1. */
 export const indexOf = oncePerObject((steps: readonly TraceStep[]) => {
   const positions = new Map<TraceStep, number>();
-  steps.forEach((step, at) => positions.has(step) || positions.set(step, at));
+  steps.forEach((step, at) => {
+    if (!positions.has(step)) positions.set(step, at);
+  });
   const positionOf = (step: TraceStep): number => positions.get(step) ?? -1;
   const queries = steps.filter(isQuery);
   return {

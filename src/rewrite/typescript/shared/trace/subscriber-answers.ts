@@ -15,18 +15,18 @@ export function resolveSubscriberRole(role: Role, node: ts.CallExpression, frame
   const receiver = ts.isPropertyAccessExpression(expression) ? expression.expression : expression;
   const receiverValue = ts.isIdentifier(receiver) ? findVariable(receiver, receiver.text)?.initializer : receiver;
   // The `done()` of an S3 upload runs that upload.
-  if (
+  const isUpload =
     receiverValue !== undefined &&
     ts.isNewExpression(receiverValue) &&
-    receiverValue.expression.getText().endsWith('Upload')
-  )
-    return 'other';
+    receiverValue.expression.getText().endsWith('Upload');
+  if (isUpload) return 'other';
   const { parameters } = (levelsOf({ node, frame }).at(-1) ?? { frame }).frame.fn;
   const takesOnlyMessage = parameters.length <= 1 && parameters.every(({ name }) => ts.isIdentifier(name));
   const isResponse = /^(?:res|response)\.(?!n?ac?k|reject|term)/.test(expression.getText());
-  const isCallback = ts.isIdentifier(expression)
-    ? /^(?:done|next|callback|cb)$/.test(expression.text)
-    : methodOf(node) === 'next';
+  const callbackNames = ts.isIdentifier(expression) ? /^(?:done|next|callback|cb)$/ : /^next$/;
+  const isCallback = callbackNames.test(methodOf(node));
   // In a helper, `response.buffer()` acknowledges nothing. Nor does `done()`, if the subscriber takes no callback that it could pass on.
-  return frame.parent !== null && (isResponse || (isCallback && takesOnlyMessage)) ? 'other' : role;
+  const isInHelper = frame.parent !== null;
+  if (isInHelper && (isResponse || (isCallback && takesOnlyMessage))) return 'other';
+  return role;
 }

@@ -50,8 +50,9 @@ export interface ExpressionSpan extends Region {
 /** In `(order) => save(order).then(publish).catch(report)`, returns the calls up to the last write or publish. */
 export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionSpan | null {
   if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
-  const chain = linksAround(fn.body, anchors).at(-1) ?? (isAsync(fn) || isPromise(fn.body) ? fn.body : null);
-  if (chain === null) return null;
+  const link = linksAround(fn.body, anchors).at(-1);
+  if (link === undefined && !isAsync(fn) && !isPromise(fn.body)) return null;
+  const chain = link ?? fn.body;
   return { fn, statements: [chain], isReturned: true, chain };
 }
 
@@ -105,7 +106,8 @@ function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.Call
 function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {
   const name = fn.parameters.at(-1)?.name.getText() ?? '';
   const parts: CallbackWork['parts'][number][] = [];
-  const [failures, successes]: [ts.Expression[], ts.CallExpression[]] = [[], []];
+  const failures: ts.Expression[] = [];
+  const successes: ts.CallExpression[] = [];
   const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
     !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
 
@@ -113,27 +115,24 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   const readCallbackCall = (host: FunctionNode, call: ts.CallExpression, passed: string | null): boolean => {
     const [error, ...results] = call.arguments;
     if (call.expression.getText() !== name || findVariable(call, name)?.parent !== fn) return false;
-    if (error === undefined || /^(?:null|undefined)$/.test(error.getText()))
-      return !results.some(hasEffect) && successes.push(call) > 0;
+    if (error === undefined || /^(?:null|undefined)$/.test(error.getText())) {
+      if (results.some(hasEffect)) return false;
+      successes.push(call);
+      return true;
+    }
     const isPassed = error.getText() === passed;
     if (results.length > 0 || !(isPassed || ts.isNewExpression(error))) return false;
     if (!isPassed) parts.push({ failure: call, frame: rootFrame(host, [call]) });
-    return failures.push(call.expression) > 0;
+    failures.push(call.expression);
+    return true;
   };
 
   /** Reads `save(order, (error) => { if (error) return callback(error); … })`, for a query or a callbackified function. */
   const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
-    const [work, next, leadingArgs] = [
-      findCallbackified(code, call),
-      call.arguments.at(-1),
-      call.arguments.slice(0, -1),
-    ];
-    const query = findChain(code, call);
-    const frames =
-      query !== null && callbackOfQuery(code, query) !== null
-        ? [{ ...rootFrame(host, [call]), chain: call }]
-        : work?.body && [rootFrame(host, leadingArgs), rootFrame(work, [work.body])];
-    if (frames === undefined || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
+    const next = call.arguments.at(-1);
+    const leadingArgs = call.arguments.slice(0, -1);
+    const frames = findStepFrames(code, host, call);
+    if (frames === null || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
     if (!ts.isBlock(next.body) || !leadingArgs.every((each) => isPlain(host, each))) return false;
     const error = next.parameters[0]?.name.getText() ?? null;
     const [guard] = next.body.statements;
@@ -163,7 +162,10 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
 
   const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
     const isRead = block.slice(0, -1).every((statement) => {
-      if (isPlain(host, statement)) return parts.push(rootFrame(host, [statement])) > 0;
+      if (isPlain(host, statement)) {
+        parts.push(rootFrame(host, [statement]));
+        return true;
+      }
       if (!ts.isIfStatement(statement) || !isPlain(host, statement.expression)) return false;
       parts.push(rootFrame(host, [statement.expression]));
       const call = findGuardedCall(statement);
@@ -178,6 +180,15 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   const isWork = CALLBACK_PARAMETER.test(name) && readBlock(fn, statements);
   if (!isWork) return null;
   return { name, parts, failures, successes };
+}
+
+/** Returns the frames to trace for a query or a callbackified function whose last argument is its callback. Null for any other call. */
+function findStepFrames(code: Code, host: FunctionNode, call: ts.CallExpression): readonly TraceFrame[] | null {
+  const work = findCallbackified(code, call);
+  const query = findChain(code, call);
+  if (query !== null && callbackOfQuery(code, query) !== null) return [{ ...rootFrame(host, [call]), chain: call }];
+  if (work?.body === undefined) return null;
+  return [rootFrame(host, call.arguments.slice(0, -1)), rootFrame(work, [work.body])];
 }
 
 function receiverOf({ expression }: ts.CallExpression): ts.Expression | null {
@@ -197,7 +208,8 @@ function findGuardedCall({ thenStatement, elseStatement }: ts.IfStatement): ts.C
   const [first, ...rest] = ts.isBlock(thenStatement) ? thenStatement.statements : [thenStatement];
   if (first === undefined || elseStatement !== undefined) return null;
   const end = rest.map((each) => each.getText().replace(/;$/, '')).join();
-  if (end !== (ts.isReturnStatement(first) ? '' : 'return')) return null;
+  const expectedEnd = ts.isReturnStatement(first) ? '' : 'return';
+  if (end !== expectedEnd) return null;
   return callOf(first);
 }
 
@@ -211,8 +223,7 @@ function findCallbackified(code: Code, call: ts.CallExpression): FunctionNode | 
   const isCallbackified =
     definition !== undefined && ts.isCallExpression(definition) && methodOf(definition) === 'callbackify';
   const isSimple = fn?.parameters.every(({ initializer }) => initializer === undefined || !hasEffect(initializer));
-  if (fn === null) return null;
-  if (!isAsync(fn)) return null;
+  if (fn === null || !isAsync(fn)) return null;
   if (!isCallbackified) return null;
   if (isSimple !== true) return null;
   return fn;

@@ -79,10 +79,11 @@ function isStoredByKey(code: Code, pool: ts.Node): boolean {
       storesPool(node.left.argumentExpression, node.right)
     );
   });
-  const callers = store === undefined ? [] : code.callersOf(fn);
+  if (store === undefined) return false;
+  const callers = code.callersOf(fn);
   const hasConstantKeys =
     fn.parameters.length > 0 && callers.length > 0 && callers.every((call) => call.arguments.every(isConstant));
-  return store !== undefined && !hasConstantKeys;
+  return !hasConstantKeys;
 }
 
 function isConstant(node: ts.Node): boolean {

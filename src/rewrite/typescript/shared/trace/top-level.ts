@@ -29,9 +29,11 @@ export function resolveTopLevel(
 
 function search(project: Project, file: string, name: string, depth: number): Declaration | null {
   const source = project.source(file);
-  for (const binding of source === null ? [] : bindingsOf(source)) {
+  if (source === null) return null;
+  for (const binding of bindingsOf(source)) {
     // `export *` provides names to importers only, not to the file itself (depth 0).
-    if (binding.name === null ? depth === 0 : binding.name !== name) continue;
+    const mayProvideName = binding.name === null ? depth !== 0 : binding.name === name;
+    if (!mayProvideName) continue;
     if ('declaration' in binding) return binding.declaration;
     const target = project.resolve(binding.module, file);
     const found = target === null ? null : resolveTopLevel({ project }, target, binding.exported ?? name, depth + 1);

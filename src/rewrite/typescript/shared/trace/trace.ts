@@ -174,13 +174,9 @@ export function isInFrame(step: Level, frame: TraceFrame): boolean {
 /** Whether a `throw` follows a node in its block. */
 export function isBeforeThrow({ node, frame }: Level): boolean {
   const place = statementOf(node);
-  const isInSpan =
-    frame.statements === undefined || frame.statements.some((top) => place !== null && top.pos <= place.list.pos);
-  return (
-    place !== null &&
-    isInSpan &&
-    place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each))
-  );
+  if (place === null) return false;
+  const isInSpan = frame.statements === undefined || frame.statements.some((top) => top.pos <= place.list.pos);
+  return isInSpan && place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each));
 }
 
 /** Whether a step runs only after a failure, or in a `finally`. */
@@ -199,7 +195,9 @@ const hasFailureBlock = oncePerObject((nodes: readonly ts.Node[]) =>
 /** Whether one loop repeats both steps. */
 export function sharesLoop(one: Level, other: Level): boolean {
   const loop = findOutermostLoop(one);
-  return loop !== null && (loop.node === loop.frame.fn ? isInFrame(other, loop.frame) : isUnder(other, loop));
+  if (loop === null) return false;
+  const repeatsWholeFunction = loop.node === loop.frame.fn;
+  return repeatsWholeFunction ? isInFrame(other, loop.frame) : isUnder(other, loop);
 }
 
 /** Only for a finished trace, because `isRecursive` is set late. */
@@ -232,5 +230,6 @@ export const rangeOf = oncePerObject((node: ts.Node): Span => ({
 /** Formats a node for a message: its text on one line, with file and line number. */
 export const describe = oncePerObject((node: ts.Node): string => {
   const text = node.getText().replace(/\s+/g, ' ').replaceAll(' .', '.');
-  return `'${text.length > 60 ? `${text.slice(0, 59)}…` : text}' (${fileOf(node)}:${lineOf(node)})`;
+  const excerpt = text.length > 60 ? `${text.slice(0, 59)}…` : text;
+  return `'${excerpt}' (${fileOf(node)}:${lineOf(node)})`;
 });

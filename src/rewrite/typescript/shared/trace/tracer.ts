@@ -38,6 +38,7 @@ import {
   isWrite,
   levelsOf,
   rangeOf,
+  type ExternalStep,
   type Level,
   type TraceFrame,
   type FrameKind,
@@ -68,8 +69,9 @@ export class Tracer {
   /** Cache of functions that produced no steps. */
   private readonly withoutSteps = new Set<FunctionNode>();
   private awaited: readonly ts.Node[] = [];
-  /** The nodes that were skipped because their branch cannot run. Null if skipping is turned off. */
-  private skipped: Level[] | null = [];
+  /** The nodes that were skipped because their branch cannot run. */
+  private skipped: Level[] = [];
+  private maySkip = true;
   /** Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is refused. */
   private readonly listed = new Map<FunctionNode, ts.CallExpression>();
   private readonly answers: { readonly test: FindingsTest; readonly answer: boolean }[] = [];
@@ -92,8 +94,11 @@ export class Tracer {
     this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
     // A recursive function is traced once, but other arguments may reach a skipped branch. So trace again without skipping.
-    if (this.skipped?.flatMap(levelsOf).some(({ frame }) => frame.isRecursive) === true) {
-      [this.skipped, this.steps, this.actions] = [null, [], 0];
+    if (this.skipped.flatMap(levelsOf).some(({ frame }) => frame.isRecursive)) {
+      this.maySkip = false;
+      this.skipped = [];
+      this.steps = [];
+      this.actions = 0;
       return this.trace(root, { isBounded });
     }
     for (const [fn, push] of this.listed)
@@ -115,7 +120,7 @@ export class Tracer {
 
   /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
   private skips(node: ts.Node, frame: TraceFrame): boolean {
-    if (this.skipped === null) return false;
+    if (!this.maySkip) return false;
     if (!this.code.isJoined) return false;
     if (this.isSubscriber) return false;
     if (this.findings.length === 0) return false;
@@ -239,9 +244,10 @@ export class Tracer {
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
     if (!this.isBounded && (this.calls += 1) >= MAX_UNBOUNDED_CALLS) return;
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
-    if (chain !== null && !(this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service)))
-      return this.visitQuery(chain, frame);
-    if (chain !== null) return this.visitOtherDatabase(chain, frame);
+    if (chain !== null) {
+      const isElsewhere = this.isSubscriber && isForOtherDatabase(chain.orm, this.code.context.service);
+      return isElsewhere ? this.visitOtherDatabase(chain, frame) : this.visitQuery(chain, frame);
+    }
     if (!ts.isCallExpression(node)) return void node.forEachChild((child) => this.visit(child, frame));
     if (generated !== null) return this.visitGenerated(generated, node, frame);
     const [before, othersBefore] = [this.steps.length, this.otherWrites.length];
@@ -261,12 +267,8 @@ export class Tracer {
   private visitQuery(chain: Chain, frame: TraceFrame): void {
     const given = chain.links.flatMap(({ node }) => argumentsOf(node));
     // The generated runtime defers Sequelize's hook until the real commit.
-    if (
-      this.code.isJoined &&
-      chain.links[0].method === 'afterCommit' &&
-      this.ask((findings) => isIndependentOfEvents(chain.node, findings))
-    )
-      return;
+    const isCommitHook = this.code.isJoined && chain.links[0].method === 'afterCommit';
+    if (isCommitHook && this.ask((findings) => isIndependentOfEvents(chain.node, findings))) return;
     const query = readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
@@ -279,10 +281,12 @@ export class Tracer {
     if (queryCallback !== null && frame.chain === chain.node) return;
     if (queryCallback !== null && settlesPromise(queryCallback, frame))
       return this.visitSettling(queryCallback, chain.node, frame);
-    for (const callback of isBatch
-      ? given.flatMap((each) => this.callbacksOf(each, frame))
-      : given.map(unwrap).filter(isCallback))
-      this.enter(callback, chain.node, frame, isBatch ? 'transaction' : 'for-each');
+    if (isBatch) {
+      const callbacks = given.flatMap((each) => this.callbacksOf(each, frame));
+      for (const callback of callbacks) this.enter(callback, chain.node, frame, 'transaction');
+    } else {
+      for (const callback of given.map(unwrap).filter(isCallback)) this.enter(callback, chain.node, frame, 'for-each');
+    }
     // A project may add methods to its client that keep a callback for later.
     const isHook = /commit|hook|^(?:on|add|after)/i.test(chain.links.at(-1)?.method ?? '') && queryCallback === null;
     if (isHook && !isBatch && ts.isCallExpression(chain.node) && this.steps.slice(before).some(isPublish))
@@ -348,10 +352,11 @@ export class Tracer {
     const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
       new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
     );
-    const step =
-      ofPackage === null
-        ? findClientPublish(this.code, call, node, frame)
-        : { ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured };
+    if (ofPackage !== null) {
+      this.steps.push({ ...ofPackage, node, isCaptured: node !== call || ofPackage.isCaptured });
+      return true;
+    }
+    const step = findClientPublish(this.code, call, node, frame);
     if (step !== null) this.steps.push(step);
     return step !== null;
   }
@@ -398,13 +403,13 @@ export class Tracer {
     this.visit(fn.body, frame);
     if (this.steps.length === before && this.contextual === contextual) this.withoutSteps.add(fn);
     if (fn.asteriskToken === undefined && decorator === undefined) return;
-    const inner = this.steps.slice(before);
-    if (fn.asteriskToken !== undefined && !isAsync(fn) && inner.some((step) => isQuery(step) || isPublish(step)))
+    const hasWork = this.steps.slice(before).some(isQueryOrPublish);
+    if (fn.asteriskToken !== undefined && !isAsync(fn) && hasWork)
       this.verdict.refuseHiddenWork('generator', {
         cause: `${describe(site)} runs a generator that yields its promises.`,
         advice: 'Make it async, and await them.',
       });
-    if (decorator !== undefined && !isAmbient && !startsLater && inner.some((step) => isQuery(step) || isPublish(step)))
+    if (decorator !== undefined && !isAmbient && !startsLater && hasWork)
       this.verdict.refuse('helper-decorated', {
         cause: `${describe(decorator)} changes when, or in which transaction, its function runs.`,
         advice: 'Store the event in that function by hand.',
@@ -415,11 +420,9 @@ export class Tracer {
   private visitListeners(call: ResolvedCall, node: ts.CallExpression, frame: TraceFrame): void {
     const { deliveries = [] } = call;
     // A command bus awaits the one handler of a command, like a call.
-    if (
-      methodOf(node) === 'execute' &&
-      deliveries.length > 0 &&
-      deliveries.every(({ listeners }) => listeners.length > 0)
-    )
+    const isCommand =
+      methodOf(node) === 'execute' && deliveries.length > 0 && deliveries.every(({ listeners }) => listeners.length > 0);
+    if (isCommand)
       return this.visitFunctions(
         deliveries.flatMap(({ listeners }) => listeners),
         node,
@@ -454,11 +457,7 @@ export class Tracer {
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: TraceFrame): void {
     const { asserts, usual, hasEffects, runnable } = readForeignCall(this.code, node);
     if (asserts) return void this.steps.push({ kind: 'throw', node, frame });
-    const role = this.isSubscriber
-      ? resolveSubscriberRole(usual, node, frame)
-      : resolvesCallerPromise(node, frame)
-        ? 'answer'
-        : usual;
+    const role = this.adjustRole(usual, node, frame);
     const before = this.steps.length;
     const callbacks = runnable.flatMap(({ index, written }) =>
       this.callbacksOf(written, frame).map((argument) => ({ index, written, argument })),
@@ -476,9 +475,10 @@ export class Tracer {
         node.arguments.length === 1 &&
         !this.opensTransaction(argument);
       const kind = isAmbient ? 'transaction' : known;
-      const awaited = kind === null && this.code.isJoined ? awaitedCallback(node, call) : null;
-      this.enter(argument, node, frame, kind ?? (awaited === null ? 'for-each' : 'map'), written);
-      const hasWork = this.steps.slice(before).some((step) => isQuery(step) || isPublish(step));
+      const awaited = kind === null && this.code.isJoined ? awaitedCallback(node, call) : 'unawaited';
+      const fallbackKind = awaited === 'unawaited' ? 'for-each' : 'map';
+      this.enter(argument, node, frame, kind ?? fallbackKind, written);
+      const hasWork = this.steps.slice(before).some(isQueryOrPublish);
       if (isAmbient || (hasWork && awaited === 'awaited')) return;
       if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
       // `tasks.push(() => save())`: the callback is traced where the list is run.
@@ -489,23 +489,27 @@ export class Tracer {
       }
       const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
       // The function that `memoize(() => read())` returns is traced where it is called.
-      if (
-        kind === null &&
-        this.code.isJoined &&
-        onlyReads &&
-        /memo|once|cache|lazy/i.test(methodOf(node)) &&
-        role === null
-      )
-        this.steps.splice(before);
+      const isMemoizedRead = this.code.isJoined && onlyReads && /memo|once|cache|lazy/i.test(methodOf(node));
+      if (kind === null && isMemoizedRead && role === null) this.steps.splice(before);
       else if (kind === null && hasWork) this.refuseCallback(node);
     }
     // A client's listeners run later, and not as a part of this work.
-    if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter((step) => isQuery(step) || isPublish(step)));
+    if (isSetUp(node)) this.steps.push(...this.steps.splice(before).filter(isQueryOrPublish));
     if (role === null || (callbacks.length > 0 && callbackKind(this.code, node, 0) !== null)) return;
     if (role === 'other' && isHandedQuery(this.code, node)) return this.addRead(node, frame);
     const isLoader = role === 'other' && isLoaderCall(this.code, node);
     this.steps.push({ kind: 'external', role: isLoader ? 'loader' : role, node, frame });
     this.collapse(before, node, frame);
+  }
+
+  /** Corrects the role guessed from a call's text with what the call stack shows. Null means no outside effect. */
+  private adjustRole(
+    usual: ExternalStep['role'] | null,
+    node: ts.CallExpression,
+    frame: TraceFrame,
+  ): ExternalStep['role'] | null {
+    if (this.isSubscriber) return resolveSubscriberRole(usual, node, frame);
+    return resolvesCallerPromise(node, frame) ? 'answer' : usual;
   }
 
   /** Follows an awaited call of a function that a package has wrapped. One that only reads is a `loader` step. False for other calls. */
@@ -543,8 +547,9 @@ export class Tracer {
     const isAtCall = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
     if (this.ask((findings) => findings.some(isAtCall))) return;
+    const effect = missed === 'query' ? 'uses the database' : 'publishes';
     this.verdict.refuse('unknown-call', {
-      cause: `${describe(node)} ${missed === 'query' ? 'uses the database' : 'publishes'} in a way that cannot be followed.`,
+      cause: `${describe(node)} ${effect} in a way that cannot be followed.`,
       advice: 'Call the function directly.',
     });
   }
@@ -552,4 +557,8 @@ export class Tracer {
 
 function isCallback(node: ts.Expression): node is ts.ArrowFunction | ts.FunctionExpression {
   return isFunctionNode(node);
+}
+
+function isQueryOrPublish(step: TraceStep): boolean {
+  return isQuery(step) || isPublish(step);
 }

@@ -1,4 +1,7 @@
-// Inside an outbox scope, a nested transaction becomes a savepoint. `code.isJoined`: all of the service's queries join that scope.
+/**
+ * Checks the options of a transaction that the code opens, which becomes a savepoint inside an outbox scope.
+ * `code.isJoined` means that all of the service's queries join that scope.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import type { Code } from './code.js';

@@ -30,8 +30,8 @@ const findTables = oncePerService(({ context }, _: null) => {
 /** Returns the table's key kind. If the query names no table, as in `this.repository.insert(…)`, uses the analysis's write target. */
 export function keyKindOf(code: Code, { step, table }: RowChange): KeyKind {
   const kind = keyKindOfTable(code, table);
-  const target =
-    kind === 'unknown' ? targetsOf(code.context.analysis).get(`${fileOf(step.node)}:${step.node.getStart()}`) : null;
+  if (kind !== 'unknown') return kind;
+  const target = targetsOf(code.context.analysis).get(`${fileOf(step.node)}:${step.node.getStart()}`);
   return typeof target === 'string' ? keyKindOfTable(code, toModelKey(target)) : kind;
 }
 

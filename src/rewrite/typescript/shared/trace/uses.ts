@@ -1,4 +1,4 @@
-// Finds out what code does with a promise (awaits, returns or drops it), and whether statements always fail or exit.
+/** Finds out what code does with a promise (awaits, returns or drops it), and whether statements always fail or exit. */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
@@ -37,7 +37,7 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
     const continued = continuationOf(node);
     if (continued !== null) {
       const { call, name } = continued;
-      const onError = name === 'catch' ? call.arguments.at(-1) : name === 'then' ? call.arguments[1] : undefined;
+      const onError = findRejectionHandler(call, name);
       if (onError !== undefined && !passesErrorOn(onError)) swallowers.push(call);
       isRead ||= (READERS.test(name) || isIterationName(name)) && takesValue(call.arguments[0]);
       isStarted = true;
@@ -54,26 +54,35 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
       if (callee === 'resolve') return use('returned', parent);
       const holder = callee.endsWith('.push') ? pushedInto(parent) : null;
       const catches = CATCHERS.test(callee) && parent.arguments[0] === node && ts.isAwaitExpression(parent.parent);
-      const next =
-        holder ?? (catches || COMBINATORS.test(callee) || OBSERVABLE_TO_PROMISE.test(callee) ? parent : null);
-      if (next === null) return use('value', node);
+      const carriesPromise = catches || COMBINATORS.test(callee) || OBSERVABLE_TO_PROMISE.test(callee);
+      if (holder === null && !carriesPromise) return use('value', node);
       if (catches || callee.endsWith('allSettled')) swallowers.push(parent);
       isStarted = true;
-      node = next;
+      node = holder ?? parent;
     } else if (ts.isAwaitExpression(parent)) return use('awaited', parent);
     else if (isIterated(node)) return { ...use('awaited', node), isRead: true };
     else if (ts.isReturnStatement(parent) || (ts.isArrowFunction(parent) && parent.body === node))
       return use('returned', node);
     else if (ts.isExpressionStatement(parent) || ts.isVoidExpression(parent)) return use('discarded', node);
     else {
-      const later = ts.isVariableDeclaration(parent)
-        ? onlyReference(parent.name, parent)
-        : findFollowingPromiseAll(parent);
+      const later = findLaterUse(parent);
       if (later === null || !['awaited', 'returned'].includes(useOf(later).kind)) return use('value', node);
       node = later;
     }
   }
 });
+
+/** Returns the argument of `catch` or `then` that handles a rejection, if any. */
+function findRejectionHandler(call: ts.CallExpression, method: string): ts.Expression | undefined {
+  if (method === 'catch') return call.arguments.at(-1);
+  return method === 'then' ? call.arguments[1] : undefined;
+}
+
+/** For a declaration or an assignment that stores a promise, returns the name through which the code uses it later, or null. */
+function findLaterUse(holder: ts.Node): ts.Node | null {
+  if (ts.isVariableDeclaration(holder)) return onlyReference(holder.name, holder);
+  return findFollowingPromiseAll(holder);
+}
 
 /** For `list = list.map(…)`, returns the `list` in a `Promise.all(list)` that the next statement awaits. */
 function findFollowingPromiseAll(assignment: ts.Node): ts.Node | null {
@@ -166,8 +175,7 @@ function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
       !/\.(?:push|length)$/.test(node.parent.getText()),
   );
   const [only] = references;
-  if (only === undefined) return null;
-  if (references.length !== 1) return null;
+  if (only === undefined || references.length !== 1) return null;
   if (enclosingFunction(only) !== fn) return null;
   return only;
 }

@@ -119,7 +119,7 @@ function makesList(call: ts.CallExpression, frame: TraceFrame, isList: (receiver
   return LIST_METHODS.test(method) && ts.isPropertyAccessExpression(callee) && isList(callee.expression);
 }
 
-/** The calls that make the list's promises are then steps of the trace themselves. */
+/** True if the list is built in the traced code, so that the calls that make its promises are steps of the trace themselves. */
 function isStartedIn({ statements, fn }: TraceFrame, list: ts.Node): boolean {
   return (statements ?? [fn]).some((each) => each.getSourceFile() === list.getSourceFile() && isInside(list, each));
 }
