@@ -1,3 +1,4 @@
+/** Checks how a subscriber answers its broker, as in `channel.ack(message)`. A duplicate has to be acknowledged, too. */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
@@ -12,6 +13,7 @@ import { useOf } from '../shared/trace/uses.js';
 
 const POSITIVE = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
 
+/** Whether a step tells the broker what became of the message. */
 export function isAnswer(step: TraceStep): boolean {
   return step.kind === 'external' && step.role === 'answer';
 }
@@ -36,15 +38,15 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     identifiersIn(step.node).every(
       (name) => !span.statements.some((each) => isInside(findVariable(name, name.text) ?? span.fn, each)),
     );
-  const odd =
+  const unrepeatable =
     answers.find((step) => !isRepeatable(step))?.node ??
     span.statements.flatMap(
       (each) => findIn(each, (node) => ts.isNewExpression(node) && node.expression.getText() === 'Nack') ?? [],
     )[0];
-  if (odd !== undefined)
+  if (unrepeatable !== undefined)
     verdict.refuse(
       'acknowledge-in-span',
-      `${describe(odd)} answers the broker from inside the work, which a duplicate skips. Acknowledge once, after the work, and reject in a 'catch' around it.`,
+      `${describe(unrepeatable)} answers the broker from inside the work, which a duplicate skips. Acknowledge once, after the work, and reject in a 'catch' around it.`,
     );
   const reply = steps.filter(isPublish).find(({ call }) => /\breplyTo\b/.test(call.getText()));
   if (reply !== undefined)
@@ -53,8 +55,7 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
       `${describe(reply.call)} answers a request, and a duplicate would get no answer. Give events a subscriber of their own.`,
     );
   const via = subscriber.via === undefined ? null : code.callAt(subscriber.via);
-  const use = via === null ? null : useOf(via);
-  if (via !== null && use?.kind === 'discarded')
+  if (via !== null && useOf(via).kind === 'discarded')
     verdict.notes.add(
       note(
         'task',

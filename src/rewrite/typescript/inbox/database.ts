@@ -1,3 +1,7 @@
+/**
+ * Finds and writes the option `database: () => this.db` of `withInbox`.
+ * In the text of a source, `find(Token)` stands for a look-up in Nest's container.
+ */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { isCommonJs } from '../../../editing/requires.js';
@@ -30,24 +34,21 @@ export interface DatabaseSource extends ClientSource {
 export function findDatabase(state: ScopeState): DatabaseSource | null {
   const queries = state.steps.filter(isQuery);
   const direct = queries.filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
-  return (
-    findBehind(state, direct) ??
-    (state.code.isJoined
-      ? findBehind(
-          state,
-          queries.flatMap((step) => toPoolSteps(state.code, step)),
-        )
-      : null)
-  );
+  const found = findBehind(state, direct);
+  if (found !== null) return found;
+  if (!state.code.isJoined) return null;
+  const fromPools = queries.flatMap((step) => toPoolSteps(state.code, step));
+  return findBehind(state, fromPools);
 }
 
+/** Returns the database behind some queries. An expression that the subscriber can use as it is comes first. */
 function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseSource | null {
   const { code } = state;
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
   const roots = [...queries.filter(isWrite), ...queries].map((step) => rootOf(state, step));
   const inPlace = roots.find((root) => isVisible(state, root));
   if (inPlace !== undefined) return { text: inPlace.getText(), imports: [] };
-  const isNamed = roots.some((root) =>
+  const hasNamedConnection = roots.some((root) =>
     injectionsOf(root).some(
       ({ expression, arguments: given }) =>
         !isDefaultConnection(code, given[orm?.injectors?.[expression.getText()] ?? -1]),
@@ -57,12 +58,12 @@ function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseS
     ...roots
       .map((root) => findClientSource(code, root, ''))
       .filter((source) => source === null || !createsObject(source)),
-    ...(orm === undefined || isNamed ? [] : ofService(state, orm)),
+    ...(orm === undefined || hasNamedConnection ? [] : findServiceConnections(state, orm)),
   ];
   const [found = null] = [
     ...candidates.filter((source) => source !== null && fits(state, source)),
     ...queries.flatMap((step) => throughFields(state, step) ?? []),
-    ...roots.flatMap((root) => ofPrivateConstant(state, root) ?? []),
+    ...roots.flatMap((root) => findPrivateConstant(state, root) ?? []),
   ];
   if (found === null) return null;
   return findInjected(state.host, found, orm) ?? found;
@@ -75,7 +76,8 @@ export function writeDatabase(
 ): string {
   if (unexported !== undefined) {
     const { file, source, text: written, style } = edits.set.open(fileOf(unexported));
-    const line = `${/\n$/.test(written) ? '' : style.eol}module.exports.${text} = ${text}${style.semicolon}${style.eol}`;
+    const lineBreak = /\n$/.test(written) ? '' : style.eol;
+    const line = `${lineBreak}module.exports.${text} = ${text}${style.semicolon}${style.eol}`;
     if (isCommonJs(source)) edits.set.insert(file, written.length, line);
     else edits.set.insert(file, unexported.getStart(), 'export ');
   }
@@ -97,18 +99,17 @@ export function writeDatabase(
     edits.set.need(file, 'ModuleRef', '@nestjs/core');
   }
   const isUnknown = /^find\([^]*\)$/.test(text) && !/\)\./.test(text) && code.context.service.orm !== null;
-  return text.replace(
-    /(?<![.\w])find\(((?:[^()]|\(\))*)\)/g,
-    `this.${name}.get${isUnknown ? '<unknown>' : ''}($1, { strict: false })`,
-  );
+  const typeArgument = isUnknown ? '<unknown>' : '';
+  return text.replace(/(?<![.\w])find\(((?:[^()]|\(\))*)\)/g, `this.${name}.get${typeArgument}($1, { strict: false })`);
 }
 
 const FIND = /(?<![.\w])find\(/;
 
+/** Returns what a query starts from, without `enlist(…)`. A local variable is replaced by its value, unless that is a new object. */
 function rootOf({ code }: ScopeState, { root }: QueryStep): ts.Expression {
   const given = unwrap(root);
-  const node =
-    (ts.isCallExpression(given) && code.generatedName(given) === 'enlist' ? given.arguments[0] : null) ?? given;
+  const isEnlisted = ts.isCallExpression(given) && code.generatedName(given) === 'enlist';
+  const node = isEnlisted ? (given.arguments[0] ?? given) : given;
   const isLocal =
     ts.isIdentifier(node) && ts.findAncestor(findVariable(node, node.text) ?? undefined, isFunctionNode) !== undefined;
   const value = isLocal ? follow(code, { node, frame: null }).node : node;
@@ -142,10 +143,10 @@ function throughFields(state: ScopeState, step: QueryStep): ClientSource | null 
     const callee = frame.site !== null && ts.isCallExpression(frame.site) ? unwrap(frame.site.expression) : null;
     const isMethodCall =
       callee !== null && ts.isPropertyAccessExpression(callee) && callee.name.text === frame.fn.name?.getText();
-    // A command bus has a method of the handler's name, too.
     if (path === undefined) return null;
     if (frame.parent === null) return null;
     if (!isMethodCall) return null;
+    // A command bus has a method of the handler's name, too.
     if (state.code.resolved(frame.site ?? callee)?.callee.kind !== 'project') return null;
     fields.unshift(...path.split('.').slice(1));
     object = callee.expression;
@@ -153,29 +154,32 @@ function throughFields(state: ScopeState, step: QueryStep): ClientSource | null 
   const { style } = state.edits.set.open(fileOf(state.host));
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(state.host));
   const read = (text: string, name: string, at: number): string => {
-    if (isTyped) return `Reflect.get(${text}${at === 0 ? '' : ' as object'}, ${quoted(style, name)})`;
-    return `${text}.${name}`;
+    if (!isTyped) return `${text}.${name}`;
+    const target = at === 0 ? text : `${text} as object`;
+    return `Reflect.get(${target}, ${quoted(style, name)})`;
   };
-  return { text: fields.reduce(read, object.getText()) + (isTyped ? ' as unknown' : ''), imports: [] };
+  const text = fields.reduce(read, object.getText());
+  return { text: isTyped ? `${text} as unknown` : text, imports: [] };
 }
 
-function ofPrivateConstant(state: ScopeState, root: ts.Expression): DatabaseSource | null {
+/** Returns the root as an import, if it is a constant of a module that does not export it yet. */
+function findPrivateConstant(state: ScopeState, root: ts.Expression): DatabaseSource | null {
   const declaration = ts.isIdentifier(root) ? findVariable(root, root.text) : null;
   const statement = declaration?.parent.parent;
   if (statement === undefined || !ts.isVariableStatement(statement) || !ts.isSourceFile(statement.parent)) return null;
   const { declarations, flags } = statement.declarationList;
   const file = fileOf(statement);
-  const isObject = !/^module\.exports\s*=\s*[^\s{]/m.test(statement.parent.text);
+  const exportsSingleValue = /^module\.exports\s*=\s*[^\s{]/m.test(statement.parent.text);
   const source = { text: root.getText(), imports: [{ name: root.getText(), file }], unexported: statement };
   const isPlain = declarations.length === 1 && (flags & ts.NodeFlags.Const) !== 0 && statement.modifiers === undefined;
   if (!isPlain) return null;
-  if (!isObject) return null;
+  if (exportsSingleValue) return null;
   if (!isInFolder(file, state.code.context.service.root)) return null;
   if (!fits(state, source)) return null;
   return source;
 }
 
-/** A second pool would not be the one that the queries use. */
+/** Whether an expression may create an object, such as a second pool, which would not be the one that the queries use. */
 function createsObject({ text }: ClientSource): boolean {
   return /\b(?:new|await)\b|\(|\[/.test(
     text.replace(/(?:\.(?:get\w*Repository|collection|db|model)|^find)(?:<[^()]*>)?\([^()]*\)/g, ''),
@@ -183,7 +187,7 @@ function createsObject({ text }: ClientSource): boolean {
 }
 
 /** The service's own connection: Nest's, or the only one that a file exports. */
-function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly ClientSource[] {
+function findServiceConnections({ code, host }: ScopeState, orm: OrmRewriter): readonly ClientSource[] {
   const { provider, connection } = orm;
   const sources = sourcesOf(code);
   const isProvided = provider !== undefined && sources.some(({ text }) => provider.module.test(text));
@@ -191,19 +195,19 @@ function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly Clien
   const isUsed = (file: string): boolean => !isProvided && (file === fileOf(host) || isLoadedAtRunTime(code, file));
   const exported = sources.flatMap(({ file, text }): readonly ClientSource[] => {
     const source = connection?.test(text) === true && isUsed(file) ? code.project.source(file) : null;
-    return (source?.statements ?? ([] as readonly ts.Statement[])).flatMap((statement): readonly ClientSource[] => {
+    if (source === null) return [];
+    return source.statements.flatMap((statement): readonly ClientSource[] => {
       if (
         ts.isClassDeclaration(statement) &&
         connection?.test(statement.heritageClauses?.[0]?.getText() ?? '') === true
-      )
-        return statement.name === undefined
-          ? []
-          : [{ text: `find(${statement.name.text})`, imports: [{ name: statement.name.text, file }] }];
+      ) {
+        if (statement.name === undefined) return [];
+        return [{ text: `find(${statement.name.text})`, imports: [{ name: statement.name.text, file }] }];
+      }
       const whole = wholeExportOf(statement);
       if (whole !== null && connection?.test(whole.value.getText()) === true)
         return [importedWhole(code, host.getSourceFile(), file, whole.exported)];
       const [only] = ts.isVariableStatement(statement) ? statement.declarationList.declarations : [];
-      if (source === null) return [];
       if (only === undefined) return [];
       if (connection?.test(only.initializer?.getText() ?? '') !== true) return [];
       const name = only.name.getText();
@@ -226,9 +230,11 @@ function ofService({ code, host }: ScopeState, orm: OrmRewriter): readonly Clien
 function wholeExportOf(statement: ts.Statement): { readonly value: ts.Node; readonly exported: string } | null {
   const assignment = ts.isExpressionStatement(statement) ? statement.expression : statement;
   const isCommon = ts.isBinaryExpression(assignment) && assignment.left.getText() === 'module.exports';
-  const given = isCommon ? assignment.right : ts.isExportAssignment(statement) ? statement.expression : null;
-  const value = given !== null && ts.isIdentifier(given) ? findVariable(given, given.text)?.initializer : given;
-  if (value == null || !(ts.isCallExpression(value) || ts.isNewExpression(value))) return null;
+  const defaultExport = ts.isExportAssignment(statement) ? statement.expression : null;
+  const given = isCommon ? assignment.right : defaultExport;
+  if (given === null) return null;
+  const value = ts.isIdentifier(given) ? findVariable(given, given.text)?.initializer : given;
+  if (value === undefined || !ts.isCallOrNewExpression(value)) return null;
   return { value, exported: isCommon ? '*' : 'default' };
 }
 
@@ -242,6 +248,7 @@ function importedWhole(code: Code, source: ts.SourceFile, file: string, exported
   return { text: name, imports: [{ name, exported, file }] };
 }
 
+/** Whether the subscriber can use a source: the names of its imports are free, and `find(…)` is in a class of Nest. */
 function fits({ code, host }: ScopeState, { text, imports }: ClientSource): boolean {
   const source = host.getSourceFile();
   const owner = ts.findAncestor(host, ts.isClassDeclaration);

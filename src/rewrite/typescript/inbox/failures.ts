@@ -1,4 +1,4 @@
-/** How an inbox stands to the code with which a subscriber responds to a failure. */
+/** Checks what an inbox means for a subscriber's error handling, such as `catch { await markFailed(); channel.nack(message); }`. */
 import type { Subscriber } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -23,6 +23,7 @@ import { isAnswer } from './acknowledgement.js';
 /** These clients handle an error of a subscriber. */
 const CATCHING_BUSES = /^(?:bullmq|kafkajs|nest-clientproxy|golevelup-rabbitmq|aws-sqs)$/;
 
+/** Whether a step, or the subscriber's call that leads to it, is inside a node. */
 export function standsIn(step: TraceStep, node: ts.Node | undefined): boolean {
   return isInside((levelsOf(step).at(-1) ?? step).node, node);
 }
@@ -51,15 +52,15 @@ export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.
 /** Returns whether the scope has to keep its work for a `catch` around it. */
 export function checkFailures(state: PlanState, { bus, via }: Subscriber, around: ts.CatchClause | undefined): boolean {
   const { steps, verdict, code } = state;
-  const responds = steps.some((step) => isWrite(step) && isInFailurePath(step));
-  if (responds && code.isJoined && !canCommitSoFar(state))
+  const writesOnFailure = steps.some((step) => isWrite(step) && isInFailurePath(step));
+  if (writesOnFailure && code.isJoined && !canCommitSoFar(state))
     verdict.refuse(
       'no-inbox',
       `The code in '${code.context.service.outbox}' is too old to keep a subscriber's work after an error. ${code.context.advise('update')}`,
     );
   for (const step of steps.filter(isPublish)) askAboutCompensation(state, step);
   const isHandled = via === undefined && CATCHING_BUSES.test(bus);
-  if (!isHandled && responds) checkCommitError(state);
+  if (!isHandled && writesOnFailure) checkCommitError(state);
   if (around === undefined) return checkSwallowedWork(state);
   const sites = state.findings.flatMap(({ writes }) => writes.flatMap((write) => [write, ...write.path]));
   if (sites.some(({ span }) => isWithin(span, rangeOf(around))))

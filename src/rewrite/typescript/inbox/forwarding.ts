@@ -1,3 +1,4 @@
+/** Recognises a subscriber such as `(message) => this.handle(message)`, whose inbox can go into `handle`. */
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isAsync, isInside, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -57,9 +58,9 @@ function isOnlyUse(code: Code, call: ts.CallExpression, target: FunctionNode, na
   const declaration =
     ts.isVariableDeclaration(target.parent) || ts.isPropertyDeclaration(target.parent) ? target.parent : target;
   const flags = ts.getCombinedModifierFlags(declaration);
-  const isHidden = ts.isClassElement(declaration)
-    ? (flags & ts.ModifierFlags.Private) !== 0
-    : (flags & ts.ModifierFlags.Export) === 0 && !call.getText().startsWith('this.');
+  const isPrivateMember = (flags & ts.ModifierFlags.Private) !== 0;
+  const isLocalFunction = (flags & ts.ModifierFlags.Export) === 0 && !call.getText().startsWith('this.');
+  const isHidden = ts.isClassElement(declaration) ? isPrivateMember : isLocalFunction;
   return (
     mentions === 1 &&
     code.callersOf(target).every((each) => each === call) &&

@@ -1,3 +1,4 @@
+/** Handles a subscriber whose effect is outside the database, and one that its owner declares to be idempotent. */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
@@ -15,14 +16,11 @@ import { fileOf } from '../shared/trace/trace.js';
  */
 export function askAboutEffect(state: ScopeState, obstacle: string | null): string {
   const { subject, verdict } = state;
-  return verdict.ask(
-    handlerQuestionId(state, 'effect'),
-    effectText(
-      subject.name,
-      obstacle === null ? '' : ` A record before or after the effect is not possible: ${obstacle}`,
-    ),
-    obstacle === null ? [RECORD_AFTER, RECORD_BEFORE, IDEMPOTENT] : [IDEMPOTENT],
-  );
+  const id = handlerQuestionId(state, 'effect');
+  if (obstacle === null)
+    return verdict.ask(id, effectText(subject.name, ''), [RECORD_AFTER, RECORD_BEFORE, IDEMPOTENT]);
+  const remark = ` A record before or after the effect is not possible: ${obstacle}`;
+  return verdict.ask(id, effectText(subject.name, remark), [IDEMPOTENT]);
 }
 
 /** Adds the comment by which the gates accept a subscriber without an inbox. */

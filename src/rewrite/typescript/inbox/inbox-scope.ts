@@ -56,8 +56,11 @@ export const inboxScope = {
   plan(subscriber, context) {
     const target =
       context.idempotent === null && subscriber.writes ? findForwardedTo(new Code(context, true), subscriber) : null;
-    const forwarded = target === null ? null : guarded(() => plan(subscriber, context, target));
-    return forwarded?.kind === 'edits' ? forwarded : guarded(() => plan(subscriber, context, null));
+    if (target !== null) {
+      const forwarded = guarded(() => plan(subscriber, context, target));
+      if (forwarded.kind === 'edits') return forwarded;
+    }
+    return guarded(() => plan(subscriber, context, null));
   },
 } as const satisfies SubscriberCodemod;
 
@@ -95,6 +98,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   };
   if (context.idempotent !== null) return markIdempotent(code, host, context.idempotent, {});
 
+  // A subscriber without writes may need no inbox, so the first refusals about it are kept apart.
   const scratch = new Verdict(context.answers);
   const tools = { code, edits, verdict: subscriber.writes ? verdict : scratch };
   const received = findDelivery(tools, subscriber, subscribed as FunctionNode & { body: ts.Node });
@@ -112,7 +116,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     ({ publish }) =>
       around === undefined || ![publish, ...publish.path].some((each) => isWithin(each.span, rangeOf(around))),
   );
-  const { steps } = trace(code, span, findings, subscriber.writes ? verdict : scratch);
+  const { steps } = trace(code, span, findings, tools.verdict);
   const state: ScopeState = {
     code,
     subject: subscriber,
@@ -128,8 +132,9 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
 
   const canRecord = delivery !== null && database !== null && steps.some(isWork) && scratch.reasons.length === 0;
   const writesOwn = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
-  const obstacle = scratch.reasons[0]?.message ?? (database === null ? NO_DATABASE : NO_WORK);
-  const effect = writesOwn ? null : askAboutEffect(state, canRecord ? null : obstacle);
+  const lack = database === null ? NO_DATABASE : NO_WORK;
+  const obstacle = canRecord ? null : (scratch.reasons[0]?.message ?? lack);
+  const effect = writesOwn ? null : askAboutEffect(state, obstacle);
   if (verdict.questions.length > 0 && !canRecord && effect !== null) return blocked();
   if (effect === 'idempotent') return markIdempotent(code, subscribed, null, verdict.answered);
   if (work === null && ts.isBlock(body))
@@ -191,8 +196,8 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   if (events.length > 0) edits.needFunction(span.fn, 'withOutbox');
   for (const event of events) edits.needRoute(span.fn, event);
   edits.loadForLibraries(span.fn, steps);
-  if (verdict.reasons.length > 0 || verdict.questions.length > 0 || delivery === null || database === null)
-    return blocked();
+  if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
+  if (delivery === null || database === null) return blocked();
 
   const { style } = edits.set.open(fileOf(span.fn));
   const type = findMessageType(subscriber, host, context);
@@ -209,15 +214,19 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   ];
   // Inside an inbox, `quiet` only keeps the id out of the body. It would also turn `commitSoFar` off.
   const isQuiet = !hasParts && supports(context.workspace, context.service, 'quietScope');
-  const eventOptions = renderOptions(events, null, style).replace(/ }$/, isQuiet ? ', quiet: true }' : ' }');
-  const withEvents = (inner: string): string => `() => withOutbox(${eventOptions}, ${inner})`;
+  const usualOptions = renderOptions(events, null, style);
+  const eventOptions = isQuiet ? usualOptions.replace(/ }$/, ', quiet: true }') : usualOptions;
   const toCall = (inner: string): string => {
-    const list = `{ ${options.join(', ')} }, ${events.length > 0 ? withEvents(inner) : inner}`;
-    return resultType === null ? `withInbox(${list})` : `(withInbox<${resultType}>(${list}) as Promise<${resultType}>)`;
+    const callback = events.length > 0 ? `() => withOutbox(${eventOptions}, ${inner})` : inner;
+    const list = `{ ${options.join(', ')} }, ${callback}`;
+    if (resultType === null) return `withInbox(${list})`;
+    return `(withInbox<${resultType}>(${list}) as Promise<${resultType}>)`;
   };
   if (work === null) wrapExpression(edits.set, body, toCall);
-  else wrapSpan(edits.set, work, toCall);
-  if (work !== null) makeAsync(edits.set, work.fn);
+  else {
+    wrapSpan(edits.set, work, toCall);
+    makeAsync(edits.set, work.fn);
+  }
   if (events.length > 0)
     verdict.notes.add('What the subscriber publishes is stored in the same transaction, and sent after the commit.');
   return {
@@ -225,12 +234,17 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     edits: edits.finish(),
     newFiles: [...events.flatMap((each) => each.file ?? []), ...edits.supportFiles()],
     followUps: [
-      hasParts ? LAST_PART : needs.keeps ? ONCE : ALL_OR_NOTHING,
+      describeGuarantee(hasParts, needs),
       ...verdict.notes,
       ...payloadNotes(code, events.length > 0 ? findings : []),
     ],
     answers: verdict.answered,
   };
+}
+
+function describeGuarantee(hasParts: boolean, { keeps }: ReturnType<typeof planTransaction>): string {
+  if (hasParts) return LAST_PART;
+  return keeps ? ONCE : ALL_OR_NOTHING;
 }
 
 function trace(

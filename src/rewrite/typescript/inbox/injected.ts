@@ -1,3 +1,4 @@
+/** Finds a field into which Nest already injects the database, such as `constructor(private readonly db: DataSource)`. */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, type FunctionNode } from '../../../editing/ast.js';
 import type { ClientSource } from '../../../scaffold/node/route-file.js';
@@ -24,6 +25,7 @@ export function findInjected(
   { text }: ClientSource,
   orm: OrmRewriter | undefined,
 ): ClientSource | null {
+  // Splits `find(PrismaService).client` into its token and the properties after it.
   const [, token, path = ''] = /^find\(((?:[^()]|\(\))*)\)((?:\.[\w$]+)*)$/.exec(text) ?? [];
   const owner = ts.findAncestor(host, ts.isClassDeclaration);
   if (token === undefined || owner === undefined) return null;

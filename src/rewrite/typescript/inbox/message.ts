@@ -1,3 +1,4 @@
+/** Finds the expression for the option `message` of `withInbox`, and edits the subscriber's parameters where it has none. */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
@@ -43,17 +44,18 @@ export function findDelivery(
   subscriber: Subscriber,
   fn: FunctionNode & { body: ts.Node },
 ): Delivery | null {
-  if (subscriber.via === undefined && (subscriber.isLoop === true || takesBatch(fn)))
-    return fromLoop(tools, subscriber, fn);
-  const decorator = PAYLOAD_DECORATORS[subscriber.bus];
-  const message =
-    subscriber.via !== undefined
-      ? fromWrapper(tools, subscriber, fn)
-      : decorator !== undefined
-        ? fromNest(tools, fn, decorator)
-        : nameOf(tools, fn, indexOfMessage(subscriber, fn), true);
+  const getsSeveral = subscriber.via === undefined && (subscriber.isLoop === true || takesBatch(fn));
+  if (getsSeveral) return fromLoop(tools, subscriber, fn);
+  const message = nameMessage(tools, subscriber, fn);
   if (message === null) return null;
   return { body: fn.body, message };
+}
+
+function nameMessage(tools: Tools, subscriber: Subscriber, fn: FunctionNode): string | null {
+  if (subscriber.via !== undefined) return fromWrapper(tools, subscriber, fn);
+  const decorator = PAYLOAD_DECORATORS[subscriber.bus];
+  if (decorator !== undefined) return fromNest(tools, fn, decorator);
+  return nameParameter(tools, fn, indexOfMessage(subscriber, fn), true);
 }
 
 /** Like `findDelivery`, in the function to which a subscriber passes its arguments. */
@@ -64,17 +66,20 @@ export function forwardDelivery(
   to: FunctionNode,
 ): Delivery | null {
   const index = from.parameters.findIndex(({ name }) => name.getText() === message);
-  const name = index < 0 ? null : nameOf(tools, to, index, false);
+  if (index < 0) return null;
+  const name = nameParameter(tools, to, index, false);
   if (name === null || to.body === undefined) return null;
   return { body: to.body, message: name };
 }
 
 function takesBatch(fn: FunctionNode): boolean {
-  const name = (ts.isPropertyAssignment(fn.parent) ? fn.parent.name : fn.name)?.getText() ?? '';
+  const key = ts.isPropertyAssignment(fn.parent) ? fn.parent.name : fn.name;
+  const name = key?.getText() ?? '';
   const isSqsBatch = decoratorsOf(fn).some((each) => /^@SqsMessageHandler\([^]*,\s*true\s*\)$/.test(each.getText()));
   return isSqsBatch || /Batch$/.test(name) || /\bbatch\b|EachBatch|\[\]$/.test(fn.parameters[0]?.getText() ?? '');
 }
 
+/** Finds the one loop over the messages: a `for await`, or a `for … of` over a batch that is a parameter. */
 function fromLoop({ verdict }: Tools, { isLoop }: Subscriber, fn: FunctionNode): Delivery | null {
   const parameters = fn.parameters.flatMap(({ name }) => name.getText().match(/[\w$]+/g) ?? []);
   const loops: ts.ForOfStatement[] = [];
@@ -82,20 +87,13 @@ function fromLoop({ verdict }: Tools, { isLoop }: Subscriber, fn: FunctionNode):
     if (!ts.isForOfStatement(node)) return false;
     const isOwn =
       enclosingFunction(node) === fn && parameters.includes(/^[\w$]*/.exec(node.expression.getText())?.[0] ?? '');
-    if (isLoop === true ? node.awaitModifier !== undefined : isOwn) loops.push(node);
+    const isOverMessages = isLoop === true ? node.awaitModifier !== undefined : isOwn;
+    if (isOverMessages) loops.push(node);
     return false;
   });
-  const [loop] = loops;
-  const [variable] =
-    loop !== undefined && ts.isVariableDeclarationList(loop.initializer) ? loop.initializer.declarations : [];
-  if (
-    loop !== undefined &&
-    loops.length === 1 &&
-    variable !== undefined &&
-    ts.isIdentifier(variable.name) &&
-    ts.isBlock(loop.statement)
-  )
-    return { body: loop.statement, message: variable.name.text };
+  const [loop, other] = loops;
+  const delivery = loop !== undefined && other === undefined ? toDelivery(loop) : null;
+  if (delivery !== null) return delivery;
   verdict.refuse(
     'subscriber-shape',
     `${describe(fn)} gets several messages at once. Handle them in one 'for (const message of …) { … }', so that each can have its own transaction.`,
@@ -103,6 +101,14 @@ function fromLoop({ verdict }: Tools, { isLoop }: Subscriber, fn: FunctionNode):
   return null;
 }
 
+function toDelivery({ initializer, statement }: ts.ForOfStatement): Delivery | null {
+  if (!ts.isVariableDeclarationList(initializer) || !ts.isBlock(statement)) return null;
+  const [variable] = initializer.declarations;
+  if (variable === undefined || !ts.isIdentifier(variable.name)) return null;
+  return { body: statement, message: variable.name.text };
+}
+
+/** Returns the position of the parameter that gets the message. Some clients pass a channel, a pattern or an error first. */
 function indexOfMessage({ bus }: Subscriber, fn: FunctionNode): number {
   const [event] = ts.isCallExpression(fn.parent) && methodOf(fn.parent) === 'on' ? fn.parent.arguments : [];
   if (bus === 'redis' && event !== undefined && /message/.test(event.getText()))
@@ -128,16 +134,17 @@ function fromWrapper(tools: Tools, subscriber: Subscriber, fn: FunctionNode): st
   const source = call === null || message === undefined ? null : findSource(message, call);
   if (message !== undefined && source !== null) {
     noteSource(tools, subscriber, message, source);
-    return nameOf(tools, fn, index, false);
+    return nameParameter(tools, fn, index, false);
   }
+  const wrapper = call === null ? 'Its wrapper' : describe(call);
   tools.verdict.refuse(
     'message-part',
-    `${call === null ? 'Its wrapper' : describe(call)} gives '${name}' only a part of the message, which has no eventId. Pass the whole message as a further argument.`,
+    `${wrapper} gives '${name}' only a part of the message, which has no eventId. Pass the whole message as a further argument.`,
   );
   return null;
 }
 
-/** Has a wrapper that passes on the parsed body note where that came from, since the id may be in a header. */
+/** Turns the parsed body that a wrapper passes on into `fromMessage(message, body)`, since the id may be in a header. */
 function noteSource({ code, edits, verdict }: Tools, { bus }: Subscriber, body: ts.Expression, source: ts.Node): void {
   const name = nameOfSource(source);
   if (bus === 'redis' || name === body.getText() || isFromMessage(body)) return;
@@ -160,6 +167,7 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: keyof typeof NEST_P
   const payloads = isDecorated
     ? fn.parameters.filter((each) => parameterDecorator(each, decorator) !== undefined)
     : fn.parameters.slice(0, 1);
+  // A decorator with an argument, such as `@Payload('id')`, may select only a part of the payload.
   let whole = payloads.find((each) => (parameterDecorator(each, decorator) ?? null) === null);
   const validated = payloads.filter((each) => !ts.isStringLiteralLike(parameterDecorator(each, decorator) ?? each));
   const hasHeaders = decorator === 'RabbitPayload' || hasNestHeaders(code.project);
@@ -204,7 +212,8 @@ function nameParts(
   const added: string[] = [];
   const add = (names: [string, string], by: string | null): string => {
     const name = freeName(names, takenNames(fn));
-    added.push(`${by === null ? '' : `@${by}() `}${name}?: unknown`);
+    const prefix = by === null ? '' : `@${by}() `;
+    added.push(`${prefix}${name}?: unknown`);
     if (by !== null) set.need(fileOf(fn), by, module);
     return name;
   };
@@ -215,17 +224,22 @@ function nameParts(
     set.insert(fileOf(fn), whole.getStart(), `@${decorator}() `);
     set.need(fileOf(fn), decorator, module);
   }
-  const payload =
-    whole === undefined
-      ? add(['message', 'wholeMessage'], decorator)
-      : nameOf(tools, fn, fn.parameters.indexOf(whole), false);
-  const present = isPositional
-    ? fn.parameters[1]
-    : fn.parameters.find((each) => parameterDecorator(each, contextDecorator) === null && ts.isIdentifier(each.name));
-  const context = present?.name.getText() ?? add(['context', 'messageContext'], isPositional ? null : contextDecorator);
+  let payload: string | null;
+  if (whole === undefined) payload = add(['message', 'wholeMessage'], decorator);
+  else payload = nameParameter(tools, fn, fn.parameters.indexOf(whole), false);
+  const isContext = (each: ts.ParameterDeclaration): boolean =>
+    parameterDecorator(each, contextDecorator) === null && ts.isIdentifier(each.name);
+  const present = isPositional ? fn.parameters[1] : fn.parameters.find(isContext);
+  const addedDecorator = isPositional ? null : contextDecorator;
+  const context = present?.name.getText() ?? add(['context', 'messageContext'], addedDecorator);
   if (added.length > 0) addParameter(tools.edits, fn, added.join(', '));
-  if (payload === null || (present !== undefined && !ts.isIdentifier(present.name))) return payload;
-  return `{ ${payload === 'payload' ? payload : `payload: ${payload}`}, ${context === 'context' ? context : `context: ${context}`} }`;
+  if (payload === null) return null;
+  if (present !== undefined && !ts.isIdentifier(present.name)) return payload;
+  return `{ ${renderProperty('payload', payload)}, ${renderProperty('context', context)} }`;
+}
+
+function renderProperty(key: string, value: string): string {
+  return key === value ? key : `${key}: ${value}`;
 }
 
 /** A ValidationPipe with a whitelist drops or rejects a field that the class does not declare. */
@@ -252,17 +266,19 @@ function addEventId(edits: ScopeEdits, type: ts.ClassDeclaration): void {
 
 function addParameter(edits: ScopeEdits, fn: FunctionNode, text: string): void {
   const last = fn.parameters.at(-1);
-  edits.set.insert(fileOf(fn), last?.end ?? fn.parameters.end, last === undefined ? text : `, ${text}`);
+  if (last === undefined) edits.set.insert(fileOf(fn), fn.parameters.end, text);
+  else edits.set.insert(fileOf(fn), last.end, `, ${text}`);
 }
 
 /** Returns the name of a parameter. One that is missing is added; one that is taken apart is given a name. */
-function nameOf({ edits, verdict }: Tools, fn: FunctionNode, index: number, isEnvelope: boolean): string | null {
+function nameParameter({ edits, verdict }: Tools, fn: FunctionNode, index: number, isEnvelope: boolean): string | null {
   const file = fileOf(fn);
   const parameter = fn.parameters[index];
   const fresh = freeName(['message', 'delivery'], takenNames(fn));
   const hasParentheses = fn.getSourceFile().text[fn.parameters.pos - 1] === '(';
   if (parameter === undefined && index === fn.parameters.length && hasParentheses) {
-    addParameter(edits, fn, /\.[cm]?tsx?$/.test(file) ? `${fresh}?: unknown` : fresh);
+    const declaration = /\.[cm]?tsx?$/.test(file) ? `${fresh}?: unknown` : fresh;
+    addParameter(edits, fn, declaration);
     return fresh;
   }
   if (parameter !== undefined && parameter.dotDotDotToken === undefined && ts.isIdentifier(parameter.name))
@@ -278,16 +294,11 @@ function nameOf({ edits, verdict }: Tools, fn: FunctionNode, index: number, isEn
     return null;
   }
   const { text, style } = edits.set.open(file);
-  const keyword =
-    findIn(
-      fn.body,
-      (node) =>
-        ts.isBinaryExpression(node) &&
-        /[^=!<>]=$|^=$/.test(node.operatorToken.getText()) &&
-        pattern.getText().split(/\W+/).includes(node.left.getText()),
-    ) === undefined
-      ? 'const'
-      : 'let';
+  const assignsPart = (node: ts.Node): boolean =>
+    ts.isBinaryExpression(node) &&
+    /[^=!<>]=$|^=$/.test(node.operatorToken.getText()) &&
+    pattern.getText().split(/\W+/).includes(node.left.getText());
+  const keyword = findIn(fn.body, assignsPart) === undefined ? 'const' : 'let';
   const indent = indentAt(text, fn.body.statements[0]?.getStart() ?? fn.getStart());
   edits.set.replace(file, { start: pattern.getStart(), end: pattern.end }, fresh);
   edits.set.replace(

@@ -12,10 +12,12 @@ export function toPoolSteps(code: Code, step: QueryStep, depth = 0): readonly Qu
   if (depth > MAX_DEPTH) return [];
   const root = unwrap(step.root);
   const own = depth > 0 && POOL_NAME.test(root.getText()) ? [step] : [];
-  const next = ts.isIdentifier(root)
-    ? followName(root, step)
-    : alternativesOf(code, root).map((each) => ({ ...step, root: each }));
-  return [...own, ...next.flatMap((each) => toPoolSteps(code, each, depth + 1))];
+  return [...own, ...followRoot(code, root, step).flatMap((each) => toPoolSteps(code, each, depth + 1))];
+}
+
+function followRoot(code: Code, root: ts.Expression, step: QueryStep): readonly QueryStep[] {
+  if (ts.isIdentifier(root)) return followName(root, step);
+  return alternativesOf(code, root).map((each) => ({ ...step, root: each }));
 }
 
 /** Follows a local variable to its value, or a parameter to its argument. */

@@ -1,4 +1,7 @@
-/** A long job saves its progress for others to see. In the transaction of an inbox they see none of it, and cannot change that row. */
+/**
+ * Asks about a long job that saves its progress for others to see. Until the transaction of its inbox commits, they would see
+ * none of it, and could not change that row.
+ */
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -85,7 +88,7 @@ function variesIn(loop: Level, node: ts.Node, frame: TraceFrame, depth = 0): boo
   });
 }
 
-/** The result of an awaited call may be another in each round. */
+/** Whether a variable is a `const` without an `await`, whose result may differ in each round. */
 function isConstant(declaration: ts.Declaration): boolean {
   return (ts.getCombinedNodeFlags(declaration) & ts.NodeFlags.Const) !== 0 && !/\bawait\b/.test(declaration.getText());
 }

@@ -23,12 +23,13 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
   const declared = span.fn.type?.getText() ?? 'Promise<unknown>';
   const promised = /^Promise<([^]*)>$/.exec(declared)?.[1] ?? declared;
   const allowsNone = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
-  // The result tells the client whether to delete the message, is an observable, or is the reply to a request.
-  if (
-    (bus === 'aws-sqs' && (/return message/.test(span.fn.getText()) || /^Message\b/.test(promised))) ||
-    (!allowsNone && promised === declared) ||
-    (wrapper !== null && /\b(?:reply\w*|respond)\b/i.test(enclosingFunction(wrapper)?.getText() ?? ''))
-  ) {
+  // The client of SQS deletes the message that the subscriber returns.
+  const isAcknowledgement =
+    bus === 'aws-sqs' && (/return message/.test(span.fn.getText()) || /^Message\b/.test(promised));
+  // An observable, for example.
+  const isOtherThanPromise = !allowsNone && promised === declared;
+  const isReply = wrapper !== null && /\b(?:reply\w*|respond)\b/i.test(enclosingFunction(wrapper)?.getText() ?? '');
+  if (isAcknowledgement || isOtherThanPromise || isReply) {
     verdict.refuse(
       'subscriber-result-used',
       `The result of '${name}' comes from its work, and a duplicate has none. Return it after the work, or declare the result as 'Promise<void>'.`,
@@ -36,14 +37,10 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
     return null;
   }
   const file = bus === 'bullmq' && promised !== 'void' ? sourcesWith(code, JOB_RESULT)[0]?.file : undefined;
-  const reader =
-    wrapper !== null
-      ? `The result of ${describe(wrapper)} is used`
-      : file !== undefined
-        ? `'${file}' reads the results of jobs`
-        : allowsNone
-          ? null
-          : `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
+  let reader: string | null = null;
+  if (wrapper !== null) reader = `The result of ${describe(wrapper)} is used`;
+  else if (file !== undefined) reader = `'${file}' reads the results of jobs`;
+  else if (!allowsNone) reader = `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
   if (reader !== null) verdict.decide({ id: handlerQuestionId(state, 'result'), ...resultQuestion(reader, name) });
   if (allowsNone) return null;
   return promised;
@@ -51,7 +48,9 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
 
 function isRead(call: ts.CallExpression): boolean {
   const use = useOf(call);
-  return use.isRead || (use.kind === 'awaited' ? useOf(use.node).kind : use.kind) === 'value';
+  if (use.isRead) return true;
+  if (use.kind === 'awaited') return useOf(use.node).kind === 'value';
+  return use.kind === 'value';
 }
 
 /** Returns a type without what its brackets hold. */

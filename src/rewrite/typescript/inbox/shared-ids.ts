@@ -1,4 +1,4 @@
-/** Where two different messages of a subscriber may have one id, so that its inbox would drop the second. */
+/** Asks where two different messages of a subscriber may have the same id, so that its inbox would drop the second. */
 import { isForOutbox, otherPublishes, type Subscriber } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -31,10 +31,12 @@ interface Publisher {
 
 function publishersOf({ context, project }: Code, { destination, bus }: Subscriber): readonly Publisher[] {
   const { findings } = context.analysis.result;
-  // The bindings of a queue of RabbitMQ are not known.
-  const reaches = (publish: { readonly destination: string | null; readonly bus: string }): boolean =>
-    (destination === null ? publish.bus === bus : publish.destination === destination) ||
-    (/^amqp/.test(bus) && /^amqp/.test(publish.bus));
+  const reaches = (publish: { readonly destination: string | null; readonly bus: string }): boolean => {
+    // The bindings of a queue of RabbitMQ are not known.
+    if (/^amqp/.test(bus) && /^amqp/.test(publish.bus)) return true;
+    if (destination === null) return publish.bus === bus;
+    return publish.destination === destination;
+  };
   return [
     ...findings
       .filter((finding) => isForOutbox(finding) && reaches(finding.publish))
@@ -51,7 +53,7 @@ function publishersOf({ context, project }: Code, { destination, bus }: Subscrib
   ];
 }
 
-/** An id in a header comes before a field of the body. */
+/** Whether all publishers send the id beside the body. The inbox prefers such an id to a field of the body. */
 function getsOnlyHeaderIds(code: Code, subscriber: Subscriber): boolean {
   const publishers = publishersOf(code, subscriber);
   return publishers.length > 0 && publishers.every(({ isRewritten, keepsBody }) => isRewritten && keepsBody);
@@ -72,7 +74,8 @@ function findFanOut(
     const upstream = publishersOf(code, worker);
     if (upstream.length > 0 && upstream.every(({ keepsBody }) => keepsBody)) continue;
     const calls = unscoped
-      .flatMap(({ span }) => (isWithin(span, worker.span) ? (code.callAt(span) ?? []) : []))
+      .filter(({ span }) => isWithin(span, worker.span))
+      .flatMap(({ span }) => code.callAt(span) ?? [])
       .filter((call) => call.arguments.some((each) => spreadsObject(each, 0)));
     const call = calls.length > 1 ? calls[0] : calls.find((each) => isRepeated(each, worker));
     if (call !== undefined) return { call, worker };

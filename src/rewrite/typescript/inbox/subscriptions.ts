@@ -1,3 +1,4 @@
+/** Reads the code that subscribes a function: the call that it is passed to, or the factory that makes it. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';

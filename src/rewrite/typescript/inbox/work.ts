@@ -44,13 +44,11 @@ export function findWork(
     const { end } = span.statements.at(-1) ?? span.statements[0];
     const declared = new Set(span.statements.flatMap(declaredNames));
     const assigned = new Set(span.statements.flatMap((each) => [...assignedNames(each)]));
-    const users = identifiersIn(span.fn).filter(
-      (name) =>
-        name.pos >= end &&
-        !anchors.has(name) &&
-        (assigned.has(name.text) ||
-          ((declared.has(name.text) || returnsFilled(name, span)) && isInside(name, span.list))),
-    );
+    const usesResult = (name: ts.Identifier): boolean => {
+      if (assigned.has(name.text)) return true;
+      return (declared.has(name.text) || returnsFilled(name, span)) && isInside(name, span.list);
+    };
+    const users = identifiersIn(span.fn).filter((name) => name.pos >= end && !anchors.has(name) && usesResult(name));
     if (users.length === 0) return span;
     for (const name of users) anchors.add(name);
   }
@@ -58,6 +56,7 @@ export function findWork(
 
 /** Whether a name is returned after the work has filled its object. A duplicate would pass an empty one off as the result. */
 function returnsFilled(name: ts.Identifier, { statements }: StatementSpan): boolean {
+  // Matches `list.push(…)`, `totals.count++` and `byId[id] = …`.
   const fills = ({ text, parent }: ts.Identifier): boolean =>
     text === name.text &&
     /^[\w$]+(?:\.(?:push|add|set)\(|(?:\.\w+|\[.*?\]) ?(?:\+\+|\+?=[^=]))/.test(parent.parent.getText());

@@ -9,7 +9,7 @@ import { methodOf } from '../shared/trace/external-calls.js';
 const CARRIER = /^(?:message|data|content|value|body|Body)$/;
 export const NOT_MESSAGE = /^_?(?:e|err|error|channel|pattern|topic|subject|queue\w*|)$/i;
 
-/** A retry ends with its first success, but a loop over a list does not. */
+/** Whether a loop repeats a call for the same message. A retry, which ends with its first success, does not count. */
 export function isRepeatedFor(call: ts.CallExpression, message: ts.Expression): boolean {
   const fn = enclosingFunction(call);
   const loop = ts.findAncestor(call, (each) => (each === fn ? 'quit' : ts.isIterationStatement(each, false)));
@@ -53,6 +53,7 @@ export function nameOfSource(source: ts.Node): string | null {
   return source.name.text;
 }
 
+/** Returns what a call decodes: `body` for `body.toString()` and for `JSON.parse(body)`. */
 function decodedBy(call: ts.CallExpression): ts.Expression | undefined {
   const callee = unwrap(call.expression);
   if (/^(?:toString|string|json)$/.test(methodOf(call)) && ts.isPropertyAccessExpression(callee))

@@ -1,3 +1,4 @@
+/** Finds out whether a service connects to several brokers of one kind. If so, a route has to name its connection for the relay. */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -23,13 +24,12 @@ export function askForConnection(
 ): string | undefined {
   const [one, other] = findConnections(code, bus.transport);
   if (one === undefined || other === undefined) return undefined;
-  const name = nameOf(code, client);
-  const wrong = /^(?:bull|redis)/.test(bus.transport)
-    ? "the relay's copies fail, or, with Cluster or Sentinel, are lost on the wrong server"
-    : "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
+  const name = nameConnection(code, client);
   const { workspace, service } = code.context;
   // Without a relay the answer changes nothing yet, and 'outboxify relay' names the variable.
   const hasRelay = findCodeFile(workspace, service, 'relay/relay') !== null;
+  const variable = connectionVariable(name, bus.transport);
+  const assumption = `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${variable}.`;
   const answer = verdict.assume(
     {
       id: questionId('connection', code.context.service.name, bus.transport, name),
@@ -39,32 +39,28 @@ export function askForConnection(
         other: describe(other),
         call: describe(call),
         name,
-        variable: connectionVariable(name, bus.transport),
-        consequence: wrong,
+        variable,
+        consequence: describeWrongConnection(bus.transport),
       }),
     },
     'own',
-    !hasRelay
-      ? null
-      : `The service has several connections for ${bus.transport}, so the relay gets one of its own for ${describe(call)}. 'outboxify relay --write' adds it, and the relay then does not start without its address in ${connectionVariable(name, bus.transport)}.`,
+    hasRelay ? assumption : null,
   );
   if (answer !== 'own') return undefined;
   return name;
 }
 
+function describeWrongConnection(transport: string): string {
+  if (/^(?:bull|redis)/.test(transport))
+    return "the relay's copies fail, or, with Cluster or Sentinel, are lost on the wrong server";
+  return "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
+}
+
 /** Names a client after the place where it is kept, so that all of its publishes share one answer. */
-function nameOf(code: Code, client: ts.Expression): string {
+function nameConnection(code: Code, client: ts.Expression): string {
   const queue = injectionsOf(client).find(({ expression }) => expression.getText() === 'InjectQueue')?.arguments[0];
   const [value = client] = valuesOf(code, client);
-  const holder = ts.isBinaryExpression(value.parent)
-    ? value.parent.left
-    : ts.getNameOfDeclaration(value.parent as ts.Declaration);
-  const isKept =
-    ts.isVariableDeclaration(value.parent) ||
-    ts.isPropertyDeclaration(value.parent) ||
-    ts.isPropertyAssignment(value.parent) ||
-    ts.isBinaryExpression(value.parent);
-  const own = (isKept ? holder : undefined) ?? client;
+  const own = findHolder(value) ?? client;
   const owner =
     ts.findAncestor(own, ts.isClassLike)?.name?.text ??
     fileOf(own)
@@ -72,14 +68,21 @@ function nameOf(code: Code, client: ts.Expression): string {
       .split('/')
       .at(-1);
   const injected = queue === undefined ? '*' : toPattern(code, { node: queue, frame: null });
-  const text = injected.includes('*')
-    ? `${owner ?? ''} ${own.getText().replace(/^(?:this|module|exports|\.)+\./, '')}`
-    : injected;
+  const place = `${owner ?? ''} ${own.getText().replace(/^(?:this|module|exports|\.)+\./, '')}`;
+  const text = injected.includes('*') ? place : injected;
   const words = text
     .replace(/([a-z\d])([A-Z])/g, '$1 $2')
     .toLowerCase()
     .match(/[a-z\d]+/g);
   return (words ?? ['client']).slice(0, 8).join('-');
+}
+
+/** Returns the variable or property in which a value is kept. */
+function findHolder({ parent }: ts.Node): ts.Node | undefined {
+  if (ts.isBinaryExpression(parent)) return parent.left;
+  if (ts.isVariableDeclaration(parent) || ts.isPropertyDeclaration(parent) || ts.isPropertyAssignment(parent))
+    return ts.getNameOfDeclaration(parent);
+  return undefined;
 }
 
 /** Returns one place for each different address to which the service connects a transport's clients. */
@@ -139,8 +142,10 @@ type Address = readonly string[];
 
 const MAX_DEPTH = 10;
 const MAX_ADDRESSES = 4;
+/** Options whose value is a whole address, or holds one. */
 const CONTAINERS =
   /^(?:connection|redis|socket|kafkaJS|url|uri|useFactory|createClient|brokers|servers|bootstrap\.servers|metadata\.broker\.list)$/;
+/** Options that are one part of an address. */
 const PARTS = /^(?:host|hostname|port|db|database|path|vhost|sentinels|rootNodes|region|endpoint|projectId)$/;
 
 /** Returns the addresses that an argument can stand for: several if it is a parameter. Options that change no address are left out. */
@@ -148,7 +153,8 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
   const node = bare(given);
   const ofAll = (nodes: readonly ts.Node[]): readonly Address[] =>
     combine(nodes.map((each) => addressesOf(code, each, depth + 1)));
-  const text = (ts.isStringLiteralLike(node) ? node.text : node.getText()).replace(/\s|\bthis\.|!|<\w+>/g, '');
+  const written = ts.isStringLiteralLike(node) ? node.text : node.getText();
+  const text = written.replace(/\s|\bthis\.|!|<\w+>/g, '');
   if (depth > MAX_DEPTH) return [[text]];
   if (ts.isObjectLiteralExpression(node))
     return combine(node.properties.map((each) => addressesOfOption(code, each, depth + 1)));
@@ -157,9 +163,11 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
     const fixed = [node.head, ...node.templateSpans.map(({ literal }) => literal)].map((each) => each.text).join('*');
     return ofAll(node.templateSpans.map(({ expression }) => expression)).map((parts) => [fixed, ...parts]);
   }
-  // The right side of `??` and `||` is a fallback for development.
-  if (ts.isBinaryExpression(node))
-    return ofAll(/^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? [node.left] : [node.left, node.right]);
+  if (ts.isBinaryExpression(node)) {
+    // The right side of `??` and `||` is a fallback for development.
+    if (/^(?:\?\?|\|\|)$/.test(node.operatorToken.getText())) return ofAll([node.left]);
+    return ofAll([node.left, node.right]);
+  }
   if (isFunctionNode(node)) return ofAll(resultsOf(node));
   if (ts.isCallOrNewExpression(node)) {
     const { expression: callee, arguments: all = [] } = node;
@@ -168,13 +176,8 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
       return ofAll([callee.expression, ...all.filter(ts.isObjectLiteralExpression)]);
     if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
     if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
-    // A function without arguments that only returns options stands for those. The analysis resolves no call in a decorator.
-    const results =
-      ts.isCallExpression(node) && all.length === 0
-        ? [...new Set([...calleeFunctions(code, node), ...endsOf(code, callee)])]
-            .filter(isFunctionNode)
-            .flatMap(resultsOf)
-        : [];
+    // A function without arguments that only returns options stands for those.
+    const results = ts.isCallExpression(node) && all.length === 0 ? findCallResults(code, node) : [];
     if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression))
       return ofAll(results);
     return ofAll(all).map((parts) => [callee.getText().replace(/^.*\./s, ''), ...parts]);
@@ -186,14 +189,16 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
   return isElement(node) ? [[text], [text, 'next']] : [[text]];
 }
 
+/** Returns what a call can return. The analysis resolves no call in a decorator, so the callee is followed here, too. */
+function findCallResults(code: Code, call: ts.CallExpression): readonly ts.Node[] {
+  const callees = new Set([...calleeFunctions(code, call), ...endsOf(code, call.expression)]);
+  return [...callees].filter(isFunctionNode).flatMap(resultsOf);
+}
+
 function addressesOfOption(code: Code, option: ts.ObjectLiteralElementLike, depth: number): readonly Address[] {
   if (ts.isSpreadAssignment(option)) return addressesOf(code, option.expression, depth);
   const key = keyOf(option);
-  const value = ts.isPropertyAssignment(option)
-    ? option.initializer
-    : ts.isShorthandPropertyAssignment(option)
-      ? option.name
-      : option;
+  const value = valueOfOption(option);
   if (CONTAINERS.test(key)) return addressesOf(code, value, depth);
   if (!PARTS.test(key)) return [[]];
   return addressesOf(code, value, depth).map((parts) =>
@@ -201,6 +206,13 @@ function addressesOfOption(code: Code, option: ts.ObjectLiteralElementLike, dept
   );
 }
 
+function valueOfOption(option: ts.ObjectLiteralElementLike): ts.Node {
+  if (ts.isPropertyAssignment(option)) return option.initializer;
+  if (ts.isShorthandPropertyAssignment(option)) return option.name;
+  return option;
+}
+
+/** Returns the addresses that result from taking one alternative of each choice. */
 function combine(choices: readonly (readonly Address[])[]): readonly Address[] {
   return choices.reduce<readonly Address[]>(
     (all, next) => all.flatMap((parts) => next.map((more) => [...parts, ...more])).slice(0, MAX_ADDRESSES),
@@ -209,7 +221,8 @@ function combine(choices: readonly (readonly Address[])[]): readonly Address[] {
 }
 
 function resultsOf(fn: ts.FunctionLikeDeclaration): readonly ts.Node[] {
-  if (fn.body === undefined || !ts.isBlock(fn.body)) return fn.body === undefined ? [] : [fn.body];
+  if (fn.body === undefined) return [];
+  if (!ts.isBlock(fn.body)) return [fn.body];
   const results: ts.Node[] = [];
   walk(fn.body, (node) => {
     if (ts.isReturnStatement(node) && node.expression !== undefined) results.push(node.expression);
@@ -223,14 +236,10 @@ function passedAs(code: Code, node: ts.Node): readonly ts.Node[] {
   const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
   if (ts.isPropertyAccessExpression(node) && !isField)
     return passedAs(code, bare(node.expression)).flatMap((each) => propertiesOf(code, each, node.name.text));
-  const members = [...(ts.findAncestor(node, ts.isClassLike)?.members ?? [])];
-  const declaration = isField
-    ? members.find(ts.isConstructorDeclaration)?.parameters.find(({ name }) => name.getText() === node.name.text)
-    : ts.isIdentifier(node)
-      ? findVariable(node, node.text)
-      : null;
-  const parameter = declaration && ts.isBindingElement(declaration) ? declaration.parent.parent : declaration;
-  if (!declaration || !parameter || !ts.isParameter(parameter) || !isFunctionNode(parameter.parent)) return [];
+  const declaration = findDeclaration(node);
+  if (declaration === null) return [];
+  const parameter = ts.isBindingElement(declaration) ? declaration.parent.parent : declaration;
+  if (!ts.isParameter(parameter) || !isFunctionNode(parameter.parent)) return [];
   const fn = parameter.parent;
   const calls = ts.isConstructorDeclaration(fn) ? constructionsOf(code, fn.parent) : code.callersOf(fn);
   const passed = calls.flatMap(
@@ -238,6 +247,15 @@ function passedAs(code: Code, node: ts.Node): readonly ts.Node[] {
   );
   if (!ts.isBindingElement(declaration)) return passed;
   return passed.flatMap((each) => propertiesOf(code, each, (declaration.propertyName ?? declaration.name).getText()));
+}
+
+/** Returns the declaration of a name, or the constructor's parameter that is named like the field in `this.field`. */
+function findDeclaration(node: ts.Node): ReturnType<typeof findVariable> {
+  if (ts.isIdentifier(node)) return findVariable(node, node.text);
+  if (!ts.isPropertyAccessExpression(node)) return null;
+  const members = [...(ts.findAncestor(node, ts.isClassLike)?.members ?? [])];
+  const parameters = members.find(ts.isConstructorDeclaration)?.parameters;
+  return parameters?.find(({ name }) => name.getText() === node.name.text) ?? null;
 }
 
 /** Whether a name, or the object of a property, is the element of a loop. */

@@ -1,3 +1,4 @@
+/** Captures a publish that has no bus of its own in the run time. The relay repeats the call, through `callBus`. */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import { quoted, type TextStyle } from '../../../../editing/style.js';
@@ -21,20 +22,26 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   const { code, verdict, edits } = state;
   const { call, client, method, repeated } = step;
   if (step.isCaptured) return;
-  const bodyAt = repeated?.at === 'client' ? repeated.client.bodyAt : findBody(code, step);
+  const bodyAt = repeated?.at === 'client' ? repeated.client.bodyAt : findBodyIndex(code, step);
   const body = call.arguments[bodyAt];
-  if (body === undefined)
+  if (body === undefined) {
+    const cause =
+      repeated === undefined ? 'publishes through a package that no adapter knows' : 'can be captured only as a whole';
     return verdict.refuse(
       'by-name',
-      `${describe(call)} ${repeated === undefined ? 'publishes through a package that no adapter knows' : 'can be captured only as a whole'}, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,
+      `${describe(call)} ${cause}, and it is not clear which argument is the message. Pass it one object, besides a destination and constants.`,
     );
+  }
   const name = callName(code, step);
   askToRepeat(state, step, bodyAt);
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
-  const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : '';
-  if (shape !== '') edits.needNewer(call, 'callShapes', name);
-  const bus = `callBus(${quoted(style, name)}${bodyAt === 0 && shape === '' ? '' : `, ${bodyAt}`}${shape}), `;
+  const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : null;
+  if (shape !== null) edits.needNewer(call, 'callShapes', name);
+  const busArguments = [quoted(style, name)];
+  if (bodyAt !== 0 || shape !== null) busArguments.push(String(bodyAt));
+  if (shape !== null) busArguments.push(shape);
+  const bus = `callBus(${busArguments.join(', ')}), `;
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);
     const head = `captureCall(${bus}{ method: ${quoted(style, method)}, args: [`;
@@ -49,15 +56,15 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   edits.need(call, 'callBus', 'buses/call');
 }
 
-/** Returns the last argument of `callBus` with its comma, if the client needs one. */
-function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: TextStyle): string {
-  const fields = [
-    ...(idIn === undefined ? [] : [`idIn: ${idIn === false ? 'false' : quoted(style, idIn)}`]),
-    ...(hasCallback === true ? ['hasCallback: true'] : []),
-    ...(hasHandle === true ? ['result: {}'] : []),
-  ];
-  if (fields.length === 0) return '';
-  return `, { ${fields.join(', ')} }`;
+/** Returns the last argument of `callBus`, or null if the client needs none. */
+function renderShape({ idIn, hasCallback, hasHandle }: RepeatedClient, style: TextStyle): string | null {
+  const fields: string[] = [];
+  if (idIn === false) fields.push('idIn: false');
+  else if (idIn !== undefined) fields.push(`idIn: ${quoted(style, idIn)}`);
+  if (hasCallback === true) fields.push('hasCallback: true');
+  if (hasHandle === true) fields.push('result: {}');
+  if (fields.length === 0) return null;
+  return `{ ${fields.join(', ')} }`;
 }
 
 function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: number): void {
@@ -74,10 +81,7 @@ function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: n
   if (repeated?.at === 'entry') {
     const { holdsBack } = repeated;
     const file = callee?.kind === 'project' ? callee.functions[0]?.file : undefined;
-    const loss =
-      holdsBack === null
-        ? 'If it hides a failure or does not wait for the broker, the event is lost.'
-        : `Here the message may then still wait in ${describe(holdsBack)}: events are lost if that send fails, never runs in the relay, or the process ends first. Make the function wait for the broker before outbox-only.`;
+    const loss = describeLoss(holdsBack);
     return void verdict.decide({
       id: questionId('entry', file ?? owner, method),
       ...entryQuestion({ call: describe(call), position: ordinal(bodyAt), isConfirmed: holdsBack === null, loss }),
@@ -86,12 +90,17 @@ function askToRepeat({ code, verdict }: ScopeState, step: PublishStep, bodyAt: n
   verdict.decide({ id: questionId('package', owner, method), ...packageQuestion(describe(call), ordinal(bodyAt)) });
 }
 
+function describeLoss(holdsBack: ts.Node | null): string {
+  if (holdsBack === null) return 'If it hides a failure or does not wait for the broker, the event is lost.';
+  return `Here the message may then still wait in ${describe(holdsBack)}: events are lost if that send fails, never runs in the relay, or the process ends first. Make the function wait for the broker before outbox-only.`;
+}
+
 function ordinal(index: number): string {
   return ['first ', 'second ', 'third '][index] ?? `${index + 1}th `;
 }
 
 /** The message is the one argument that is neither a destination nor a constant. Returns -1 if there is not exactly one. */
-function findBody(code: Code, { call, frame, repeated }: PublishStep): number {
+function findBodyIndex(code: Code, { call, frame, repeated }: PublishStep): number {
   if (call.arguments.some((each) => ts.isSpreadElement(each) || isFunctionNode(each))) return -1;
   const isConstant = (node: ts.Expression): boolean =>
     ts.isLiteralExpression(node) ||

@@ -5,12 +5,12 @@ import { leadsTo } from '../trace/background.js';
 
 /** A caller that passes its publish in as a callback would change its stage too, without gates of its own. */
 export function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void {
+  if (kind !== 'handler') return;
   const isInside = ({ handler, publish, writes, stage }: Finding): boolean =>
     stage === 'legacy' &&
     (handler.file !== subject.file || handler.name !== subject.name) &&
     [publish, ...writes].every((effect) => span.statements.some((each) => leadsTo(each, effect)));
-  const other =
-    kind === 'handler' ? code.context.analysis.result.findings.filter(isForOutbox).find(isInside) : undefined;
+  const other = code.context.analysis.result.findings.filter(isForOutbox).find(isInside);
   if (other !== undefined)
     verdict.refuse(
       'several-publishes',

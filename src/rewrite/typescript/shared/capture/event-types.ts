@@ -1,3 +1,4 @@
+/** Reads from the source where a publish sends its messages, and derives the names of their event types. */
 import { findEventName, type Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -39,7 +40,8 @@ export function eventsOf({ code, findings, subject, steps }: PlanState, step: Pu
   if (isOneOf(keys) && (keys.length > 1 || isBorrowed)) return keys.map((type) => ({ step, type, destinations }));
   if (isOneOf(destinations)) return destinations.map((type) => ({ step, type, destinations: [type] }));
   // The run time could not choose between two routes that allow the same destinations.
-  const hinted = found === null && steps.filter(isPublish).length === 1 ? hintOf(code, step, destinations) : null;
+  const canGuess = found === null && steps.filter(isPublish).length === 1;
+  const hinted = canGuess ? guessName(code, step, destinations) : null;
   return [{ step, type: found ?? hinted ?? subject.name, destinations }];
 }
 
@@ -47,26 +49,38 @@ const GENERIC_WORDS =
   /^(?:queues?|topics?|exchange|channel|subject|stream|pattern|events?|destination|sender|client|name|key|url|arn|id|type|sqs|sns|kafka|aws|https?)$/;
 
 /** Names a destination that is computed: by its fixed part, or else by the setting that holds it, such as `ORDERS_QUEUE_URL`. */
-function hintOf(code: Code, step: PublishStep, [pattern = '*', other]: readonly string[]): string | null {
-  const path = step.bus.methods[step.method];
-  const given =
-    path === 'client'
-      ? clientArguments(code, { node: step.client, frame: step.frame })[0]
-      : path && argumentAt(code, step, path);
-  const node = given ? followFurther(code, given).node : undefined;
-  const setting =
-    node !== undefined && ts.isPropertyAccessExpression(node) && /env|config|settings/i.test(node.expression.getText())
-      ? node.name.text
-      : '';
-  const words = wordsOf(pattern === '*' ? setting : (pattern.split(/[/:]/).findLast((part) => /\w/.test(part)) ?? ''));
+function guessName(code: Code, step: PublishStep, [pattern = '*', other]: readonly string[]): string | null {
+  const setting = findSettingName(code, step);
   if (other !== undefined) return null;
-  return words.filter((word) => !GENERIC_WORDS.test(word)).join('-') || null;
+  const fixedPart = pattern.split(/[/:]/).findLast((part) => /\w/.test(part));
+  const source = pattern === '*' ? setting : fixedPart;
+  const words = wordsOf(source ?? '').filter((word) => !GENERIC_WORDS.test(word));
+  return words.join('-') || null;
+}
+
+/** Returns `ORDERS_QUEUE_URL` for the destination `process.env.ORDERS_QUEUE_URL`. */
+function findSettingName(code: Code, step: PublishStep): string | null {
+  const given = findDestinationArgument(code, step);
+  if (given === null) return null;
+  const { node } = followFurther(code, given);
+  if (!ts.isPropertyAccessExpression(node)) return null;
+  if (!/env|config|settings/i.test(node.expression.getText())) return null;
+  return node.name.text;
+}
+
+function findDestinationArgument(code: Code, step: PublishStep): Bound | null {
+  const path = step.bus.methods[step.method];
+  if (path === null || path === undefined) return null;
+  if (path === 'client') return clientArguments(code, { node: step.client, frame: step.frame })[0] ?? null;
+  return argumentAt(code, step, path);
 }
 
 function routingKeysOf(code: Code, step: PublishStep): readonly string[] {
-  return step.bus.transport === 'amqp' && step.method === 'publish' ? valuesAt(code, step, [1]) : ['*'];
+  const hasRoutingKey = step.bus.transport === 'amqp' && step.method === 'publish';
+  return hasRoutingKey ? valuesAt(code, step, [1]) : ['*'];
 }
 
+/** Returns the patterns of a publish's destinations, in which `*` stands for a part that is computed at run time. */
 export function destinationsOf(code: Code, step: PublishStep): readonly string[] {
   const { bus, method, client, frame } = step;
   if (bus === callBusRewriter) return [callName(code, step)];
@@ -84,14 +98,14 @@ function valuesAt(code: Code, step: PublishStep, path: ArgumentPath): readonly s
 
 function argumentAt(code: Code, { call, frame }: PublishStep, [index, ...properties]: ArgumentPath): Bound | null {
   const host = ts.findAncestor(call, (node) => ts.isCallExpression(node) && code.generatedName(node) === 'captureCall');
-  const given =
-    host !== undefined && ts.isCallExpression(host) && host.arguments[1]
-      ? propertyOf(code, { node: host.arguments[1], frame }, 'args')?.node
-      : undefined;
+  // In the callback of `captureCall`, the call's own arguments are in the option `args`.
+  const options = host !== undefined && ts.isCallExpression(host) ? host.arguments[1] : undefined;
+  const given = options === undefined ? undefined : propertyOf(code, { node: options, frame }, 'args')?.node;
   const args = given !== undefined && ts.isArrayLiteralExpression(given) ? given.elements : call.arguments;
   const node = args[index];
-  const start = node === undefined || args.slice(0, index + 1).some(ts.isSpreadElement) ? null : { node, frame };
-  return properties.reduce<Bound | null>((value, name) => value && fieldOf(code, value, name), start);
+  if (node === undefined) return null;
+  if (args.slice(0, index + 1).some(ts.isSpreadElement)) return null;
+  return properties.reduce<Bound | null>((value, name) => value && fieldOf(code, value, name), { node, frame });
 }
 
 /** Returns each client of a table such as `queues[name]`, if the source fixes its entries. Otherwise returns the client itself. */
@@ -132,7 +146,9 @@ function clientArguments(code: Code, client: Bound): readonly (Bound | null)[] {
     });
 }
 
+/** Returns the client in `capture(bus, client)`, and any other expression as it is. */
 export function unwrapCapture(code: Code, { node, frame }: Bound): Bound {
   const isWrapped = ts.isCallExpression(node) && code.generatedName(node) === 'capture';
-  return { node: (isWrapped ? node.arguments[1] : node) ?? node, frame };
+  if (!isWrapped) return { node, frame };
+  return { node: node.arguments[1] ?? node, frame };
 }

@@ -1,3 +1,4 @@
+/** Checks that each publish of a scope can be captured, and writes the capture: `capture(bus, client).publish(…)`. */
 import { busLabel } from '../../../../core/finding.js';
 import { note } from '../../../../core/note.js';
 import { isSameSpan } from '../../../../core/place.js';
@@ -30,14 +31,19 @@ export function writeCaptures(state: ScopeState, blocks: ReadonlyMap<PublishStep
 /** Refuses a publish of the scan that the trace has not found as a call on a client. */
 export function checkFound({ steps, findings, verdict }: ScopeState): void {
   const publishes = steps.filter(isPublish);
-  for (const { publish } of findings)
-    if (!publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span) || passesThrough(publish, call)))
+  for (const { publish } of findings) {
+    if (publishes.some(({ call }) => isSameSpan(rangeOf(call), publish.span) || passesThrough(publish, call))) continue;
+    if (publish.isCommand)
       verdict.refuse(
         'no-codemod',
-        publish.isCommand
-          ? `The call of '${busLabel(publish)}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`
-          : `The publish to '${busLabel(publish)}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
+        `The call of '${busLabel(publish)}' (${publish.file}:${publish.line}) is a request: its receiver replies, and gets no inbox that would drop the relay's copy. Make it an event on both sides, such as 'emit' with '@EventPattern', and run this again.`,
       );
+    else
+      verdict.refuse(
+        'no-codemod',
+        `The publish to '${busLabel(publish)}' (${publish.file}:${publish.line}) is not a call that can be captured. Store the event by hand, with 'store' beside the write; 'outboxify relay --transport <name>' writes what publishes it.`,
+      );
+  }
 }
 
 /** Checks that a call shows a message which the relay can send again. */
@@ -55,10 +61,9 @@ export function checkCapturable(state: ScopeState, step: PublishStep, block: Sen
     verdict.refuse('publish-options', `${describe(call)} is made on 'super'. Make the call on a client.`);
   if (block === null && step.node === call) checkGuard(state, step);
   noteSecrets(state, step);
-  if (
-    block !== null &&
-    [...block.moved, ...block.statements].some((each) => /\.assert(?:Exchange|Queue)\(/.test(each.getText()))
-  )
+  const statements = block === null ? [] : [...block.moved, ...block.statements];
+  const declaresDestination = statements.some((each) => /\.assert(?:Exchange|Queue)\(/.test(each.getText()));
+  if (declaresDestination)
     verdict.notes.addAbout(describe(call), (calls) =>
       note(
         'task',
@@ -73,7 +78,8 @@ export function checkCapturable(state: ScopeState, step: PublishStep, block: Sen
 
 /** A request of version 2 of the AWS SDK has other methods, and is not sent without one of them. */
 function checkRequest({ verdict }: ScopeState, { call, bus }: PublishStep): void {
-  if (call.arguments.length > 1 || !ts.isPropertyAccessExpression(call.parent) || call.parent.name.text !== 'promise')
+  const isSentAsPromise = ts.isPropertyAccessExpression(call.parent) && call.parent.name.text === 'promise';
+  if (call.arguments.length > 1 || !isSentAsPromise)
     verdict.refuse(
       'publish-options',
       `${describe(call)} is not sent by '.promise()'. Call that on it, and await the result.`,

@@ -11,7 +11,8 @@ export function checkQueueBackend(
   { bus, call }: PublishStep,
   client: ts.Expression,
 ): void {
-  const choices = bus.transport === 'bullmq' ? findOtherBackends(code, null) : [];
+  if (bus.transport !== 'bullmq') return;
+  const choices = findOtherBackends(code, null);
   if (choices.length === 0) return;
   const values = ts.isNewExpression(client) ? [client] : valuesOf(code, client).map(bare);
   const isFollowed =

@@ -1,3 +1,7 @@
+/**
+ * Checks code that uses the result of a publish, as in `const job = await queue.add(…)`. A captured publish returns a stand-in,
+ * because the broker answers only after the commit.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { statementOf } from '../../../../editing/ast.js';
 import { resultQuestion } from '../../../engine/questions/sends.js';
@@ -55,16 +59,16 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isI
   }
   const isIdUnsure = kind === 'job' && uses.ids.length + uses.escapes.length > 0 && mayChooseId(code, step);
   const lost = flow.lost?.node === flow.reader?.node ? flow.lost?.node : undefined;
-  const doubt = uses.escapes[0] ?? (isIdUnsure ? uses.ids[0] : lost);
+  const otherDoubt = isIdUnsure ? uses.ids[0] : lost;
+  const doubt = uses.escapes[0] ?? otherDoubt;
   if (doubt !== undefined) {
     const changes = [
       `The call succeeds at once and gives ${text}. Code that needs more of it fails, and code for a failed or slow send no longer runs.`,
-      ...(kind === 'job' ? [JOB_ID_CHANGES] : []),
-      ...(isIdUnsure ? [QUEUE_CHOOSES_ID] : []),
-      ...(flow.isUnawaited
-        ? ['The handler does not wait for the real send, whose failure is logged and left to the relay.']
-        : []),
     ];
+    if (kind === 'job') changes.push(JOB_ID_CHANGES);
+    if (isIdUnsure) changes.push(QUEUE_CHOOSES_ID);
+    if (flow.isUnawaited)
+      changes.push('The handler does not wait for the real send, whose failure is logged and left to the relay.');
     verdict.decide({
       id: `${handlerQuestionId(state, 'result')}:${step.bus.transport}`,
       ...resultQuestion({ call, reader: describe(statementOf(doubt)?.statement ?? doubt), changes: changes.join(' ') }),
@@ -90,10 +94,12 @@ export function refuseResult({ verdict }: PlanState, { call }: PublishStep, use:
   );
 }
 
-/** Options that the source does not spell out count if any file of the service mentions one of them. */
+/** Whether the queue may choose a job's id. Options that the call does not spell out count if any file of the service mentions one. */
 function mayChooseId(code: Code, { call, frame, bus, method }: PublishStep): boolean {
   const isNamed = bus.transport === 'bullmq' || call.arguments.length > 2 || isText(code, call.arguments[0], frame);
-  const [options] = call.arguments.slice(method === 'addBulk' ? 0 : isNamed ? 2 : 1);
+  // The options follow the data, which may follow a name. `addBulk` has them in its list.
+  const afterData = isNamed ? 2 : 1;
+  const options = method === 'addBulk' ? call.arguments[0] : call.arguments[afterData];
   if (options === undefined && !call.arguments.some(ts.isSpreadElement)) return false;
   const value = options === undefined ? undefined : followFurther(code, { node: options, frame }).node;
   const isSpelled =

@@ -1,3 +1,4 @@
+/** Decides what a route says about its client, so that the relay sends through the same one as the publish. */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
@@ -45,23 +46,33 @@ export function clientOf(state: PlanState, step: PublishStep): RouteClient {
     );
     return {};
   }
-  const own = isCall
-    ? undefined
-    : injectionsOf(node).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0];
+  const own = isCall ? undefined : findInjectedToken(node);
   const client = tokens.includes(null) ? own && toClient(code, own) : first;
   if (client) return { client };
   const source = findClientSource(code, written, fileOf(span.fn));
-  if (source !== null)
-    return { findClient: isCall && isPlainFunction(step) ? { ...source, text: `({ ${step.method} })` } : source };
-  if (isLongLived(node) && !(isCall && isPlainFunction(step)))
-    return askForClient(state, step, isCall ? written : node);
-  verdict.refuse(
-    'client-unknown',
-    isCall
-      ? `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(written)}. Export that object from a module of its own, or let Nest inject it.`
-      : `The relay cannot get at ${describe(written)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
-  );
+  const isFunction = isCall && isPlainFunction(step);
+  if (source !== null) {
+    if (isFunction) return { findClient: { ...source, text: `({ ${step.method} })` } };
+    return { findClient: source };
+  }
+  const held = isCall ? written : node;
+  if (isLongLived(node) && !isFunction) return askForClient(state, step, held);
+  if (isCall)
+    verdict.refuse(
+      'client-unknown',
+      `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(written)}. Export that object from a module of its own, or let Nest inject it.`,
+    );
+  else
+    verdict.refuse(
+      'client-unknown',
+      `The relay cannot get at ${describe(written)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
+    );
   return {};
+}
+
+/** Returns the token of a field that has `@Inject(token)`. */
+function findInjectedToken(client: ts.Expression): ts.Expression | undefined {
+  return injectionsOf(client).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0];
 }
 
 /** The scan takes the queues of BullMQ Pro for those of BullMQ, with which the relay sends. */
@@ -71,7 +82,10 @@ function askAboutPro({ code, verdict }: PlanState, { bus }: PublishStep): void {
   verdict.decide({ id: questionId('client', name, 'bullmq-pro'), ...bullmqProQuestion(name) });
 }
 
-/** A client that depends on a parameter or a local variable may differ from one request to the next, unless that only holds it. */
+/**
+ * Whether a client outlives a request. One that is computed from a parameter or a local variable may differ each time, but a
+ * plain path such as `app.bus` counts.
+ */
 function isLongLived(client: ts.Expression): boolean {
   if (/^[\w$]+(?:[?!]?\.[\w$]+)+$/.test(client.getText())) return true;
   const isGlobal = (name: ts.Identifier): boolean =>
@@ -89,10 +103,13 @@ function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): bool
 }
 
 function askForClient(state: PlanState, step: PublishStep, client: ts.Expression): RouteClient {
-  const name = `${client
+  // The name goes into a string literal of the route's file.
+  const expression = client
     .getText()
     .replace(/\s+/g, '')
-    .replace(/[^\w$.()]/g, '')} of ${fileOf(client).replace(/['\\\p{C}\p{Zl}\p{Zp}]/gu, '')}`;
+    .replace(/[^\w$.()]/g, '');
+  const file = fileOf(client).replace(/['\\\p{C}\p{Zl}\p{Zp}]/gu, '');
+  const name = `${expression} of ${file}`;
   if (isServedByRecovery(state, step)) return { heldClient: name };
   const owner = ts.findAncestor(client, ts.isClassLike)?.name?.text;
   const id = questionId(

@@ -1,3 +1,4 @@
+/** Groups the publishes of a scope into routes, and gives each route a type and a file, or reuses one of an earlier rewrite. */
 import { groupBy } from '../../../../core/group.js';
 import { findSpecifiers } from '../../../../core/import-specifiers.js';
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
@@ -41,18 +42,17 @@ export function planRoutes(state: PlanState, steps: readonly PublishStep[]): rea
       const client = clientOf(state, step);
       return eventsOf(state, step).map((event) => ({ ...event, client, transport: step.bus.transport }));
     });
-    const groups = groupBy(events, ({ type, transport, client }) => JSON.stringify([type, transport, textOf(client)]));
+    const groups = groupBy(events, ({ type, transport, client }) =>
+      JSON.stringify([type, transport, toClientKey(client)]),
+    );
     const taken = new Set<string>();
     return [...groups.values()].flatMap((group) => {
       const [first] = group;
       if (first === undefined) return [];
       const all = [...new Set(group.flatMap(({ destinations }) => destinations))];
       const { type, transport, client } = first;
-      const placed = placeRoute(
-        state,
-        { type, transport, destinations: all.includes('*') ? ['*'] : all, ...client },
-        taken,
-      );
+      const destinations = all.includes('*') ? ['*'] : all;
+      const placed = placeRoute(state, { type, transport, destinations, ...client }, taken);
       taken.add(placed.route.name);
       return { ...placed, steps: group.map(({ step }) => step) };
     });
@@ -66,7 +66,7 @@ export function areRivals(one: NewRoute, other: NewRoute): boolean {
     pattern === name || (pattern.includes('*') && startOf(name).startsWith(startOf(pattern)));
   return (
     one.transport === other.transport &&
-    textOf(one) !== textOf(other) &&
+    toClientKey(one) !== toClientKey(other) &&
     one.destinations.some((first) =>
       other.destinations.some((second) => covers(first, second) || covers(second, first)),
     )
@@ -82,19 +82,17 @@ function placeRoute(
   const { workspace, service, event } = code.context;
   const listed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? [];
   for (let attempt = 0; ; attempt += 1) {
-    const route = toRoute(
-      address,
-      attempt === 0 ? '' : `.${qualifierOf(address)}${attempt === 1 ? '' : `-${attempt}`}`,
-    );
+    const route = toRoute(address, renderSuffix(address, attempt));
     const file = renderRouteFile(workspace, service, route);
     const present = plannedFiles(verdict).get(file.file) ?? workspace.read(file.file);
     const isListed = listed.some(({ type }) => type === route.type);
     if (taken.has(route.name)) continue;
     if (isListed || (present !== null && !fits(route, file, present))) {
+      const place = isListed ? 'routes.ts' : file.file;
       if (route.type === event)
         verdict.refuse(
           'route-conflict',
-          `'${event}' has another route already, in '${isListed ? 'routes.ts' : file.file}'. Give '--event' another name.`,
+          `'${event}' has another route already, in '${place}'. Give '--event' another name.`,
         );
       continue;
     }
@@ -115,6 +113,13 @@ function placeRoute(
     plannedFiles(verdict).set(file.file, file.content);
     return { route, file };
   }
+}
+
+/** Returns no suffix at first, then one such as `.kafka`, then `.kafka-2`. */
+function renderSuffix(address: Address, attempt: number): string {
+  if (attempt === 0) return '';
+  if (attempt === 1) return `.${qualifierOf(address)}`;
+  return `.${qualifierOf(address)}-${attempt}`;
 }
 
 function qualifierOf({ type, transport, destinations, client, connection }: Address): string {
@@ -139,12 +144,13 @@ function toRoute(address: Address, suffix: string): NewRoute {
     .join('');
   return {
     ...address,
-    name: `${/^\d/.test(camel) ? 'event' : ''}${camel}Route`,
+    name: /^\d/.test(camel) ? `event${camel}Route` : `${camel}Route`,
     stem: [routeStem(address.type), ...wordsOf(suffix)].join('-'),
     type: `${address.type.slice(0, 255 - suffix.length)}${suffix}`,
   };
 }
 
+/** Whether `text`, which the route's file has already, can serve in place of the new content. */
 function fits(route: NewRoute, { file, content }: NewFile, text: string): boolean {
   const bare = (source: string): string => source.replace(/['",;\s]/g, '');
   const present = routesIn(file, text).find(({ name }) => name === route.name);
@@ -169,8 +175,8 @@ function fits(route: NewRoute, { file, content }: NewFile, text: string): boolea
   );
 }
 
-/** Two files can give one name to different clients. */
-const textOf = oncePerObject(({ client, findClient, heldClient, connection }: RouteClient): string => {
+/** Returns a key that identifies a client. It has the imports, because two files can give one name to different clients. */
+const toClientKey = oncePerObject(({ client, findClient, heldClient, connection }: RouteClient): string => {
   const imports = findClient?.imports ?? (client?.import === undefined ? [] : [client.import]);
   return JSON.stringify([
     (client ?? findClient)?.text ?? heldClient,
@@ -185,9 +191,10 @@ export function renderEvents(events: readonly ScopeEvent[], style: TextStyle, is
   const [first] = others;
   const byType = others.map(({ route, mode }) => `${quoted(style, route.type)}: ${quoted(style, mode)}`);
   const isUniform = events.every(({ mode }) => mode === first?.mode);
-  return [
-    `stage: ${quoted(style, 'dual-publish')}`,
-    `events: ${isDecorator ? '() => ' : ''}[${events.map(({ route }) => route.name).join(', ')}]`,
-    ...(first === undefined ? [] : [`send: ${isUniform ? quoted(style, first.mode) : `{ ${byType.join(', ')} }`}`]),
-  ];
+  const list = `[${events.map(({ route }) => route.name).join(', ')}]`;
+  const value = isDecorator ? `() => ${list}` : list;
+  const options = [`stage: ${quoted(style, 'dual-publish')}`, `events: ${value}`];
+  if (first === undefined) return options;
+  const send = isUniform ? quoted(style, first.mode) : `{ ${byType.join(', ')} }`;
+  return [...options, `send: ${send}`];
 }

@@ -14,6 +14,7 @@ interface Name {
   readonly frame: TraceFrame | null;
 }
 
+/** Warns if a message, which the outbox will store, is built from fields or variables that are named like secrets. */
 export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
   verdict.notes.add(() => {
     const secrets = findNames(code, step).filter(({ name }) => isSecretName(name));
@@ -58,6 +59,8 @@ function findNames(code: Code, { node: host, call, frame: start }: PublishStep):
     } else if (isFunctionNode(node)) visit(node.body ?? node, frame);
     else node.forEachChild((child) => visit(child, frame));
   };
-  for (const argument of host === call ? call.arguments : host.arguments.slice(1, 2)) visit(argument, start);
+  // Where `captureCall` is around the call, its options have the arguments.
+  const roots = host === call ? call.arguments : host.arguments.slice(1, 2);
+  for (const argument of roots) visit(argument, start);
   return names;
 }

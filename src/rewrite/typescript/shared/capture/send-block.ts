@@ -1,3 +1,7 @@
+/**
+ * Finds the statements that belong to one send, and moves them into `captureCall`, so that they run after the commit:
+ * `await producer.connect(); await producer.send(…); await producer.disconnect();`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import {
   findIn,
@@ -48,7 +52,8 @@ export function findSendBlock(state: ScopeState, step: PublishStep): SendBlock |
   while (place !== null) {
     found = blockAt(state, step, place) ?? found;
     const isTop = step.frame.statements?.includes(place.statement) === true;
-    place = !isTop && canLift(state, step, place) ? statementOf(place.list.parent) : null;
+    if (isTop || !canLift(state, step, place)) break;
+    place = statementOf(place.list.parent);
   }
   return found;
 }
@@ -58,16 +63,15 @@ export function blockOfCall({ call, frame, client }: PublishStep): SendBlock | n
   const statement = statementOf(call)?.statement;
   if (statement === undefined) return null;
   if (!isAsync(frame.fn)) return null;
-  if (ts.isOptionalChain(call)) return null;
-  if (ts.isOptionalChain(client)) return null;
+  if (ts.isOptionalChain(call) || ts.isOptionalChain(client)) return null;
   const isAlone =
     (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement)) &&
     statement.getText().replace(/^(?:return |await )+|;$/g, '') === call.getText();
   const canHoist = call.arguments.every((each) => !ts.isSpreadElement(each) && !isFunctionNode(each));
   const isReturned = ts.isReturnStatement(statement);
-  if (isAlone && canHoist && !hasEffect(client) && (!isReturned || frame.parent !== null))
-    return { moved: [], statements: [statement], isReturned, hasClient: true };
-  return null;
+  if (!isAlone || !canHoist || hasEffect(client)) return null;
+  if (isReturned && frame.parent === null) return null;
+  return { moved: [], statements: [statement], isReturned, hasClient: true };
 }
 
 interface Place {
@@ -78,11 +82,11 @@ interface Place {
 /** A block can take in a `try` around the publish, or an `if` that only asks whether the client is there. */
 function canLift(state: ScopeState, step: PublishStep, { statement, list }: Place): boolean {
   const { parent } = list;
-  const isWrapper = ts.isTryStatement(parent)
-    ? parent.tryBlock === list
-    : ts.isIfStatement(parent) && testsClientState(step, parent.expression);
+  const isTryBlock = ts.isTryStatement(parent) && parent.tryBlock === list;
+  const isClientCheck = ts.isIfStatement(parent) && testsClientState(step, parent.expression);
+  if (!isTryBlock && !isClientCheck) return false;
   const before = list.statements.slice(0, list.statements.indexOf(statement));
-  return isWrapper && before.every((each) => isUpkeep(state, step, each) || isLog(each));
+  return before.every((each) => isUpkeep(state, step, each) || isLog(each));
 }
 
 function isLog(statement: ts.Statement): boolean {
@@ -95,6 +99,7 @@ function stepsIn({ steps }: ScopeState, { frame }: PublishStep, node: ts.Node): 
   return steps.filter((each) => isUnder(each, { frame, node }));
 }
 
+/** Whether a statement checks the client or talks to the broker, and neither queries nor publishes. */
 function isUpkeep(state: ScopeState, step: PublishStep, statement: ts.Node): boolean {
   const inner = stepsIn(state, step, statement);
   if (inner.some((each) => isQuery(each) || isPublish(each))) return false;
@@ -102,6 +107,7 @@ function isUpkeep(state: ScopeState, step: PublishStep, statement: ts.Node): boo
   return isGuard || inner.some((each) => each.kind === 'external' && each.role === 'broker');
 }
 
+/** Returns the block around a statement that holds the publish: the upkeep beside it, and what uses the variables of those. */
 function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Place): SendBlock | null {
   const siblings = list.statements.filter((each) => step.frame.statements?.some((top) => isInside(each, top)) ?? true);
   const index = siblings.indexOf(statement);
@@ -134,7 +140,7 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
     last = at;
   }
   const isReturned = [...moved, ...siblings.slice(index, last + 1)].some(hasExit);
-  const tail = siblings.slice(index + 1, isReturned ? undefined : last + 1);
+  const tail = isReturned ? siblings.slice(index + 1) : siblings.slice(index + 1, last + 1);
   const all = [...moved, statement, ...tail];
   const isLifted = statementOf(step.call)?.statement !== statement;
   const hasOwnUpkeep =
@@ -145,9 +151,8 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
         isUpkeep(state, step, statement.finallyBlock)));
   if (moved.length + tail.length === 0 && !hasOwnUpkeep) return null;
   if (moved.length === 0 && !hasOwnUpkeep && last === index) return null;
-  const stays = siblings
-    .slice(moved[0] === undefined ? index : siblings.indexOf(moved[0]), index)
-    .filter((each) => !moved.includes(each));
+  const firstIndex = moved[0] === undefined ? index : siblings.indexOf(moved[0]);
+  const stays = siblings.slice(firstIndex, index).filter((each) => !moved.includes(each));
   const isOfSend = (each: ts.Statement): boolean =>
     isUpkeep(state, step, each) ||
     isLog(each) ||
@@ -162,20 +167,19 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   // At outbox-only the block does not run, so it must not hold other work, or the `await` of other work.
   const holdsOtherWork =
     useOf(step.call).node.pos >= statement.end || !tail.every((each) => isOfSend(each) || isPause(state, step, each));
-  const isSound =
-    !holdsOtherWork &&
-    canHoist &&
-    ((hasClient && !mayLackClient(step, statement)) || step.bus.needsClient !== true) &&
-    !ts.isOptionalChain(step.client) &&
-    isUnconditional(step, isLifted ? (statementOf(step.call)?.statement ?? statement) : statement) &&
-    (!isReturned || (step.frame.parent !== null && isTail(all.at(-1) ?? statement, step.frame.fn))) &&
-    all.every((each) =>
-      stepsIn(state, step, each).every((inner) => inner === step || !(isQuery(inner) || isPublish(inner))),
-    ) &&
-    stays.every((each) => !each.getText().includes(step.client.getText())) &&
-    !list.statements.some((each) => each.pos >= (all.at(-1) ?? statement).end && mentions(each)) &&
-    !all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)));
-  if (!isSound) return null;
+  if (holdsOtherWork || !canHoist) return null;
+  const isClientCertain = hasClient && !mayLackClient(step, statement);
+  if (!isClientCertain && step.bus.needsClient === true) return null;
+  if (ts.isOptionalChain(step.client)) return null;
+  if (!isUnconditional(step, statementOf(step.call)?.statement ?? statement)) return null;
+  const lastStatement = all.at(-1) ?? statement;
+  if (isReturned && (step.frame.parent === null || !isTail(lastStatement, step.frame.fn))) return null;
+  const isOtherEffect = (inner: TraceStep): boolean => inner !== step && (isQuery(inner) || isPublish(inner));
+  if (all.some((each) => stepsIn(state, step, each).some(isOtherEffect))) return null;
+  // The code that stays outside the block must need neither the client nor the block's variables.
+  if (stays.some((each) => each.getText().includes(step.client.getText()))) return null;
+  if (list.statements.some((each) => each.pos >= lastStatement.end && mentions(each))) return null;
+  if (all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)))) return null;
   return { moved, statements: [statement, ...tail], isReturned, hasClient };
 }
 
@@ -209,9 +213,10 @@ function mayAssign(statement: ts.Statement, { client }: PublishStep): boolean {
 function isUnconditional({ call }: PublishStep, statement: ts.Statement): boolean {
   const isSimple =
     ts.isExpressionStatement(statement) || ts.isVariableStatement(statement) || ts.isReturnStatement(statement);
-  const branch = ts.findAncestor(call, (node) =>
-    node === statement ? 'quit' : ts.isConditionalExpression(node) || ts.isBinaryExpression(node),
-  );
+  const branch = ts.findAncestor(call, (node) => {
+    if (node === statement) return 'quit';
+    return ts.isConditionalExpression(node) || ts.isBinaryExpression(node);
+  });
   return isSimple && branch === undefined;
 }
 
@@ -250,12 +255,14 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
     ...(isGuarded ? ['isGuarded: true'] : []),
   ];
   // Arguments of several lines move one level in, together with their option.
-  const options = given.includes('\n')
-    ? toBlock(`${fields.join(`,${style.eol}${indent}`)}${style.trailingComma}`, indent, style)
-    : `{ ${fields.join(', ')} }`;
+  let options = `{ ${fields.join(', ')} }`;
+  if (given.includes('\n'))
+    options = toBlock(`${fields.join(`,${style.eol}${indent}`)}${style.trailingComma}`, indent, style);
   const isAwaited = isAsync(frame.fn) && (!isReturned || isInTry(statements[0]));
-  const head = `${isReturned ? 'return ' : ''}${isAwaited ? 'await ' : ''}`;
-  const callback = `${isAsync(frame.fn) ? 'async ' : ''}(...${args}) => ${toBlock(body, indent, style)}`;
+  let head = isReturned ? 'return ' : '';
+  if (isAwaited) head += 'await ';
+  const modifier = isAsync(frame.fn) ? 'async ' : '';
+  const callback = `${modifier}(...${args}) => ${toBlock(body, indent, style)}`;
   for (const each of moved) edits.set.replace(file, linesOf(text, withComments(each)), '');
   edits.set.replace(file, range, `${head}captureCall(${bus.name}, ${options}, ${callback})${style.semicolon}`);
   edits.needFunction(call, 'captureCall');

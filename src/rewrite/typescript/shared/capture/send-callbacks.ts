@@ -1,3 +1,4 @@
+/** Checks a publish that takes a callback, such as `channel.publish(…, (error) => …)`. */
 import { isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { identifiersIn } from '../../../../editing/scope.js';
 import { confirmQuestion } from '../../../engine/questions/sends.js';
@@ -9,7 +10,7 @@ import { ANSWER, ResultWalk } from '../trace/results.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { refuseResult } from './result-rules.js';
 
-/** The files in `buses/` that report success to a callback. */
+/** The files in the run time's `buses/` that report success to a callback. */
 const ANSWERS_CALLBACK = /^(?:amqplib|amqp-connection-manager|aws|node-rdkafka|pubsub|redis)$/;
 
 export function callbackOf({ call }: PublishStep): FunctionNode | undefined {

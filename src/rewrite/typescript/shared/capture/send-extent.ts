@@ -52,9 +52,10 @@ function needsOwnResult(code: Code, step: PublishStep, block: SendBlock): boolea
 /** Returns the publish as each call of its function in a dual write reaches it. */
 function otherPaths(code: Code, step: PublishStep): readonly PublishStep[] {
   const range = rangeOf(step.call);
-  const sites = code.context.analysis.result.findings.flatMap(({ publish: { span, path } }) =>
-    isSameSpan(span, range) ? path.slice(-1).flatMap((site) => code.callAt(site.span) ?? []) : [],
-  );
+  const sites = code.context.analysis.result.findings
+    .filter(({ publish }) => isSameSpan(publish.span, range))
+    .flatMap(({ publish }) => publish.path.slice(-1))
+    .flatMap((site) => code.callAt(site.span) ?? []);
   return [...new Set(sites)].flatMap((site) => {
     const fn = enclosingFunction(site);
     if (fn === null || step.frame.kind !== 'call') return [];
@@ -78,7 +79,10 @@ export function isPartOfSend(step: TraceStep, publish: PublishStep): boolean {
 
 /** A block is awaited or returned in place of its statements. What happens inside it does not change. */
 export function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
-  if (block === null) return flowOf(step, step.node === step.call ? step.bus.isAsync : isAsync(step.frame.fn));
+  if (block === null) {
+    const returnsPromise = step.node === step.call ? step.bus.isAsync : isAsync(step.frame.fn);
+    return flowOf(step, returnsPromise);
+  }
   const flow = flowOf({ frame: step.frame, node: block.statements[0] }, false);
   const { site, parent } = step.frame;
   const returnsValue = block.statements.some((each) =>

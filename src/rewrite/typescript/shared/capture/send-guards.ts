@@ -1,3 +1,4 @@
+/** Handles a publish that is skipped without a client, as in `if (channel) channel.publish(…)` or `channel?.publish(…)`. */
 import { ts } from '../../../../core/typescript.js';
 import { isInside, isStatementList, unwrap } from '../../../../editing/ast.js';
 import { skipQuestion } from '../../../engine/questions/sends.js';
@@ -10,12 +11,14 @@ import { hasExit } from '../trace/uses.js';
 /** A check that cannot move behind the commit with the send also skips the capture. */
 export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
   const { call, method } = step;
-  if (ts.isOptionalChain(call))
+  if (ts.isOptionalChain(call)) {
+    const exception = step.bus.needsClient === true ? '' : ", unless the scope has 'recover'";
     verdict.notes.addAbout(
       describe(call),
       (calls) =>
-        `While the client of ${calls} is missing, the write commits without its event, as it does today${step.bus.needsClient === true ? '' : ", unless the scope has 'recover'"}.`,
+        `While the client of ${calls} is missing, the write commits without its event, as it does today${exception}.`,
     );
+  }
   const guard = clientGuard(step);
   if (guard === undefined) return;
   verdict.assume(

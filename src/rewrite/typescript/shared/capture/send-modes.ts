@@ -1,3 +1,4 @@
+/** Gives all publishes of a route one send mode (`awaited`, `caught` or `unawaited`), and wraps those that differ in `sendAs`. */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
@@ -46,12 +47,13 @@ export function separateModes(
   }
   const modes = new Map(given);
   for (const steps of joinOverlapping(routes.map((route) => route.steps))) {
+    // A publish that cannot be wrapped has to take the route's mode, so such publishes decide it.
     const fixed = steps.filter((step) => !canWrap(step));
-    const all = (fixed.length > 0 ? fixed : steps).flatMap((step) => given.get(step) ?? []);
+    const deciding = fixed.length > 0 ? fixed : steps;
+    const all = deciding.flatMap((step) => given.get(step) ?? []);
     const [first] = fixed;
-    const other = fixed.find((step) => given.get(step) !== all[0]);
-    const usual =
-      first && other ? askForMode(state, first) : all.includes('awaited') ? 'awaited' : (all[0] ?? 'awaited');
+    const isConflict = first !== undefined && fixed.some((step) => given.get(step) !== all[0]);
+    const usual = isConflict ? askForMode(state, first) : chooseMode(all);
     for (const step of steps) {
       if (given.get(step) !== usual && canWrap(step)) wrap(state, step, given.get(step), []);
       modes.set(step, usual);
@@ -60,7 +62,12 @@ export function separateModes(
   return modes;
 }
 
-/** A publish with several routes has one mode for all of them. */
+function chooseMode(modes: readonly SendMode[]): SendMode {
+  if (modes.includes('awaited')) return 'awaited';
+  return modes[0] ?? 'awaited';
+}
+
+/** Merges the lists that share an element: a publish with several routes has one mode for all of them. */
 function joinOverlapping<T>(lists: readonly (readonly T[])[]): readonly (readonly T[])[] {
   return lists.reduce<readonly (readonly T[])[]>((joined, list) => {
     const touched = joined.filter((other) => other.some((each) => list.includes(each)));
@@ -72,6 +79,7 @@ function topOf(step: PublishStep): Level {
   return levelsOf(step).at(-1) ?? step;
 }
 
+/** Wraps the handler's call that leads to a publish in `sendAs`. */
 function wrap(
   { edits }: ScopeState,
   step: PublishStep,
@@ -81,12 +89,9 @@ function wrap(
   const { node } = topOf(step);
   const names = routes.map(({ route }) => route.name).join(', ');
   edits.needNewer(node, 'sendModes', 'sendAs');
-  edits.wrap(
-    node,
-    'sendAs',
-    `${quoted(edits.set.open(fileOf(node)).style, mode ?? 'awaited')}, () => `,
-    names === '' ? '' : `, [${names}]`,
-  );
+  const { style } = edits.set.open(fileOf(node));
+  const routeList = names === '' ? '' : `, [${names}]`;
+  edits.wrap(node, 'sendAs', `${quoted(style, mode ?? 'awaited')}, () => `, routeList);
 }
 
 function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
@@ -98,7 +103,10 @@ function askForMode(state: ScopeState, { call }: PublishStep): SendMode {
   return answer === 'throw' ? 'awaited' : 'unawaited';
 }
 
-/** In a callback, TypeScript forgets what a condition has shown about a property or a variable that can change. */
+/**
+ * Whether a call can move into a callback that is not async. There, TypeScript forgets what a condition has shown about a
+ * property or a variable that can change.
+ */
 export function fitsInCallback({ node, frame }: Level): boolean {
   if (!ts.isCallExpression(node) || findIn(node, ts.isAwaitExpression) !== undefined) return false;
   if (isJavaScript(fileOf(node))) return true;

@@ -1,10 +1,14 @@
 import { ts } from '../../../../core/typescript.js';
 import { snsStructureQuestion } from '../../../engine/questions/messages.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import type { Code } from '../trace/code.js';
 import { follow, propertyOf, toPattern, type Bound } from '../trace/constants.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 
-/** SNS delivers a message with a text for each protocol without attributes, so only a text that is a JSON object can carry the id. */
+/**
+ * Asks about a publish with `MessageStructure: 'json'`, which has a text for each protocol. SNS delivers those without attributes,
+ * so only a text that is a JSON object can carry the id.
+ */
 export function checkSnsStructure(state: PlanState, { bus, call, frame }: PublishStep): void {
   const { code, verdict } = state;
   const [argument] = call.arguments;
@@ -14,18 +18,22 @@ export function checkSnsStructure(state: PlanState, { bus, call, frame }: Publis
     toPattern(code, propertyOf(code, request, 'MessageStructure')) === 'json' ||
     /\bMessageStructure\b/.test(follow(code, request).node.getText());
   if (!isStructured) return;
-  const serialized = (text: Bound | null): Bound | null => {
-    const value = text === null ? null : follow(code, text);
-    const isJson =
-      value !== null && ts.isCallExpression(value.node) && value.node.expression.getText() === 'JSON.stringify';
-    const [node] = isJson ? (value.node as ts.CallExpression).arguments : [];
-    if (value === null || node === undefined) return null;
-    return { node, frame: value.frame };
+  const texts = findSerialized(code, propertyOf(code, request, 'Message'));
+  const isJsonFor = (protocol: string): boolean => {
+    if (texts === null) return false;
+    const text = propertyOf(code, texts, protocol) ?? propertyOf(code, texts, 'default');
+    return findSerialized(code, text) !== null;
   };
-  const texts = serialized(propertyOf(code, request, 'Message'));
-  const textFor = (protocol: string): Bound | null =>
-    texts && (propertyOf(code, texts, protocol) ?? propertyOf(code, texts, 'default'));
-  if (['sqs', 'lambda', 'http', 'https', 'firehose'].every((protocol) => serialized(textFor(protocol)) !== null))
-    return;
+  if (['sqs', 'lambda', 'http', 'https', 'firehose'].every(isJsonFor)) return;
   verdict.decide({ id: handlerQuestionId(state, 'sns-structure'), ...snsStructureQuestion(describe(call)) });
+}
+
+/** Returns the value in `JSON.stringify(value)`. */
+function findSerialized(code: Code, text: Bound | null): Bound | null {
+  if (text === null) return null;
+  const { node, frame } = follow(code, text);
+  if (!ts.isCallExpression(node) || node.expression.getText() !== 'JSON.stringify') return null;
+  const [value] = node.arguments;
+  if (value === undefined) return null;
+  return { node: value, frame };
 }

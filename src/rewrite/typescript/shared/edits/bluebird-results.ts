@@ -11,6 +11,7 @@ import type { ExpressionSpan } from '../trace/sync-span.js';
 import { describe, isPublish, levelsOf, type PublishStep } from '../trace/trace.js';
 import type { ScopeState } from './scope-edits.js';
 
+/** Methods of Bluebird's promises that a native one lacks. */
 const OWN_METHODS =
   /^(?:tap|tapCatch|spread|return|thenReturn|throw|thenThrow|catchReturn|catchThrow|caught|error|lastly|asCallback|nodeify|done|delay|timeout|reflect|bind|call|get|all|props|any|some|cancel)$/;
 const GLOBAL_BLUEBIRD = /\bglobal(?:This)?\.Promise\s*=\s*(?:require\(['"]bluebird|[bB]luebird\b|Promise\b)/;
@@ -44,10 +45,11 @@ function findBluebirdName(code: Code, source: ts.SourceFile): string | null {
     if (imported === null || !('package' in imported)) return false;
     return imported.package === 'bluebird' && /^(?:default|\*|Promise)$/.test(imported.exported ?? '');
   };
-  const imported = source.text.includes('bluebird')
-    ? identifiersIn(source).find(({ text }) => isBluebird(text))
-    : undefined;
-  return imported?.text ?? (isInSources(code, GLOBAL_BLUEBIRD) ? 'Promise' : null);
+  if (source.text.includes('bluebird')) {
+    const imported = identifiersIn(source).find(({ text }) => isBluebird(text));
+    if (imported !== undefined) return imported.text;
+  }
+  return isInSources(code, GLOBAL_BLUEBIRD) ? 'Promise' : null;
 }
 
 function findLinkAfterSend(step: PublishStep): ts.Node | undefined {
@@ -65,7 +67,9 @@ function findLinkOfCallers(code: Code, fn: ts.Node | null, depth: number): ts.No
   // A callback's promise is adopted by the one of `then`.
   for (const call of code.callersOf(fn).filter((each) => !/^(?:then|catch)$/.test(readMethodCall(each)?.name ?? ''))) {
     const { link, isReturned } = followPromise(call);
-    const found = link ?? (isReturned ? findLinkOfCallers(code, enclosingFunction(call), depth + 1) : undefined);
+    if (link !== undefined) return link;
+    if (!isReturned) continue;
+    const found = findLinkOfCallers(code, enclosingFunction(call), depth + 1);
     if (found !== undefined) return found;
   }
   return undefined;

@@ -1,3 +1,4 @@
+/** Writes a scope as `@WithOutbox(…)` on a method of Nest, where the scope would hold the method's whole body. */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, decoratorsOf, findIn, hasEffect, isAsync } from '../../../../editing/ast.js';
@@ -79,7 +80,8 @@ function hasRoomAbove(method: ts.MethodDeclaration): boolean {
 
 /** Returns the first token after the decorators. */
 function signatureOf(method: ts.Node): ts.Node {
-  return (ts.isMethodDeclaration(method) ? method.modifiers?.[decoratorsOf(method).length] : undefined) ?? method;
+  if (!ts.isMethodDeclaration(method)) return method;
+  return method.modifiers?.[decoratorsOf(method).length] ?? method;
 }
 
 function isNameFree(code: Code, source: ts.SourceFile): boolean {

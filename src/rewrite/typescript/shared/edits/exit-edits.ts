@@ -1,3 +1,7 @@
+/**
+ * Rewrites a `return`, `break` or `continue` of a span that moves into a callback:
+ * `const exit = await withOutbox(…, async () => { … return 'break'; … }); if (exit === 'break') break;`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, hasEffect, isStatementList, unwrap } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -36,12 +40,15 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
   }
   const isObject = names.length > 0 || exits.some((exit) => valueOf(exit) !== null);
   const variable = freeName(isObject ? ['outcome', 'scopeOutcome'] : ['exit', 'scopeExit'], takenNames(fn));
+  const assertion = /\.[cm]?tsx?$/.test(file) ? ' as const' : '';
   const tagOf = (name: string): string => {
-    if (isObject) return `exit: ${quoted(style, name)}${/\.[cm]?tsx?$/.test(file) ? ' as const' : ''}`;
+    if (isObject) return `exit: ${quoted(style, name)}${assertion}`;
     return quoted(style, name);
   };
-  const toResult = (name: string, fields: readonly string[] = []): string =>
-    `return ${isObject ? `{ ${[tagOf(name), ...fields].join(', ')} }` : tagOf(name)}`;
+  const toResult = (name: string, fields: readonly string[] = []): string => {
+    if (isObject) return `return { ${[tagOf(name), ...fields].join(', ')} }`;
+    return `return ${tagOf(name)}`;
+  };
   const nameByStatement = new Map<string, string>();
   for (const exit of exits) {
     const value = valueOf(exit);
@@ -59,16 +66,18 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
     }
   }
   const goesOn = !alwaysExits(statements.at(-1));
+  const tag = isObject ? `${variable}.exit` : variable;
   const jumps = [...nameByStatement].map(([statement, name], index) => {
-    if (goesOn || index < nameByStatement.size - 1)
-      return `if (${variable}${isObject ? '.exit' : ''} === ${quoted(style, name)}) ${statement}`;
-    return statement;
+    const isOnlyWayLeft = !goesOn && index === nameByStatement.size - 1;
+    if (isOnlyWayLeft) return statement;
+    return `if (${tag} === ${quoted(style, name)}) ${statement}`;
   });
   const fields = names.map((name) => (/^(?:exit|value)$/.test(name) ? `${name}Result: ${name}` : name));
+  const declarations = goesOn && names.length > 0 ? [`${keyword} { ${fields.join(', ')} } = ${variable}`] : [];
   return {
     head: `const ${variable} = await `,
     last: goesOn ? toResult('none', fields) : null,
-    after: [...jumps, ...(goesOn && names.length > 0 ? [`${keyword} { ${fields.join(', ')} } = ${variable}`] : [])],
+    after: [...jumps, ...declarations],
   };
 }
 
@@ -82,7 +91,8 @@ function onlyEndsRound({ list, statements }: StatementSpan, exit: Exit): boolean
   const loop = targetOf(exit);
   for (let node: ts.Node = statements.at(-1) ?? list; node.parent !== loop; node = node.parent) {
     const { parent } = node;
-    if (isStatementList(parent) ? parent.statements.at(-1) !== node : ts.isSwitchStatement(parent)) return false;
+    if (ts.isSwitchStatement(parent)) return false;
+    if (isStatementList(parent) && parent.statements.at(-1) !== node) return false;
   }
   return true;
 }
@@ -101,7 +111,10 @@ function valueOf(exit: Exit): ts.Expression | null {
   return value;
 }
 
-/** The scope waits for a returned promise. In a field, a literal would be widened beyond the declared return type. */
+/**
+ * Returns the text before and after a returned value that moves into a field. A promise gets an `await`, and a literal a type
+ * assertion: in a field, it would be widened beyond the declared return type.
+ */
 function aroundValue({ fn, promises = [] }: StatementSpan, exit: Exit, value: ts.Expression): readonly string[] {
   const isOperand = ts.isLeftHandSideExpression(value);
   if (promises.includes(exit)) return isOperand ? ['await ', ''] : ['await (', ')'];
@@ -110,5 +123,6 @@ function aroundValue({ fn, promises = [] }: StatementSpan, exit: Exit, value: ts
   const isWidened =
     ts.isObjectLiteralExpression(inner) || ts.isArrayLiteralExpression(inner) || ts.isConditionalExpression(inner);
   if (type !== undefined && isWidened) return isOperand ? ['', ` as ${type}`] : ['(', `) as ${type}`];
-  return ts.isBinaryExpression(value) && value.operatorToken.kind === ts.SyntaxKind.CommaToken ? ['(', ')'] : ['', ''];
+  const isSequence = ts.isBinaryExpression(value) && value.operatorToken.kind === ts.SyntaxKind.CommaToken;
+  return isSequence ? ['(', ')'] : ['', ''];
 }

@@ -1,4 +1,4 @@
-/** Turns the planned scopes of a handler into the result of its rewrite. */
+/** Turns the planned scopes of a handler into the result of its rewrite, and has the notes about an id in a message's body. */
 import type { Finding } from '../../../../core/finding.js';
 import { note, type GivenNote, type Note } from '../../../../core/note.js';
 import type { CodemodResult, NewFile, Protection } from '../../../../core/outcome.js';
@@ -41,7 +41,7 @@ export function refuseSpan([{ handler }]: HandlerFindings, verdict: Verdict): vo
   );
 }
 
-/** `summary` is the first thing that the owner is told. */
+/** Writes the scopes, unless a refusal or a question blocks them. `summary` is the first thing that the owner is told. */
 export function finishScopes(
   { code, findings, verdict, edits }: Rewrite,
   scopes: readonly FinishedScope[],
@@ -70,12 +70,15 @@ export function finishScopes(
   for (const { span, renderOptions, onError, isDecorated, bluebird } of placed) {
     const options = renderOptions(isDecorated);
     const toCall = (work: string): string => {
-      const scope = `withOutbox(${options}, ${work})${onError === null ? '' : `.catch(${onError})`}`;
+      const call = `withOutbox(${options}, ${work})`;
+      const scope = onError === null ? call : `${call}.catch(${onError})`;
       return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
     };
     if (isDecorated) decorate(edits.set, span.fn, options);
-    else
-      wrapSpan(edits.set, 'list' in span && onError === null ? withTrailingReturn(span) : span, toCall, edits.isQuiet);
+    else {
+      const wrapped = 'list' in span && onError === null ? withTrailingReturn(span) : span;
+      wrapSpan(edits.set, wrapped, toCall, edits.isQuiet);
+    }
   }
   return {
     kind: 'edits',
@@ -113,7 +116,9 @@ export const GAINS_ID = note(
 /** Returns what the owner has to know about messages whose id goes into their body. */
 export function bodyIdNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
   if (findings.length === 0) return [];
-  const bare = findings.flatMap(({ publish }) => (hasOnlyBody(publish) && findBareBody(code.project, publish)) || []);
+  const bare = findings
+    .filter(({ publish }) => hasOnlyBody(publish))
+    .flatMap(({ publish }) => findBareBody(code.project, publish) ?? []);
   return [
     GAINS_ID,
     ...bare.map((body) =>

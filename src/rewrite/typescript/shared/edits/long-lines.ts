@@ -31,7 +31,9 @@ export function breakLongLines(workspace: Workspace, change: Change): Change {
       lines.splice(at, 1, ...breakImport(line, style).split('\n'));
       continue;
     }
-    if (at >= brokenUntil && (old.has(keyOf(line)) || !GENERATED_CALL.test(line))) continue;
+    const isFromBreak = at < brokenUntil;
+    const isGenerated = !old.has(keyOf(line)) && GENERATED_CALL.test(line);
+    if (!isFromBreak && !isGenerated) continue;
     const start = lines.slice(0, at).reduce((sum, each) => sum + each.length + 1, 0);
     const list = findList(parse(file, lines.join('\n')), { start, end: start + line.length }, style);
     if (list === undefined) continue;
@@ -71,7 +73,8 @@ function findList(
       TAKES_OPTIONS.test(list.parent.expression.getText()),
   );
   if (options !== undefined && (fits(options) || !lists.some(fits))) return options;
-  const [longest] = (lists.some(fits) ? lists.filter(fits) : lists).toSorted((a, b) => sizeOf(b) - sizeOf(a));
+  const candidates = lists.some(fits) ? lists.filter(fits) : lists;
+  const [longest] = candidates.toSorted((a, b) => sizeOf(b) - sizeOf(a));
   if (longest === undefined || longest.end < (options?.end ?? 0)) return options;
   // An object as the last argument opens in the line of its call.
   const last = ts.isCallExpression(longest) ? longest.arguments.at(-1) : undefined;

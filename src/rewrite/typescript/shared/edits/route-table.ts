@@ -19,7 +19,7 @@ export function keyText(name: ts.PropertyName): string {
   return ts.isIdentifier(name) || ts.isStringLiteral(name) ? name.text : name.getText();
 }
 
-/** Message types that have a route in a file; none where it is no `routes.ts`. */
+/** Returns the message types that have a route in a file, or none if the file has no such table. */
 export function routeTypes(source: ts.SourceFile): readonly string[] {
   return routeEntries(source).map(({ type }) => type);
 }

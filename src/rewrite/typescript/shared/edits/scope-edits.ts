@@ -1,3 +1,4 @@
+/** Collects the edits inside a scope, such as `capture(…)` and `afterCommit(…)`, with the imports and generated files that they need. */
 import path from 'node:path';
 import type { ServiceConfig } from '../../../../core/config.js';
 import type { Edit } from '../../../../core/edit.js';
@@ -10,7 +11,7 @@ import { EditSet } from '../../../../editing/edits.js';
 import { finishEdits, specifierOf } from '../../../../editing/imports.js';
 import { addLoads, addRequires, isCommonJs } from '../../../../editing/requires.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { indentAt, quoted } from '../../../../editing/style.js';
+import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
 import { supports, type Feature } from '../../../../scaffold/api-level.js';
 import { codeFile, findCodeFile, outboxLanguage } from '../../../../scaffold/common/language.js';
 import { findFilesBelow } from '../../../../scaffold/legacy/api-level.js';
@@ -61,7 +62,7 @@ const EXPORTED_BY = {
 /** These buses store fields that the `buses/message` of release 0.2.0 does not know. */
 const NEEDS_NEWER_MESSAGE = /^buses\/(?:aws|aws-v2|nestjs-sqs|sqs-producer|bull|bullmq|redis|graphql-subscriptions)$/;
 
-/** What the captured form works on. */
+/** The state of planning one scope, together with its edits. */
 export interface ScopeState extends PlanState {
   readonly edits: ScopeEdits;
 }
@@ -90,7 +91,9 @@ export class ScopeEdits implements SpanEdits {
   /** Returns true the first time it is asked about a node: a helper can be reached by several calls. */
   isNew(node: ts.Node, purpose: string): boolean {
     const key = keyOf(node, purpose);
-    return !this.wrapped.has(key) && this.wrapped.add(key).has(key);
+    if (this.wrapped.has(key)) return false;
+    this.wrapped.add(key);
+    return true;
   }
 
   /** Turns `node` into `name(before node after)`. Of two wraps that start at one offset, the outer one must come first. */
@@ -115,10 +118,8 @@ export class ScopeEdits implements SpanEdits {
   private checkListener(body: ts.Node): void {
     const listener = enclosingFunction(body);
     // Such a caller may catch an error, which `waitFor` would turn into a rollback.
-    const [caller] =
-      listener === null
-        ? []
-        : this.code.callersOf(listener).filter((call) => this.code.resolved(call)?.deliveries === undefined);
+    const callers = listener === null ? [] : this.code.callersOf(listener);
+    const [caller] = callers.filter((call) => this.code.resolved(call)?.deliveries === undefined);
     if (caller !== undefined)
       this.verdict.refuse(
         'publish-in-closure',
@@ -138,7 +139,7 @@ export class ScopeEdits implements SpanEdits {
 
   defer(node: ts.Node, mode: SendMode): void {
     const { style } = this.set.open(fileOf(node));
-    this.wrap(node, 'afterCommit', '() => ', mode === 'awaited' ? '' : `, ${quoted(style, mode)}`);
+    this.wrap(node, 'afterCommit', '() => ', renderModeArgument(mode, style));
   }
 
   deferBlock(statements: Statements, mode: SendMode): void {
@@ -150,17 +151,13 @@ export class ScopeEdits implements SpanEdits {
     const pauses = (node: ts.Node): boolean =>
       (ts.isAwaitExpression(node) || node.kind === ts.SyntaxKind.AwaitKeyword) &&
       enclosingFunction(node) === enclosingFunction(first);
-    const head = statements.some((each) => findIn(each, pauses) !== undefined)
-      ? 'await afterCommit(async '
-      : 'afterCommit(';
+    const hasAwait = statements.some((each) => findIn(each, pauses) !== undefined);
+    const head = hasAwait ? 'await afterCommit(async ' : 'afterCommit(';
     const block = toBlock(this.set.rendered(file, range), indentAt(text, start), style);
-    const semicolon = /^[ \t]*[^\s}/]/.test(text.slice(range.end)) ? ';' : style.semicolon;
+    const isFollowedInLine = /^[ \t]*[^\s}/]/.test(text.slice(range.end));
+    const semicolon = isFollowedInLine ? ';' : style.semicolon;
     this.set.drop(file, range);
-    this.set.replace(
-      file,
-      range,
-      `${head}() => ${block}${mode === 'awaited' ? '' : `, ${quoted(style, mode)}`})${semicolon}`,
-    );
+    this.set.replace(file, range, `${head}() => ${block}${renderModeArgument(mode, style)})${semicolon}`);
     this.needFunction(first, 'afterCommit');
   }
 
@@ -172,7 +169,8 @@ export class ScopeEdits implements SpanEdits {
     const at = ts.getLeadingCommentRanges(text, statement.pos)?.[0]?.pos ?? start;
     const isAlone = /\n[ \t]*$/.test(text.slice(0, at));
     const end = isAlone ? `${style.semicolon}${style.eol}${indentAt(text, at)}` : '; ';
-    this.set.insert(file, at, `await commitSoFar(${isShared ? '{ ifQuiet: true }' : ''})${end}`);
+    const options = isShared ? '{ ifQuiet: true }' : '';
+    this.set.insert(file, at, `await commitSoFar(${options})${end}`);
     this.needFunction(statement, 'commitSoFar');
   }
 
@@ -182,8 +180,13 @@ export class ScopeEdits implements SpanEdits {
     const { text, style } = this.set.open(file);
     const end = ts.getTrailingCommentRanges(text, statement.end)?.at(-1)?.end ?? statement.end;
     const isAlone = /^[ \t]*\r?\n/.test(text.slice(end));
-    const start = isAlone ? `${style.eol}${indentAt(text, statement.getStart())}` : text[end - 1] === ';' ? ' ' : '; ';
-    this.set.insert(file, end, `${start}await commitSoFar()${isAlone ? style.semicolon : ';'}`);
+    if (isAlone) {
+      const indent = indentAt(text, statement.getStart());
+      this.set.insert(file, end, `${style.eol}${indent}await commitSoFar()${style.semicolon}`);
+    } else {
+      const separator = text[end - 1] === ';' ? ' ' : '; ';
+      this.set.insert(file, end, `${separator}await commitSoFar();`);
+    }
     this.needFunction(statement, 'commitSoFar');
   }
 
@@ -208,9 +211,8 @@ export class ScopeEdits implements SpanEdits {
   /** Whether the generated code of the service, and that which a node's file imports, can note a send. If not, the rewrite says so. */
   canNoteSend(at?: ts.Node): boolean {
     const { workspace, service } = this.code.context;
-    const older = [service, ...(at === undefined ? [] : [this.ownerOf(fileOf(at), true)])].find(
-      (owner) => !supports(workspace, owner, 'sendNotes'),
-    );
+    const owners = at === undefined ? [service] : [service, this.ownerOf(fileOf(at), true)];
+    const older = owners.find((owner) => !supports(workspace, owner, 'sendNotes'));
     if (older !== undefined) this.verdict.notes.add(olderCodeNote(older.outbox));
     return older === undefined;
   }
@@ -278,12 +280,11 @@ export class ScopeEdits implements SpanEdits {
         `The code in '${owner.outbox}' is too old for '${name}'. ${this.code.context.advise('update')}`,
       );
     if (!layoutOf(owner).hasEntry) return this.set.need(fileOf(at), name, this.specifier(at, owner, stem));
-    if (
+    const isImportedAlready =
       from !== null &&
       (present?.exported ?? name) === name &&
-      (isRuntimeFile(owner, from) || [entryFile(workspace, owner), codeFile(workspace, owner, stem)].includes(from))
-    )
-      return;
+      (isRuntimeFile(owner, from) || [entryFile(workspace, owner), codeFile(workspace, owner, stem)].includes(from));
+    if (isImportedAlready) return;
     if (!isDirect) this.exported.push({ stem, names: [name] });
     const target = isDirect ? codeFile(workspace, owner, stem) : entryFile(workspace, owner);
     this.set.need(fileOf(at), name, generatedSpecifier(this.code.project, at.getSourceFile(), fileOf(at), target));
@@ -309,13 +310,8 @@ export class ScopeEdits implements SpanEdits {
     const full = 'file' in imported ? specifierOf(this.code.project, file, imported.file, source) : imported.package;
     const specifier = full.replace(/\.js\.js$/, '.js');
     if (exported === name) return this.set.need(file, name, specifier);
-    const isRequired = isCommonJs(source);
-    const binding =
-      { default: name, '*': isRequired ? name : `* as ${name}` }[exported] ??
-      `{ ${exported}${isRequired ? ':' : ' as'} ${name} }`;
-    const line = isRequired
-      ? `const ${binding} = require(${quoted(style, specifier)})`
-      : `import ${binding} from ${quoted(style, specifier)}`;
+    const render = isCommonJs(source) ? renderRequire : renderImport;
+    const line = render(name, exported, quoted(style, specifier));
     const first = source.statements.find((each) => !ts.isExpressionStatement(each)) ?? source;
     this.set.insert(file, first.getStart(), `${line}${style.semicolon}${style.eol}`);
   }
@@ -384,9 +380,14 @@ export class ScopeEdits implements SpanEdits {
   private ownerOf(file: string, isForwarded: boolean): ServiceConfig {
     const { service } = this.code.context;
     if (isOwnFile(this.code, file)) return service;
-    const library = isForwarded
-      ? libraryAround(this.code, file)
-      : `The handler in '${file}' would have to import '${service.outbox}', which belongs to another package or service. Move the handler into the service, or set 'outbox' of the service in outboxify.json to a folder that both can import.`;
+    if (!isForwarded) {
+      this.verdict.refuse(
+        'shared-library',
+        `The handler in '${file}' would have to import '${service.outbox}', which belongs to another package or service. Move the handler into the service, or set 'outbox' of the service in outboxify.json to a folder that both can import.`,
+      );
+      return service;
+    }
+    const library = libraryAround(this.code, file);
     if (typeof library === 'string') {
       this.verdict.refuse('shared-library', library);
       return service;
@@ -403,7 +404,8 @@ export class ScopeEdits implements SpanEdits {
 
   private specifier(at: ts.Node, owner: ServiceConfig, stem: string): string {
     const language = outboxLanguage(this.code.context.workspace, owner);
-    const target = path.posix.join(owner.outbox, `${stem}.${language === 'ts' ? 'ts' : 'js'}`);
+    const extension = language === 'ts' ? 'ts' : 'js';
+    const target = path.posix.join(owner.outbox, `${stem}.${extension}`);
     const source = at.getSourceFile();
     const specifier = specifierOf(this.code.project, fileOf(at), target, source).replace(/\.js\.js$/, '.js');
     return language === 'cjs' && isCommonJs(source) ? specifier.replace(/\.js$/, '') : specifier;
@@ -415,6 +417,22 @@ const packageRootOf = oncePerView(({ context }, file: string) => packageOf(conte
 const libraryAround = oncePerView(({ context: { workspace, service, services } }, file: string) =>
   findLibrary(workspace, service, file, services),
 );
+
+/** Returns the last argument of `afterCommit` with its comma. The default mode needs none. */
+function renderModeArgument(mode: SendMode, style: TextStyle): string {
+  return mode === 'awaited' ? '' : `, ${quoted(style, mode)}`;
+}
+
+function renderImport(name: string, exported: string, specifier: string): string {
+  if (exported === 'default') return `import ${name} from ${specifier}`;
+  if (exported === '*') return `import * as ${name} from ${specifier}`;
+  return `import { ${exported} as ${name} } from ${specifier}`;
+}
+
+function renderRequire(name: string, exported: string, specifier: string): string {
+  if (exported === 'default' || exported === '*') return `const ${name} = require(${specifier})`;
+  return `const { ${exported}: ${name} } = require(${specifier})`;
+}
 
 function parenthesesAround(node: ts.Node): ts.Node | null {
   let found = ts.isParenthesizedExpression(node) ? node : null;

@@ -1,8 +1,9 @@
+/** What the rewrites share about `noteSend(client)`, which records on an event's row that its send has succeeded. */
 import { ts } from '../../../../core/typescript.js';
 
 export const CANNOT_TELL = "so 'ops cut-over' cannot tell these events from those that were never sent, and will ask.";
 
-/** For generated code that has no notes yet. */
+/** Returns the warning for generated code that cannot note sends yet. */
 export function olderCodeNote(outbox: string): string {
   return `The code in '${outbox}' is too old to note successful sends, ${CANNOT_TELL} Run 'outboxify update --write' before this rewrite.`;
 }

@@ -12,15 +12,14 @@ export function renderSnippet(
   const type = (event ?? findEventName(publish) ?? 'event-name').replace(/['\\]/g, '\\$&');
   const places = [...new Set(writes.map(({ file, line }) => `${file}:${line}`))];
   const aggregate = (writes[0]?.target ?? 'Aggregate').replace(/\W/g, '');
+  const hasFunctions = layoutOf(service).hasExplicitCode || isExported(workspace, service, 'inTransaction');
+  const howToAdd = `// To add them there, run: outboxify migration outbox --service ${shellWord(service.name)} --manual --write`;
+  const more = places.length > 4 ? ', …' : '';
   return [
     `// In ${handler.name}. inTransaction, integrationEvent, store and noteSend are in ${service.outbox}/.`,
-    ...(layoutOf(service).hasExplicitCode || isExported(workspace, service, 'inTransaction')
-      ? []
-      : [
-          `// To add them there, run: outboxify migration outbox --service ${shellWord(service.name)} --manual --write`,
-        ]),
+    ...(hasFunctions ? [] : [howToAdd]),
     'const event = await inTransaction(database, async (transaction) => {',
-    `  // Run the writes on 'transaction': ${places.slice(0, 4).join(', ')}${places.length > 4 ? ', …' : ''}`,
+    `  // Run the writes on 'transaction': ${places.slice(0, 4).join(', ')}${more}`,
     '  const event = integrationEvent(message);',
     `  await store(transaction, event, { type: '${type}', aggregateType: '${aggregate}', aggregateId: id, noteSendIn: database });`,
     '  return event;',

@@ -1,3 +1,4 @@
+/** Finds the option `stage: 'dual-publish'` of a handler's scopes, and changes it to `outbox-only`. */
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -16,24 +17,24 @@ export function findStages(findings: HandlerFindings, context: CodemodContext): 
   const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
   const stages: ts.StringLiteralLike[] = [];
   const add = (node: ts.Node): void => {
-    const [options] =
-      ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox'
-        ? node.arguments
-        : [findDecoratorOptions(node) ?? undefined];
-    const stage = options && propertyOf(code, { node: options, frame: null }, 'stage')?.node;
+    const isScopeCall = ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox';
+    const options = isScopeCall ? node.arguments[0] : findDecoratorOptions(node);
+    if (options === undefined || options === null) return;
+    const stage = propertyOf(code, { node: options, frame: null }, 'stage')?.node;
     if (stage !== undefined && ts.isStringLiteralLike(stage) && !stages.includes(stage)) stages.push(stage);
   };
-  if (handler !== null) add(handler);
-  if (handler !== null)
+  if (handler !== null) {
+    add(handler);
     walk(handler, (node) => {
       if (ts.isCallExpression(node) && sites.some(({ span }) => isWithin(span, rangeOf(node)))) add(node);
     });
+  }
   if (stages.length > 0) return stages;
   for (const { fn } of findTransactionCallers(code, findings)) add(fn.parent);
   return stages;
 }
 
-/** The wrapper keeps its legacy send, which its other callers still use. */
+/** Changes only the stages. A wrapper around the client keeps its legacy send, which its other callers still use. */
 export function toOutboxOnly(stages: readonly ts.StringLiteralLike[]): CodemodResult {
   const edits = stages
     .map(rangeOf)

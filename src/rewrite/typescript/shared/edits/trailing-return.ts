@@ -1,3 +1,4 @@
+/** Moves a `return order;` that follows a span into its scope, so that the code reads `return withOutbox(…)`. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, unwrap } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';

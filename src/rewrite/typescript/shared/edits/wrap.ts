@@ -1,3 +1,4 @@
+/** Checks that the statements of a span can move into the callback of a scope, and moves them there. */
 import { ts } from '../../../../core/typescript.js';
 import {
   enclosingFunction,
@@ -63,11 +64,10 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
 /** Tells the owner if an error that the span throws at once will arrive later. */
 export function noteLateError(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
   const { fn, statements } = span;
-  if (span.chain !== undefined || span.callbacks !== undefined)
-    verdict.notes.add(
-      `An error that ${describe(statements[0])} throws at once now goes ${span.chain === undefined ? 'to the callback' : 'down the chain of promises'}, like a later one.`,
-    );
-  else if (!isAsync(fn) && !canMakeAsync && statements.length > 1 && returnsItsWork(span))
+  if (span.chain !== undefined || span.callbacks !== undefined) {
+    const way = span.chain === undefined ? 'to the callback' : 'down the chain of promises';
+    verdict.notes.add(`An error that ${describe(statements[0])} throws at once now goes ${way}, like a later one.`);
+  } else if (!isAsync(fn) && !canMakeAsync && statements.length > 1 && returnsItsWork(span))
     verdict.notes.add(
       `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
     );
@@ -88,7 +88,8 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
   const { fn, statements, isReturned, exits, promises = [] } = span;
   // A scope whose error goes to `next` has no result to go on from.
   const canHandOver = exits !== undefined && !(hasNext(fn) && isTail(statements.at(-1) ?? fn, fn));
-  for (const exit of canHandOver ? [] : findExits(fn, statements)) {
+  const unhandled = canHandOver ? [] : findExits(fn, statements);
+  for (const exit of unhandled) {
     if (!ts.isReturnStatement(exit))
       verdict.refuse('exit-in-span', {
         cause: `${describe(exit)} leaves a loop or switch between the write and the publish.`,
@@ -100,7 +101,9 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
         advice: 'Move the block into a function of its own.',
       });
   }
-  for (const exit of promises.filter((each) => isInTry(exits === undefined ? statements[0] : each))) {
+  for (const exit of promises) {
+    const awaitedAt = exits === undefined ? statements[0] : exit;
+    if (!isInTry(awaitedAt)) continue;
     if (!isAsync(fn) || !isReturned)
       verdict.refuse('exit-in-span', {
         cause: `The 'try' around ${describe(exit)} does not await that call today, and would then.`,
@@ -147,9 +150,8 @@ function isHoisted(node: ts.Node): boolean {
 }
 
 function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
-  const declarations = ts.isVariableDeclarationList(declaration)
-    ? declaration.declarations
-    : [declaration as ts.NamedDeclaration];
+  const isList = ts.isVariableDeclarationList(declaration);
+  const declarations = isList ? declaration.declarations : [declaration as ts.NamedDeclaration];
   const names = declarations.flatMap(({ name }) => name?.getText().match(/[\w$]+/g) ?? []);
   return (
     findIn(span.fn, (node) => ts.isIdentifier(node) && names.includes(node.text) && !covers(span, node)) !== undefined
@@ -174,19 +176,16 @@ export function wrapSpan(
   const { text, style } = edits.open(file);
   const { end } = statements.at(-1) ?? statements[0];
   const range = { start: statements[0].getStart(), end: ts.getTrailingCommentRanges(text, end)?.at(-1)?.end ?? end };
-  const later = (
-    ts.isCaseOrDefaultClause(list) ? list.parent.clauses.flatMap((clause) => [...clause.statements]) : list.statements
-  ).filter(({ pos }) => pos >= end);
+  const later = statementsInScope(list).filter(({ pos }) => pos >= end);
   const used = new Set(later.flatMap(identifiersIn).map((name) => name.text));
   const names = statements
     .filter(ts.isVariableStatement)
     .flatMap(declaredNames)
     .filter((name) => used.has(name));
-  const keyword = later.some((statement) => names.some((name) => assignedNames(statement).has(name))) ? 'let' : 'const';
+  const isReassigned = later.some((statement) => names.some((name) => assignedNames(statement).has(name)));
+  const results: Results = { names, keyword: isReassigned ? 'let' : 'const' };
   const { head, last, after } =
-    span.exits === undefined
-      ? handOverResult(span, { names, keyword })
-      : handOverExits(edits, span, { names, keyword });
+    span.exits === undefined ? handOverResult(span, results) : handOverExits(edits, span, results);
   const indent = indentAt(text, range.start);
   const line = `${style.eol}${indent}`;
   const promise = span.callbacks === undefined ? null : settleByCallback(edits, fn, span.callbacks);
@@ -199,16 +198,21 @@ export function wrapSpan(
   // Without semicolons, the end of the line is what ends a statement.
   const semicolon = /^[ \t]*[^\s}]/.test(text.slice(range.end)) ? ';' : style.semicolon;
   const block = toBlock(body.join(line), indent, style);
-  const scope =
-    promise === null
-      ? `${head}${toCall(`${arrow} ${block}`)}`
-      : `${toCall(`() => ${promise.start} => ${block})`)}${promise.end}`;
+  let scope: string;
+  if (promise === null) scope = head + toCall(`${arrow} ${block}`);
+  else scope = toCall(`() => ${promise.start} => ${block})`) + promise.end;
   edits.drop(file, range);
   edits.replace(
     file,
     { start: directives[0]?.pos ?? range.start, end: range.end },
     `${[scope, ...after].join(`${style.semicolon}${line}`)}${semicolon}`,
   );
+}
+
+/** Returns the statements that share their variables with a list. All clauses of a `switch` do. */
+function statementsInScope(list: StatementSpan['list']): readonly ts.Statement[] {
+  if (ts.isCaseOrDefaultClause(list)) return list.parent.clauses.flatMap((clause) => [...clause.statements]);
+  return list.statements;
 }
 
 /** Makes the calls of a function's callback settle a promise. The callback itself is called after the scope. */
@@ -224,15 +228,16 @@ function settleByCallback(
   const answer = freeName(['answer', 'scopeAnswer'], taken);
   for (const callback of failures) edits.replace(file, rangeOf(callback), reject);
   for (const call of successes) edits.replace(file, rangeOf(call), `${resolve}(() => ${call.getText()})`);
+  const typeArgument = /\.[cm]?tsx?$/.test(file) ? '<() => void>' : '';
   return {
-    start: `new Promise${/\.[cm]?tsx?$/.test(file) ? '<() => void>' : ''}((${resolve}, ${reject})`,
+    start: `new Promise${typeArgument}((${resolve}, ${reject})`,
     end: `.then((${answer}) => ${answer}(), (error) => ${name}(error))`,
   };
 }
 
 function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, keyword }: Results): Handover {
   const isAwaited = isInTry(statements[0]) && (isAsync(fn) || statements.length > 1);
-  if (isReturned) return { head: `return ${isAwaited ? 'await ' : ''}`, last: null, after: [] };
+  if (isReturned) return { head: isAwaited ? 'return await ' : 'return ', last: null, after: [] };
   if (names.length === 0) return { head: 'await ', last: null, after: [] };
   const value = names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
   return { head: `${keyword} ${value} = await `, last: `return ${value}`, after: [] };
@@ -263,10 +268,11 @@ export function trackBody(edits: EditSet, body: ts.Block): void {
 export function makeAsync(edits: EditSet, fn: FunctionNode): void {
   if (isAsync(fn)) return;
   const keyword = fn.getChildren().find(({ kind }) => kind === ts.SyntaxKind.FunctionKeyword);
-  edits.insert(fileOf(fn), (keyword ?? (ts.isMethodDeclaration(fn) ? fn.name : fn)).getStart(), 'async ');
-  const type = fn.type?.getText();
-  if (fn.type !== undefined && !/^(?:Promise<|any$)/.test(type ?? ''))
-    edits.replace(fileOf(fn), rangeOf(fn.type), `Promise<${type ?? ''}>`);
+  const start = ts.isMethodDeclaration(fn) ? fn.name : fn;
+  edits.insert(fileOf(fn), (keyword ?? start).getStart(), 'async ');
+  if (fn.type === undefined) return;
+  const type = fn.type.getText();
+  if (!/^(?:Promise<|any$)/.test(type)) edits.replace(fileOf(fn), rangeOf(fn.type), `Promise<${type}>`);
 }
 
 /** Puts statements between braces, one level deeper. The first line has no indentation yet; the others have theirs. */

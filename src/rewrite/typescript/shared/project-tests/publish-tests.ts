@@ -1,3 +1,4 @@
+/** Finds the project's tests that assert a publish, such as `expect(bus.publish).toHaveBeenCalled()`, which a rewrite may break. */
 import { findEventName } from '../../../../core/finding.js';
 import { note, type Note } from '../../../../core/note.js';
 import type { NewFile } from '../../../../core/outcome.js';
@@ -33,9 +34,11 @@ export function helpWithTests(
   const places = findAssertions(findings, context).map(placeOf);
   if (places.length === 0) return { followUps: [], newFiles: [] };
   const hasDatabase = findCodeFile(workspace, service, 'database') !== null;
-  const advice = hasDatabase
-    ? `Check the stored event instead, with 'storedEvents' of '${usesPackage(service) ? `${packageName}/stored-events` : pathInLayout(service, 'stored-events')}'.`
-    : 'Check the row in the outbox instead.';
+  let advice = 'Check the row in the outbox instead.';
+  if (hasDatabase) {
+    const module = usesPackage(service) ? `${packageName}/stored-events` : pathInLayout(service, 'stored-events');
+    advice = `Check the stored event instead, with 'storedEvents' of '${module}'.`;
+  }
   return {
     followUps: [
       note(
@@ -73,17 +76,13 @@ function importedAs(file: string): string {
 function findAssertions(findings: HandlerFindings, context: CodemodContext): readonly ts.Node[] {
   const clues = cluesOf(findings, context);
   const project = projectOf(context.workspace);
-  return [
-    ...new Set(
-      [importedAs(findings[0].handler.file), ...clues.events].flatMap((text) => project.filesMentioning(text)),
-    ),
-  ]
-    .filter(isTestFile)
-    .flatMap((file) => {
-      const source = project.source(file);
-      if (source === null) return [];
-      return assertionsIn(source, clues);
-    });
+  const texts = [importedAs(findings[0].handler.file), ...clues.events];
+  const files = new Set(texts.flatMap((text) => project.filesMentioning(text)));
+  return [...files].filter(isTestFile).flatMap((file) => {
+    const source = project.source(file);
+    if (source === null) return [];
+    return assertionsIn(source, clues);
+  });
 }
 
 function placeOf(node: ts.Node): string {

@@ -20,7 +20,10 @@ export interface RecoveryEdits {
 
 type Statements = ts.SourceFile | ts.Block;
 
-/** `self` takes the place of `this`, for a static method or one of an object literal. */
+/**
+ * Where the call of `recoverWith` goes: into the instances of a class, a list of statements, or a static field.
+ * `self` takes the place of `this`, for a static method or one of an object literal.
+ */
 export type Home =
   | ts.ClassLikeDeclaration
   | { readonly list: Statements; readonly self: string | null }
@@ -42,7 +45,8 @@ export function findHome({ fn, nodes, before, client, after }: Recipe): Home | n
   if (own.some(usesThis) && (method === undefined || owner === undefined)) return null;
   const isStatic = method !== undefined && (ts.getCombinedModifierFlags(method) & ts.ModifierFlags.Static) !== 0;
   if (owner !== undefined && ts.isClassLike(owner) && !isStatic) return owner;
-  const self = owner === undefined ? null : nameOf(ts.isPropertyAssignment(owner) ? owner.parent : owner);
+  const object = owner !== undefined && ts.isPropertyAssignment(owner) ? owner.parent : owner;
+  const self = object === undefined ? null : nameOf(object);
   const inClass = ts.findAncestor(fn, ts.isClassLike);
   const isHidden = inClass !== undefined && /\b(?:private|protected) static\b|\bstatic #/.test(inClass.getText());
   if (owner !== undefined && self === null) return null;
@@ -86,7 +90,7 @@ function nameOf(owner: ts.Node): string | null {
   return 'module.exports';
 }
 
-/** Whether the source constructs a class only in functions that take arguments, as those of requests do. */
+/** Whether the source constructs a class only in `getInstance`, or in functions with a parameter such as `request` or `job`. */
 export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDeclaration {
   if ('self' in home || home.name === undefined || decoratorsOf(home).length > 0) return false;
   const name = home.name.text;
@@ -113,7 +117,8 @@ export function writeOffers(offers: readonly Offer[]): void {
   for (const offer of offers) {
     const { edits, name, recipe, home } = offer;
     const container = containerOf(home);
-    const call = renderCall(name, recipe, 'self' in home ? home.self : null, edits.set.open(fileOf(container)).style);
+    const self = 'self' in home ? home.self : null;
+    const call = renderCall(name, recipe, self, edits.set.open(fileOf(container)).style);
     const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
     // An offer that waits for the client first serves a publisher that does not.
     const includes = (other: string): boolean =>
@@ -168,10 +173,14 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
     const value = calls.length === 1 ? statement : `[${calls.join(', ')}]${style.semicolon}`;
     insertBefore(firstMethod(owner), `${modifiers} ${field} = ${value}`);
   };
-  if ('statics' in home) return addField(home.statics, isTyped ? 'protected static readonly' : 'static');
+  const staticModifiers = isTyped ? 'protected static readonly' : 'static';
+  if ('statics' in home) return addField(home.statics, staticModifiers);
   const body = home.members.filter(ts.isConstructorDeclaration).find((each) => each.body !== undefined)?.body;
   const last = body?.statements.at(-1);
-  if (last !== undefined) return ts.isReturnStatement(last) ? insertBefore(last, statement) : append(last, '\n');
+  if (last !== undefined) {
+    if (ts.isReturnStatement(last)) return insertBefore(last, statement);
+    return append(last, '\n');
+  }
   const inside = (lines: string): string => `\n${lines}`.replaceAll('\n', `\n${style.indent}`);
   if (body !== undefined) {
     const indent = indentAt(text, body.parent.getStart());
@@ -182,7 +191,8 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
   // A constructor would hide the parameters of the base class from dependency injection.
   if (isDerived && isTyped) return addField(home, 'protected readonly');
   const lines = isDerived ? `super(...args)${style.semicolon}\n${statement}` : statement;
-  insertBefore(firstMethod(home), `constructor(${isDerived ? '...args' : ''}) {${inside(lines)}\n}`);
+  const parameters = isDerived ? '...args' : '';
+  insertBefore(firstMethod(home), `constructor(${parameters}) {${inside(lines)}\n}`);
 }
 
 function renderCall(name: string, { before, client, after }: Recipe, self: string | null, style: TextStyle): string {
@@ -190,8 +200,8 @@ function renderCall(name: string, { before, client, after }: Recipe, self: strin
   const send = freeName(['send', 'resend'], words);
   const lines = [...before, `await ${send}(${client})${style.semicolon}`, ...after].join('\n');
   const isShort = before.length + after.length === 0 && !/\bawait\b/.test(client);
-  const open = isShort
-    ? `(${send}) => ${send}(${client})`
-    : `async (${send}) => {${`\n${lines}`.replace(/\n(?=.)/g, `\n${style.indent}`)}\n}`;
-  return `recoverWith(${quoted(style, name)}, ${self === null ? open : open.replace(/\bthis\b/g, self)})`;
+  const body = `\n${lines}`.replace(/\n(?=.)/g, `\n${style.indent}`);
+  const open = isShort ? `(${send}) => ${send}(${client})` : `async (${send}) => {${body}\n}`;
+  const callback = self === null ? open : open.replace(/\bthis\b/g, self);
+  return `recoverWith(${quoted(style, name)}, ${callback})`;
 }

@@ -68,7 +68,8 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
   const own = isOffered ? offerClients(state, route, publishes, offered) : null;
   if (isRecovered(file.content)) return file.content;
-  const way = own ?? (mute === undefined ? fallBack(state, route, first, file.file) : null);
+  if (own === null && mute !== undefined) return file.content;
+  const way = own ?? fallBack(state, route, first, file.file);
   if (way === null) return file.content;
   const { workspace, service } = code.context;
   const { content, templates } = withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
@@ -98,8 +99,7 @@ function findUnacknowledgedSend({ workspace, service }: CodemodContext, transpor
     node.initializer.getText() === '0';
   for (const file of project.filesMentioning('acks', service.root)) {
     const source = isOfTests(file) ? null : project.source(file);
-    const option = source === null ? undefined : findIn(source, isOption);
-    if (option !== undefined) return file;
+    if (source !== null && findIn(source, isOption) !== undefined) return file;
   }
   return null;
 }
@@ -109,6 +109,7 @@ function reportsSend({ method, call }: PublishStep): boolean {
   return method !== 'produce' || /=>|function|callback|cb$/i.test(call.arguments.at(-1)?.getText() ?? '');
 }
 
+/** Adds an offer of the service's own client for each publish. Returns null, and adds none, unless all of them can have one. */
 function offerClients(
   state: State,
   route: RouteToRecover['route'],
@@ -118,8 +119,8 @@ function offerClients(
   const { code, steps, verdict, edits } = state;
   const offers = publishes.flatMap((step) => {
     const recipe = findRecipe(code, steps, step);
-    const home = recipe && findHome(recipe);
     if (recipe === null) return [];
+    const home = findHome(recipe);
     if (home === null) return [];
     if (!edits.canImportInto(recipe.fn)) return [];
     return [{ step, recipe, home }];
@@ -140,6 +141,7 @@ function offerClients(
   return way;
 }
 
+/** Without an offer, recovery opens a connection of its own, or else waits for the owner to add `recoverWith`. */
 function fallBack(state: State, route: RouteToRecover['route'], step: PublishStep, file: string): RouteWay | null {
   const { code, verdict } = state;
   const unreached = `Recovery cannot get at ${describe(step.client)}`;

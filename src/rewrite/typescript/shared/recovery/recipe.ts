@@ -63,11 +63,13 @@ export function findRecipe(code: Code, steps: readonly TraceStep[], step: Publis
   if (client.kind === ts.SyntaxKind.SuperKeyword) return null;
   const isFunction = step.bus === callBusRewriter && isPlainFunction(step);
   const search = { code, steps, step };
+  const renderClient = (text: string): string => {
+    if (!isFunction) return withOptionalOwner(text, client, step.frame);
+    return text === step.method ? `{ ${text} }` : `{ ${step.method}: ${text} }`;
+  };
   const recipe = climb(search, { frame: step.frame, call: step.call, values: [client] }, ([text = '']) => ({
     before: [],
-    client: isFunction
-      ? `{ ${text === step.method ? text : `${step.method}: ${text}`} }`
-      : withOptionalOwner(text, client, step.frame),
+    client: renderClient(text),
     after: [],
   }));
   const isMissed = (each: TraceStep): boolean => connects(each) && !recipe?.nodes.some((node) => leadsTo(node, each));
@@ -91,7 +93,10 @@ function withOptionalOwner(text: string, client: ts.Expression, { fn }: TraceFra
 
 type Body = Pick<Recipe, 'before' | 'client' | 'after'>;
 
-/** `build` makes the inner part of the recipe from the texts of the site's values. */
+/**
+ * Returns the recipe at a site, and goes up to the caller as long as it needs parameters, or an object that the request makes.
+ * `build` makes the inner part of the recipe from the texts of the site's values.
+ */
 function climb(search: Search, site: Site, build: (values: readonly string[]) => Body): Recipe | null {
   const { frame, values } = site;
   const slice = sliceOf(search, site);
@@ -125,8 +130,10 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
     const owner = texts[args.length]?.replace(/^super$/, 'this');
     const isRepeated = slice.before.length + slice.after.length > 0 && owner?.endsWith(')') === true;
     const names = new Map(slice.parameters.map((each, at) => [each, texts[at] ?? '']));
-    const body = compose((node) => substitute(node, names, isRepeated ? 'owner' : owner));
-    return isRepeated ? { ...body, before: [`const owner = ${owner};`, ...body.before] } : body;
+    if (!isRepeated) return compose((node) => substitute(node, names, owner));
+    // The owner is the result of a call, which must run only once.
+    const body = compose((node) => substitute(node, names, 'owner'));
+    return { ...body, before: [`const owner = ${owner};`, ...body.before] };
   });
   const clashes = outer?.nodes.some((node) => identifiersIn(node).some(({ text }) => declared.includes(text)));
   if (outer === null || clashes === true) return null;
@@ -194,7 +201,8 @@ function isMadeHere(local: ts.Node): boolean {
   if (ts.isParameter(local)) return false;
   const { initializer } = ts.findAncestor(local, ts.isVariableDeclaration) ?? {};
   const value = initializer && unwrap(initializer);
-  if (value === undefined || ts.isIdentifier(value)) return value === undefined || value.text === 'undefined';
+  if (value === undefined) return true;
+  if (ts.isIdentifier(value)) return value.text === 'undefined';
   return !ts.isPropertyAccessExpression(value) && !isThis(value);
 }
 
@@ -252,7 +260,7 @@ function isUpkeep(search: Search, frame: TraceFrame, statement: ts.Statement): b
   return isLateClose || (inner.some(isOfBroker) && !inner.some((each) => isQuery(each) || isPublish(each)));
 }
 
-/** A function such as `ensureConnected` may also do what the tracer does not know for a broker's. */
+/** Whether a step connects a client. A function such as `ensureConnected` counts even if the tracer has not given it the role `broker`. */
 function connects(step: TraceStep): boolean {
   if (step.kind !== 'external') return false;
   const { role, node, parts = [node] } = step;
@@ -315,13 +323,15 @@ function substitute(root: ts.Node, names: ReadonlyMap<ts.Node, string>, owner: s
     void edits.push({ file: '', start: node.getStart() - root.getStart(), end: node.end - root.getStart(), text });
   const asOperand = (text: string, { parent }: ts.Node): string => {
     if (parent === root.parent) return text;
+    // An `await`, an operator or an `as` needs parentheses.
     if (!/^(?:await |[^([]*\s[^\w\s])|\bas\b/.test(text)) return text;
     return `(${text})`;
   };
   for (const name of identifiersIn(root)) {
     const text = names.get(findVariable(name, name.text) ?? name);
-    if (text !== undefined)
-      replace(name, ts.isShorthandPropertyAssignment(name.parent) ? `${name.text}: ${text}` : asOperand(text, name));
+    if (text === undefined) continue;
+    if (ts.isShorthandPropertyAssignment(name.parent)) replace(name, `${name.text}: ${text}`);
+    else replace(name, asOperand(text, name));
   }
   const visit = (node: ts.Node): void => {
     if (!isThis(node) || owner === undefined || owner === 'this') return;
@@ -341,9 +351,9 @@ function substitute(root: ts.Node, names: ReadonlyMap<ts.Node, string>, owner: s
 /** The caller may know the object only by an interface, which lacks a field that is read here. */
 function mayBeHiddenByType(member: ts.PropertyAccessExpression): boolean {
   const { parent } = member;
-  const isRead = ts.isCallExpression(parent)
-    ? parent.expression !== member
-    : !ts.isBinaryExpression(parent) || parent.left !== member;
+  const isCalled = ts.isCallExpression(parent) && parent.expression === member;
+  const isLeftOperand = ts.isBinaryExpression(parent) && parent.left === member;
+  const isRead = !isCalled && !isLeftOperand;
   const clauses = ts.findAncestor(member, ts.isClassLike)?.heritageClauses ?? [];
   return isRead && clauses.some(({ token }) => token === ts.SyntaxKind.ImplementsKeyword);
 }

@@ -46,10 +46,11 @@ export function clientName({ transport, connection, client, findClient, heldClie
 export function throughClient(route: Address, bus: BusRewriter): RouteWay | null {
   const [file, name] = RESENDERS[route.transport] ?? [];
   if (file === undefined || name === undefined || bus.file === 'node-rdkafka') return null;
-  const command = bus.file === 'aws' ? AWS_COMMANDS[route.transport] : '';
+  const command = bus.file === 'aws' ? AWS_COMMANDS[route.transport] : undefined;
   const sdk = command ? [{ name: command, from: `@aws-sdk/client-${route.transport}`, isPackage: true }] : [];
+  const resender = file === 'aws' ? `${name}(${command ?? ''})` : name;
   return {
-    fields: [`client: '${clientName(route)}'`, `resender: ${file === 'aws' ? `${name}(${command ?? ''})` : name}`],
+    fields: [`client: '${clientName(route)}'`, `resender: ${resender}`],
     imports: [...sdk, { name, from: `recovery/resend/${file}` }],
   };
 }
@@ -66,11 +67,13 @@ export function throughPublisher(
   if (chosen === undefined || chosen === 'nest' || chosen === 'call') return null;
   const { className, file } = publishers[chosen];
   const usual = entryOf(readTemplate('outbox/relay/publishers.ts'), className).trim();
-  const prefix = connection === undefined ? '' : `${wordsOf(connection).join('_').toUpperCase()}_`;
-  const entry =
-    prefix === ''
-      ? withBrokerVariables(usual, findBrokerVariables(workspace, service, ''))
-      : usual.replace(/(?<=\bsetting\(')/g, prefix);
+  let entry: string;
+  if (connection === undefined) entry = withBrokerVariables(usual, findBrokerVariables(workspace, service, ''));
+  else {
+    // A named connection has variables of its own, which start with its name.
+    const prefix = `${wordsOf(connection).join('_').toUpperCase()}_`;
+    entry = usual.replace(/(?<=\bsetting\(')/g, prefix);
+  }
   const variables = settingsIn(entry);
   return {
     fields: [`publisher: () => ${entry}`],

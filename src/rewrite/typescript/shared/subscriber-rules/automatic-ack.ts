@@ -14,10 +14,11 @@ export function noAckNote(subscriber: FunctionNode, { workspace, service }: Code
     .filesMentioning('Microservice', service.root)
     .filter(isServiceFile)
     .flatMap((file) => serversIn(project, file));
-  const file =
-    servers.length > 0
-      ? servers.find(({ isAutomatic }) => isAutomatic)?.file
-      : guessServer(subscriber, project, project.filesMentioning('Transport.RMQ', service.root).filter(isServiceFile));
+  let file = servers.find(({ isAutomatic }) => isAutomatic)?.file;
+  if (servers.length === 0) {
+    const candidates = project.filesMentioning('Transport.RMQ', service.root).filter(isServiceFile);
+    file = guessServer(subscriber, project, candidates);
+  }
   if (file === undefined) return [];
   return [
     note(
@@ -46,15 +47,15 @@ function serversIn(
 ): readonly { readonly file: string; readonly isAutomatic: boolean }[] {
   const calls: ts.CallExpression[] = [];
   const source = project.source(file);
-  if (source !== null)
-    walk(source, (node) => {
-      if (ts.isCallExpression(node) && /\.(?:create|connect)Microservice$/.test(node.expression.getText()))
-        calls.push(node);
-    });
+  if (source === null) return [];
+  walk(source, (node) => {
+    if (ts.isCallExpression(node) && /\.(?:create|connect)Microservice$/.test(node.expression.getText()))
+      calls.push(node);
+  });
   return calls.flatMap(({ expression, arguments: args }) => {
-    const options = args[expression.getText().endsWith('createMicroservice') ? 1 : 0];
-    const nodes =
-      options === undefined ? [] : findReachableNodes(project, { file, node: options }).map(({ node }) => node);
+    const options = expression.getText().endsWith('createMicroservice') ? args[1] : args[0];
+    if (options === undefined) return [];
+    const nodes = findReachableNodes(project, { file, node: options }).map(({ node }) => node);
     if (!nodes.some((node) => ts.isPropertyAccessExpression(node) && node.getText() === 'Transport.RMQ')) return [];
     const settings = nodes.filter(
       (node) =>
@@ -62,10 +63,7 @@ function serversIn(
         node.name.getText() === 'noAck',
     );
     // A helper may take the setting as a parameter: `rmqOptions(queue, false)`.
-    const passesFalse =
-      options !== undefined &&
-      ts.isCallExpression(options) &&
-      options.arguments.some((each) => each.getText() === 'false');
+    const passesFalse = ts.isCallExpression(options) && options.arguments.some((each) => each.getText() === 'false');
     const isOff =
       settings.some((node) => node.getText().endsWith('false')) || (passesFalse && settings.some(ts.isParameter));
     return { file, isAutomatic: !isOff };

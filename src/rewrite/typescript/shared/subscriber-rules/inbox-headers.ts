@@ -41,6 +41,7 @@ export function findHeaderObstacle(
 
 /** True for an SQS service that never lists `eventId` or all in `MessageAttributeNames`. SQS returns only requested attributes. */
 export function lacksAttributes(project: Project, { root }: ServiceConfig, { bus }: Subscriber): boolean {
+  // Without its first letter, the name matches both `MessageAttributeNames` and `messageAttributeNames`.
   const requestsAttributes = (file: string): boolean =>
     !isTestFile(file) && /essageAttributeNames\s*:\s*\[[^\]]*['"](?:All|\.?\*|eventId)['"]/.test(textOf(project, file));
   return bus === 'aws-sqs' && !project.filesMentioning('essageAttributeNames', root).some(requestsAttributes);
@@ -58,12 +59,12 @@ function findMessageOption(project: Project, span: Span): ts.Expression | undefi
     /\bwithInbox$/.test(node.expression.getText()) &&
     node.getStart() >= span.start &&
     node.end <= span.end;
-  const call = source === null ? undefined : findIn(findNode(source, span) ?? source, isInbox);
-  const options = call !== undefined && ts.isCallExpression(call) ? call.arguments[0] : undefined;
-  const option =
-    options !== undefined && ts.isObjectLiteralExpression(options)
-      ? options.properties.find(({ name }) => name?.getText() === 'message')
-      : undefined;
+  if (source === null) return undefined;
+  const call = findIn(findNode(source, span) ?? source, isInbox);
+  if (call === undefined || !ts.isCallExpression(call)) return undefined;
+  const [options] = call.arguments;
+  if (options === undefined || !ts.isObjectLiteralExpression(options)) return undefined;
+  const option = options.properties.find(({ name }) => name?.getText() === 'message');
   if (option === undefined) return undefined;
   return valueOf(option);
 }
@@ -98,7 +99,8 @@ function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>):
 
 function passesClientMessage(project: Project, via: Span): boolean {
   const source = project.source(via.file);
-  const [first, ...rest] = (source === null ? null : findCall(source, via))?.arguments ?? [];
+  if (source === null) return false;
+  const [first, ...rest] = findCall(source, via)?.arguments ?? [];
   return rest.some(isFromMessage) || (first !== undefined && isClientMessage(unwrap(first), { bus: 'kafkajs' }));
 }
 

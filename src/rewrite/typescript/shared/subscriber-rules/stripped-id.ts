@@ -6,10 +6,10 @@ import type { CodemodContext } from '../../../engine/codemod.js';
 
 /** Returns the first argument of the parameter's decorator `name`: null if it has none, undefined without that decorator. */
 export function parameterDecorator(parameter: ts.ParameterDeclaration, name: string): ts.Expression | null | undefined {
-  const decorator = decoratorsOf(parameter).find(
-    ({ expression }) =>
-      (ts.isCallExpression(expression) ? expression.expression.getText() : expression.getText()) === name,
-  );
+  const decorator = decoratorsOf(parameter).find(({ expression }) => {
+    const callee = ts.isCallExpression(expression) ? expression.expression : expression;
+    return callee.getText() === name;
+  });
   if (decorator === undefined) return undefined;
   if (!ts.isCallExpression(decorator.expression)) return null;
   return decorator.expression.arguments[0] ?? null;
@@ -30,27 +30,29 @@ export function findStrippedClass(
   const decorators = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
   // Looks for a global pipe. One in a decorator, such as `@UsePipes(…)`, applies only there, so its text is removed first.
   const hasGlobalWhitelist = (other: string): boolean => {
-    let text = isTestFile(other) ? '' : (project.source(other)?.text ?? '');
-    for (const decorator of text === '' ? [] : pipeDecoratorsIn(project.source(other)))
-      text = text.replace(decorator, '');
+    if (isTestFile(other)) return false;
+    const source = project.source(other);
+    if (source === null) return false;
+    let { text } = source;
+    for (const decorator of pipeDecoratorsIn(source)) text = text.replace(decorator, '');
     return hasWhitelist(text);
   };
   const applies =
     decorators.some((each) => hasWhitelist(each.getText())) ||
     project.filesMentioning('ValidationPipe', context.service.root).some(hasGlobalWhitelist);
-  const declared = applies ? project.findType(file, type.typeName.getText())?.node : undefined;
+  if (!applies) return null;
+  const declared = project.findType(file, type.typeName.getText())?.node;
   if (declared === undefined) return null;
   if (!ts.isClassDeclaration(declared)) return null;
   return declared;
 }
 
-function pipeDecoratorsIn(source: ts.SourceFile | null): readonly string[] {
+function pipeDecoratorsIn(source: ts.SourceFile): readonly string[] {
   const found: string[] = [];
-  if (source !== null)
-    walk(source, (node) => {
-      if (ts.isDecorator(node) && /^@(?:UsePipes|Payload|Body|Query|Param)\(/.test(node.getText()))
-        found.push(node.getText());
-    });
+  walk(source, (node) => {
+    if (ts.isDecorator(node) && /^@(?:UsePipes|Payload|Body|Query|Param)\(/.test(node.getText()))
+      found.push(node.getText());
+  });
   return found;
 }
 

@@ -1,3 +1,4 @@
+/** Says which steps are the work of a subscriber, and checks one that swallows errors: `try { …work… } catch (error) { log(error); }`. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { ROLL_BACK_DELIVERY, swallowedText } from '../../../engine/questions/subscribers.js';
@@ -24,6 +25,7 @@ export function checkSwallowedWork(state: PlanState): boolean {
   const clause = ts.findAncestor(first, swallows)?.catchClause;
   if (clause === undefined || !isInside(clause, span.fn)) return false;
   const failing = steps.filter(mayFail).find((query) => {
+    // In a loop, a write also follows itself.
     const earlier = [...writesBefore(state, query), ...(isWrite(query) && sharesLoop(query, query) ? [query] : [])];
     // A write that the subscriber's own transaction already rolls back is no new loss.
     return earlier.some((each) => !isUndoneWith(state, each, query));

@@ -1,4 +1,4 @@
-/** Finds the part of a subscription that differs between processes or deployments. */
+/** Detects one function that acts as several subscribers, as in `for (const queue of queues) consume(queue, () => work(queue))`. */
 import { ts } from '../../../../core/typescript.js';
 import {
   findIn,
@@ -53,7 +53,10 @@ function hasSeveralInstances(code: Code, self: ts.Node): boolean {
       (ts.isNewExpression(node) || (ts.isExpressionWithTypeArguments(node) && ts.isHeritageClause(node.parent))) &&
       node.expression.getText() === name;
     const source = code.project.source(file);
-    if (source !== null) walk(source, (node) => void (isUse(node) && found.push(node)));
+    if (source === null) return [];
+    walk(source, (node) => {
+      if (isUse(node)) found.push(node);
+    });
     return found;
   });
   const kinds = new Set(uses.map((node) => (ts.isNewExpression(node) ? node.getText() : node)));
