@@ -44,15 +44,12 @@ function toClientCall(plan: ScopePlan, call: Level, publish: TraceStep): ClientC
   const property = node.type === 'member_call_expression' ? ownPropertyName(file, fieldOf(node, 'object')) : null;
   const owner = classAround(call);
   const method = nameOf(file, node);
-  if (
-    owner === null ||
-    property === null ||
-    !propertiesOf(owner).some(({ name }) => name === property) ||
-    !/^\w+$/.test(method)
-  )
+  const isOnOwnProperty =
+    owner !== null && property !== null && propertiesOf(owner).some(({ name }) => name === property);
+  if (!isOnOwnProperty || !/^\w+$/.test(method))
     return `${describe(call)} is not a call on a property of its own class`;
+  if (useOf(call) !== 'discarded') return `${describe(call)} has a result that is used`;
   const obstacle =
-    (useOf(call) === 'discarded' ? null : 'has a result that is used') ??
     findOwnerObstacle(plan, owner) ??
     findStateObstacle(call, { owner, property, isClient: call === publish }) ??
     (call === publish ? findArgumentObstacle(plan, call) : findWrapperObstacle(plan, call, publish));
@@ -130,6 +127,7 @@ export function stepsBelow(steps: readonly TraceStep[], call: Level): readonly T
   return steps.filter((step) => step.frame !== call.frame && levelsOf(step).some(({ node }) => node === call.node));
 }
 
+/** Checks what the relay needs to repeat a call, and asks whether duplicates are bearable. */
 export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string): void {
   requireGenerated(plan, 'Routing/ConfirmedCalls.php');
   requireGenerated(plan, 'ClientCall.php');
@@ -140,9 +138,12 @@ export function checkClientCall(plan: ScopePlan, call: ClientCall, bus: string):
     clientDuplicatesText({ call: describe(call), isAmqp }),
     [BEAR_DUPLICATES],
   );
-  plan.verdict.notes.add(
-    isAmqp
-      ? `The relay repeats ${describe(call)} on the same client, and waits for RabbitMQ's confirmation.`
-      : `The relay repeats ${describe(call)} and marks the message as sent when that returns, so it has to send at once and wait for the broker's confirmation. An object in its arguments needs a route, and an id or time that it generates differs between the copies.`,
-  );
+  if (isAmqp)
+    plan.verdict.notes.add(
+      `The relay repeats ${describe(call)} on the same client, and waits for RabbitMQ's confirmation.`,
+    );
+  else
+    plan.verdict.notes.add(
+      `The relay repeats ${describe(call)} and marks the message as sent when that returns, so it has to send at once and wait for the broker's confirmation. An object in its arguments needs a route, and an id or time that it generates differs between the copies.`,
+    );
 }

@@ -40,7 +40,8 @@ function rewriteCall({ code }: Plan, call: ClientCall, { injector, imports }: Om
   if (route === null) return [];
   const type = imports.nameFor(clientRouteClass(code.context.workspace, code.context.service, route));
   const breaksLine = /\s/.test(file.text[(fieldOf(node, 'arguments')?.start ?? 0) + 1] ?? '');
-  const gap = argumentsOf(node).length === 0 ? '' : breaksLine ? ',' : ', ';
+  const separator = breaksLine ? ',' : ', ';
+  const gap = argumentsOf(node).length === 0 ? '' : separator;
   return replaceCallHead(
     call,
     `${injector.use('Outbox')}->publishWith(${type}::class, $this->${route.property}, ${quote(route.method)}${gap}`,

@@ -1,3 +1,7 @@
+/**
+ * Checks and rewrites a publish that bypasses Messenger. A port is the project's own publisher of typed messages, as
+ * in `$this->bus->publish($event)`.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
@@ -90,13 +94,14 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
       if (found === undefined) return [];
       return { file: owner.file, node: found };
     })[0];
-  const [parameter] = method === undefined ? [] : parametersOf(method.node);
-  const message =
-    method === undefined || parameter === undefined ? null : declaredClass({ file: method.file, node: parameter });
+  if (port === null || property === null || method === undefined) return null;
+  const [parameter] = parametersOf(method.node);
+  if (parameter === undefined) return null;
+  const message = declaredClass({ file: method.file, node: parameter });
   const given = argumentsOf(node);
-  const fits = parameter?.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
+  const fits = parameter.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
   const isPlain = node.type === 'member_call_expression' && given.every((each) => fieldOf(each, 'name') === undefined);
-  if (port === null || property === null || message === null || !fits || !isPlain || given.length === 0) return null;
+  if (message === null || !fits || !isPlain || given.length === 0) return null;
   const found = { ...call, port, message };
   checkWiring(plan, found, property);
   checkPortInKernels(plan, port);

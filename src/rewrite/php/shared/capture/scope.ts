@@ -1,3 +1,7 @@
+/**
+ * What every kind of scope needs to plan a rewrite: it reads the handler, checks the messages to store, and builds the
+ * result, with its edits or with a snippet to write by hand.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
 import type { GivenNote } from '../../../../core/note.js';
@@ -154,14 +158,16 @@ export function toResult(
 export const DEPLOY_FIRST =
   "Before this goes live, run the outbox's migration and restart the workers and the relay with the generated code: messages now carry its EventIdStamp.";
 
+/** Returns the edits that put a `commitSoFar()` at each commit point. */
 export function insertCommits(
   { file, start }: Region,
   points: readonly CommitPoint[],
   injector: Injector,
 ): readonly Edit[] {
   const call = `${injector.use('Outbox')}->commitSoFar();`;
+  const closureIndent = startsLine(file.text, start) ? indentUnit(file) : '';
   const edits = points.map(({ statement, side }) => {
-    const indent = indentAt(file.text, statement.start) + (startsLine(file.text, start) ? indentUnit(file) : '');
+    const indent = indentAt(file.text, statement.start) + closureIndent;
     const isOnOwnLine = startsLine(file.text, statement.start);
     const range = isOnOwnLine ? withComments(file, statement) : statement;
     const gap = isOnOwnLine ? `\n${indent}` : ' ';
@@ -185,11 +191,13 @@ export function renderSnippet(findings: HandlerFindings): string {
   if (findings.some(isThroughPort)) return PORT_SNIPPET;
   if (findings.every(needsOnlyTransaction)) return TRANSACTION_SNIPPET;
   const classes = new Set(findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName));
+  const names = classes.size > 0 ? [...classes] : ['Message'];
+  const list = names.map((name) => `${name}::class`).join(', ');
   const places = (all: readonly { readonly file: string; readonly line: number }[]): string =>
     [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
   return [
     '// Inject the generated OutboxInterface, and add a class to its Routes folder for each message.',
-    `$this->outbox->quiet(recover: true)->dualPublish([${[...(classes.size > 0 ? classes : ['Message'])].map((name) => `${name}::class`).join(', ')}], function (): void {`,
+    `$this->outbox->quiet(recover: true)->dualPublish([${list}], function (): void {`,
     `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
     `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,
     '});',

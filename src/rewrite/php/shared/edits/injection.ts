@@ -1,3 +1,4 @@
+/** Injects the outbox or the inbox into a class, through its constructor or a setter, and updates its tests. */
 import type { Edit } from '../../../../core/edit.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -46,10 +47,8 @@ export class Injector {
     const concrete = this.plan.code.generatedClass(service);
     const contract = this.plan.code.generatedClass(`${service}Interface`);
     const type = providesInterface(context.workspace, context.service, service, settings.files) ? contract : concrete;
-    const existing =
-      this.owner === null
-        ? undefined
-        : propertiesOf(this.owner).find((each) => each.type === concrete || each.type === contract);
+    const properties = this.owner === null ? [] : propertiesOf(this.owner);
+    const existing = properties.find((each) => each.type === concrete || each.type === contract);
     const name = existing?.name ?? this.freeName(service);
     if (existing === undefined) this.added.set(name, type);
     return `$this->${name}`;
@@ -68,12 +67,9 @@ export class Injector {
     const isStatic = [place.node, ...ancestorsOf(place.node)].some(
       (node) => isFunction(node) && childOfType(node, 'static_modifier') !== undefined,
     );
-    if (
-      owner === null ||
-      isStatic ||
-      !/^(?:class|trait)_declaration$/.test(owner.node.type) ||
-      isEntity(plan.code, owner)
-    ) {
+    const canBeService = (each: PhpClass): boolean =>
+      /^(?:class|trait)_declaration$/.test(each.node.type) && !isEntity(plan.code, each);
+    if (owner === null || isStatic || !canBeService(owner)) {
       plan.verdict.refuse(
         'not-injectable',
         `'${plan.subject.name}' (${place.file.path}) is not an instance method of a service, so the container cannot give it the outbox or the inbox. Move the work into a service.`,
@@ -94,12 +90,8 @@ export class Injector {
     const isBySetter = needsSetter(plan.code, family, constructor);
     const tests = this.editTests(owner, constructor, isBySetter);
     if (isBySetter) return [...addSetters(owner, dependencies, imports.nameFor(REQUIRED)), ...tests];
-    return [
-      ...(constructor === undefined
-        ? addConstructor(owner, dependencies)
-        : extendConstructor(owner, constructor, dependencies)),
-      ...tests,
-    ];
+    if (constructor === undefined) return [...addConstructor(owner, dependencies), ...tests];
+    return [...extendConstructor(owner, constructor, dependencies), ...tests];
   }
 
   private editTests(owner: PhpClass, constructor: PhpNode | undefined, isBySetter: boolean): readonly Edit[] {
@@ -135,11 +127,10 @@ export class Injector {
         !relatives.some(({ file, node }) => mention.test(sourceOf(file, node)))
       );
     };
-    for (let count = 0; ; count += 1) {
-      const candidate =
-        count === 0
-          ? service.replace(/^./, (first) => first.toLowerCase())
-          : `message${service}${count === 1 ? '' : count}`;
+    const plainName = service.replace(/^./, (first) => first.toLowerCase());
+    if (isFree(plainName)) return plainName;
+    for (let count = 1; ; count += 1) {
+      const candidate = count === 1 ? `message${service}` : `message${service}${count}`;
       if (isFree(candidate)) return candidate;
     }
   }
@@ -175,10 +166,11 @@ function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): v
   const hasDefault = settings.files.some((file) =>
     /\bautowire['"]?(?::\s*true|\(\s*(?:true)?\s*\)|="true")/.test(context.workspace.read(file) ?? ''),
   );
+  const place = manual === undefined ? '' : ` (${manual.file})`;
   if (manual !== undefined || (definitions.length === 0 && !hasDefault))
     verdict.refuse(
       'not-injectable',
-      `'${shortName(family[0]?.name ?? '')}' is not autowired${manual === undefined ? '' : ` (${manual.file})`}. Set 'autowire: true' for it, or give it an 'OutboxInterface' or 'InboxInterface' property by hand, and run this again.`,
+      `'${shortName(family[0]?.name ?? '')}' is not autowired${place}. Set 'autowire: true' for it, or give it an 'OutboxInterface' or 'InboxInterface' property by hand, and run this again.`,
     );
 }
 
@@ -219,9 +211,9 @@ function mayInheritConstructor(code: PhpCode, owner: PhpClass): boolean {
 
 /** A class that has its outbox or inbox already may get a mock of it, which runs no closure. */
 function noteMocks({ code, verdict }: Plan, owner: PhpClass): void {
-  const files = findConstructions(code.project, owner).flatMap(({ file }) =>
-    /\b(?:Out|In)box(?:Interface)?::class/.test(file.text) ? file.path : [],
-  );
+  const files = findConstructions(code.project, owner)
+    .filter(({ file }) => /\b(?:Out|In)box(?:Interface)?::class/.test(file.text))
+    .map(({ file }) => file.path);
   if (files.length > 0)
     verdict.notes.add(
       `A mock of the outbox or inbox has to run the closure that it is given: ${[...new Set(files)].join(', ')}.`,

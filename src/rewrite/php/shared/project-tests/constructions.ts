@@ -1,3 +1,4 @@
+/** Finds where tests build a class: with `new`, in a subclass, or as a partial mock. */
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -47,9 +48,9 @@ export function findConstructions(project: PhpProject, owner: PhpClass, method =
   // The loop also visits the subclasses that it adds.
   for (const [name, isDirect] of family) {
     const paths = project.filesMentioning(shortName(name)).filter(isTestFile);
-    const tests = paths.flatMap((path) =>
-      mayBuildInTest(project.text(path), shortName(name)) ? (project.file(path) ?? []) : [],
-    );
+    const tests = paths
+      .filter((path) => mayBuildInTest(project.text(path), shortName(name)))
+      .flatMap((path) => project.file(path) ?? []);
     for (const path of paths) files.set(path, files.get(path));
     for (const file of tests) files.set(file.path, file);
     for (const child of tests.flatMap((file) => subclassesIn(file, name))) {
@@ -78,7 +79,8 @@ function subclassesIn(file: PhpFile, name: string): readonly PhpClass[] {
 }
 
 function toCreation(place: Located, holder: PhpNode, isDirect: boolean): Construction {
-  return { ...place, isObject: true, given: isDirect ? (childOfType(holder, 'arguments') ?? 'none') : 'indirect' };
+  if (!isDirect) return { ...place, isObject: true, given: 'indirect' };
+  return { ...place, isObject: true, given: childOfType(holder, 'arguments') ?? 'none' };
 }
 
 function parentCalls(child: PhpClass, constructor: PhpNode, method: string): readonly Construction[] {
@@ -89,7 +91,8 @@ function parentCalls(child: PhpClass, constructor: PhpNode, method: string): rea
     isClass,
   );
   const isFake = findMethod(child, method) !== undefined;
-  return (calls.length > 0 || isFake ? calls : [constructor]).map((node) => ({
+  const sites = calls.length > 0 || isFake ? calls : [constructor];
+  return sites.map((node) => ({
     file,
     node,
     isObject: false,
@@ -107,13 +110,16 @@ function readCall(call: Located, family: Family, method: string): Construction |
     if (!isOwn) return null;
     return { ...toCreation(call, node, true), isObject: false };
   }
-  if (/^new\s*[$(]/.test(sourceOf(file, node)) && node.type === 'object_creation_expression')
-    return findAll([file.root], (each) => family.has(namedClass(file, each))).length > 0
-      ? { ...call, isObject: false, given: 'unknown' }
-      : null;
+  // `new $class(…)` may build any class that its file names.
+  if (/^new\s*[$(]/.test(sourceOf(file, node)) && node.type === 'object_creation_expression') {
+    const isNamedInFile = findAll([file.root], (each) => family.has(namedClass(file, each))).length > 0;
+    return isNamedInFile ? { ...call, isObject: false, given: 'unknown' } : null;
+  }
   const isDirect = family.get(namedClass(file, argumentValues(node)[0]));
-  const double = isDirect === undefined ? null : readDouble(call, method);
-  return double === null || isDirect === true ? double : { ...double, given: 'indirect' };
+  if (isDirect === undefined) return null;
+  const double = readDouble(call, method);
+  if (double === null) return null;
+  return isDirect ? double : { ...double, given: 'indirect' };
 }
 
 /** Returns the class in `X::class`, `'X'` or Mockery's `X::class.'[method]'`, else an empty string. */
@@ -165,13 +171,15 @@ function readDouble(call: Located, method: string): Construction | null {
       const isList =
         second?.type === 'array_creation_expression' && second.children.every(({ children }) => children.length === 1);
       const partial = find(/^makePartial$/);
-      if (isList || partial !== undefined) return made(partial, isList ? second : undefined);
+      if (isList) return made(partial, second);
+      if (partial !== undefined) return made(partial, undefined);
       return null;
     }
     case 'ReflectionClass': {
       const at = find(/^newInstance/);
       if (at === undefined) return null;
-      return made(at, nameOf(file, at) === 'newInstance' ? childOfType(at, 'arguments') : argumentValues(at)[0]);
+      if (nameOf(file, at) === 'newInstance') return made(at, childOfType(at, 'arguments'));
+      return made(at, argumentValues(at)[0]);
     }
     default:
       return null;
@@ -182,9 +190,8 @@ function readDouble(call: Located, method: string): Construction | null {
 function callsOn({ file, node }: Located): readonly PhpNode[] {
   const chainOf = ({ parent, field }: PhpNode): readonly PhpNode[] => {
     if (parent?.type === 'parenthesized_expression') return chainOf(parent);
-    if (parent === null) return [];
-    if (field !== 'object') return [];
-    if (!isMethodCall(parent)) return [];
+    const isReceiver = parent !== null && field === 'object' && isMethodCall(parent);
+    if (!isReceiver) return [];
     return [parent, ...chainOf(parent)];
   };
   const chain = chainOf(node);

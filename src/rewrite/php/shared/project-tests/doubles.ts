@@ -1,3 +1,4 @@
+/** Edits the tests that build a rewritten class, so that they pass it a double such as `new InMemoryOutbox()`. */
 import type { Edit } from '../../../../core/edit.js';
 import { getOrMake } from '../../../../core/memo.js';
 import type { NewFile } from '../../../../core/outcome.js';
@@ -93,16 +94,17 @@ function addArguments(site: Construction, values: Values, constructor: PhpNode |
   if (given === 'unknown') return null;
   if (given === 'none') {
     const head = /^new\s+(?:readonly\s+)?class\b/.exec(sourceOf(file, node))?.[0];
-    return [insert(file, head === undefined ? node.end : node.start + head.length, `(${plain.join(', ')})`)];
+    const offset = head === undefined ? node.end : node.start + head.length;
+    return [insert(file, offset, `(${plain.join(', ')})`)];
   }
   const index = constructor === undefined ? 0 : requiredCount(constructor);
   const isLast = constructor === undefined || index === parametersOf(constructor).length;
   const keyed = values.map(([name, value]) => `'${name}' => ${value}`);
   const list = listOf(site);
-  if (list === null)
-    return isLast
-      ? [insert(file, given.start, 'array_merge('), insert(file, given.end, `, [${keyed.join(', ')}])`)]
-      : null;
+  if (list === null) {
+    if (!isLast) return null;
+    return [insert(file, given.start, 'array_merge('), insert(file, given.end, `, [${keyed.join(', ')}])`)];
+  }
   const items = given.children.map((each) => ({ file, node: each }));
   const earlier = items.slice(0, index);
   const isCall = given.type === 'arguments';
@@ -112,11 +114,8 @@ function addArguments(site: Construction, values: Values, constructor: PhpNode |
   if (!isCall) return insertItems(list, items.length, keyed);
   // PHP 8.0 takes no named argument after an unpacked one.
   const isNamed = items.some((each) => keyOf(each) !== null);
-  return insertItems(
-    list,
-    items.length,
-    isNamed ? values.map(([name, value]) => `${name}: ${value}`) : [`...[${keyed.join(', ')}]`],
-  );
+  const added = isNamed ? values.map(([name, value]) => `${name}: ${value}`) : [`...[${keyed.join(', ')}]`];
+  return insertItems(list, items.length, added);
 }
 
 /** Code below these nodes runs later, or not always. */
@@ -138,10 +137,11 @@ function callSetters(site: Construction, values: Values, rank: number): readonly
   const isAfterAssignment =
     findAll([statement], ({ type, end }) => type === 'assignment_expression' && end <= node.start).length > 0;
   if (isAfterAssignment || ancestorsOf(node, statement).some(({ type }) => CONDITIONAL.test(type))) return null;
-  let variable = `$subject${rank === 0 ? '' : rank + 1}`;
+  let variable = rank === 0 ? '$subject' : `$subject${rank + 1}`;
   while (file.text.includes(variable)) variable += 'UnderTest';
+  const creation = node.parent?.type === 'parenthesized_expression' ? node.parent : node;
   return [
     insert(file, statement.start, `${variable} = ${sourceOf(file, node)};${callsOn(variable)}${gap}`),
-    replace(file, node.parent?.type === 'parenthesized_expression' ? node.parent : node, variable),
+    replace(file, creation, variable),
   ];
 }

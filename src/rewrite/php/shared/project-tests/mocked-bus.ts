@@ -1,3 +1,4 @@
+/** Keeps the tests working that expect a dispatch on a mocked bus, by writing `new InMemoryOutbox($bus)`. */
 import type { Edit } from '../../../../core/edit.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { insert } from '../source/layout.js';
@@ -16,8 +17,9 @@ interface Passed {
 
 function readPassed(site: Construction, slot: Slot): Passed | null {
   const list = listOf(site);
-  const item = list === null ? undefined : findItem(list, slot);
-  if (list === null || item === undefined) return null;
+  if (list === null) return null;
+  const item = findItem(list, slot);
+  if (item === undefined) return null;
   const bus = sourceOf(site.file, item.children.at(-1));
   const outboxWith = (argument: string): PhpNode | undefined =>
     list.node.children.find((each) => sourceOf(site.file, each).endsWith(`InMemoryOutbox(${argument})`));
@@ -25,6 +27,7 @@ function readPassed(site: Construction, slot: Slot): Passed | null {
   return { item, bus, outbox: outboxWith(''), isSettled: isBare || outboxWith(bus) !== undefined };
 }
 
+/** Whether a test still works once the constructor no longer takes the bus. */
 export function canDropBus(site: Construction, slot: Slot): boolean {
   const passed = readPassed(site, slot);
   return site.given === 'indirect' || (passed !== null && (passed.isSettled || passed.outbox !== undefined));

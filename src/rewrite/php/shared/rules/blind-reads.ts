@@ -14,13 +14,15 @@ export function findBlindReads(plan: ScopePlan): readonly TraceStep[] {
   return reads.filter((read) => findHiddenChange(plan, changes, read) !== undefined);
 }
 
+/** Returns an earlier change to a table that a read counts or searches, which would no longer be committed by then. */
 export function findHiddenChange(
   plan: ScopePlan,
   changes: readonly RowChange[],
   read: TraceStep,
 ): RowChange | undefined {
   const earlier = changes.filter(({ step }) => step.index < read.index);
-  const reach = earlier.length === 0 ? 'row' : reachOf(read);
+  if (earlier.length === 0) return undefined;
+  const reach = reachOf(read);
   if (reach === 'row') return undefined;
   const tables = tablesReadBy(plan.code, read);
   return earlier.find(

@@ -1,3 +1,4 @@
+/** Looks at the callers of a handler: which of them hold a transaction around it, and which flush after it. */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
@@ -34,7 +35,8 @@ export function findOuterTransactions({ steps, findings }: ScopePlan): readonly 
   const own = steps.flatMap(({ transactions }) => transactions).map(spanOf);
   return findings
     .flatMap(({ writes }) => writes.flatMap(transactionsOf))
-    .flatMap((site) => (site === null || own.some((span) => isSameSpan(span, site.span)) ? [] : site));
+    .filter((site) => site !== null)
+    .filter((site) => !own.some((span) => isSameSpan(span, site.span)));
 }
 
 /** Returns the method or named function that a node is in. */
@@ -71,12 +73,13 @@ function findPlainFlush(
   if (calls.length === 0) return isConsumer ? null : flush;
   for (const call of calls) {
     const site = code.project.locate(call.span);
-    const caller = site === null ? undefined : methodAround(site);
-    if (site === null || caller === undefined || isInTransaction(site, call)) continue;
+    if (site === null) continue;
+    const caller = methodAround(site);
+    if (caller === undefined || isInTransaction(site, call)) continue;
     const later = surveyOf(code, caller).find((step) => isWrite(step) && rootOf(step).node.start >= site.node.end);
-    const found = later?.transactions.length
-      ? null
-      : findPlainFlush(code, { fn: caller, flush: flush ?? (later && rootOf(later)) ?? null }, seen);
+    if (later !== undefined && later.transactions.length > 0) continue;
+    const ownFlush = later === undefined ? null : rootOf(later);
+    const found = findPlainFlush(code, { fn: caller, flush: flush ?? ownFlush }, seen);
     if (found !== null) return found;
   }
   return null;
@@ -88,13 +91,11 @@ export function hasCallerWithTransaction(code: PhpCode, fn: Located, seen = new 
   seen.add(fn.node);
   return callsOf(code, fn).some((call) => {
     const site = code.project.locate(call.span);
-    const caller = site === null ? undefined : methodAround(site);
     if (site === null) return false;
     const isQuiet = ancestorsOf(site.node).some((node) => isQuietScope({ file: site.file, node }));
-    return (
-      (isInTransaction(site, call) && !isQuiet) ||
-      (caller !== undefined && hasCallerWithTransaction(code, caller, seen))
-    );
+    if (isInTransaction(site, call) && !isQuiet) return true;
+    const caller = methodAround(site);
+    return caller !== undefined && hasCallerWithTransaction(code, caller, seen);
   });
 }
 

@@ -1,3 +1,4 @@
+/** Finds the writes that a scope's transaction cannot hold: those on another connection, and SQL such as `TRUNCATE`. */
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { entriesOf, valueAt } from '../../../../frontends/symfony/config-value.js';
 import { loadConfig } from '../../../../frontends/symfony/documents.js';
@@ -27,11 +28,11 @@ export function checkConnection(plan: ScopePlan): void {
     doubtful.file.path !== plan.subject.file &&
     plan.verdict.answerTo(own) === undefined &&
     writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
-  if (doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code)))
-    plan.verdict.decide({
-      id: isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own,
-      ...entityManagerQuestion(doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful)),
-    });
+  const isInDoubt = doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code));
+  if (!isInDoubt) return;
+  const id = isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own;
+  const described = doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful);
+  plan.verdict.decide({ id, ...entityManagerQuestion(described) });
 }
 
 function mayUseOther(code: PhpCode, write: TraceStep): boolean {
@@ -41,7 +42,8 @@ function mayUseOther(code: PhpCode, write: TraceStep): boolean {
   if (/->get(?:Manager|Connection)\(\s*(?!\)|['"]default['"])/.test(file.text)) return true;
   // A connection may be handed down from any class on the way.
   const isOwn = /^\$this->/.test(sourceOf(file, fieldOf(node, 'object')));
-  return (isOwn ? [write] : levelsOf(write)).some((level) => isGivenOther(code, level));
+  if (isOwn) return isGivenOther(code, write);
+  return levelsOf(write).some((level) => isGivenOther(code, level));
 }
 
 /** Whether a function or its class is given a connection or a manager other than the default one. */
@@ -88,5 +90,6 @@ const NOT_IN_TRANSACTION =
 
 /** Whether a statement changes the schema, locks tables or ends a transaction. */
 export function needsOwnTransaction(step: TraceStep): boolean {
-  return NOT_IN_TRANSACTION.test(sourceOf(step.file, step.frame.caller === null ? step.node : step.frame.fn));
+  const searched = step.frame.caller === null ? step.node : step.frame.fn;
+  return NOT_IN_TRANSACTION.test(sourceOf(step.file, searched));
 }

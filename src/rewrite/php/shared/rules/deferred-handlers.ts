@@ -10,7 +10,8 @@ import type { ScopePlan } from './plan-state.js';
 export function checkDeferredHandlers({ code, region, findings, verdict }: ScopePlan): void {
   const deferred = findings
     .flatMap(({ publish, writes }) => [publish, ...writes].flatMap(({ path }) => path))
-    .flatMap(({ bus, span }) => (bus === 'messenger' ? (code.project.locate(span) ?? []) : []))
+    .filter(({ bus }) => bus === 'messenger')
+    .flatMap(({ span }) => code.project.locate(span) ?? [])
     .find(hasStamp);
   const method = methodAround({ file: region.file, node: region.statements[0] ?? region.fn });
   if (deferred !== undefined && method !== undefined && mayRunInBus(code, method, new Set()))

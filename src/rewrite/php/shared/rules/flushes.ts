@@ -1,3 +1,4 @@
+/** Finds the publishes that come before the flush of what they announce, where that flush may fail or never run. */
 import { oncePerObject } from '../../../../core/memo.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { contains, describe, findAll, findOwn, isCall, nameOf, oncePerNode } from '../source/nodes.js';
@@ -13,18 +14,6 @@ import {
   type TraceStep,
 } from '../trace/steps.js';
 import type { ScopePlan } from './plan-state.js';
-
-const persistsIn = oncePerNode(({ file, node: fn }) =>
-  findAll([fn], (node) => isCall(node) && nameOf(file, node) === 'persist'),
-);
-
-/** Whether the function of two steps calls `persist` between them. */
-function persistsBetween(first: TraceStep, second: TraceStep): boolean {
-  const [from, to] = [rootOf(first), rootOf(second)];
-  return persistsIn({ file: from.file, node: from.frame.fn }).some(
-    ({ start, end }) => start >= from.node.end && end <= to.node.start,
-  );
-}
 
 /** A scope outlives a failed flush that its work catches, and would commit the messages about what was not saved. */
 export function checkCaughtFlushes({ steps, verdict }: ScopePlan, errors: RegExp): void {
@@ -73,6 +62,18 @@ const branchesAndReturns = oncePerObject((statements: readonly PhpNode[]) =>
 function mayReportUnflushed(steps: readonly TraceStep[], publish: TraceStep): boolean {
   const write = writesAmong(steps).findLast((step) => step.index < publish.index);
   return write === undefined || persistsBetween(write, publish);
+}
+
+const persistsIn = oncePerNode(({ file, node: fn }) =>
+  findAll([fn], (node) => isCall(node) && nameOf(file, node) === 'persist'),
+);
+
+/** Whether the function of two steps calls `persist` between them. */
+function persistsBetween(first: TraceStep, second: TraceStep): boolean {
+  const [from, to] = [rootOf(first), rootOf(second)];
+  return persistsIn({ file: from.file, node: from.frame.fn }).some(
+    ({ start, end }) => start >= from.node.end && end <= to.node.start,
+  );
 }
 
 /** Whether another flush always runs between a publish and this one. */

@@ -1,3 +1,4 @@
+/** Checks that each Symfony kernel of a service can still build its container after the rewrite. */
 import { entriesOf, valueAt } from '../../../../frontends/symfony/config-value.js';
 import { findResources } from '../../../../frontends/symfony/containers.js';
 import type { SymfonySettings } from '../../../../ir/symfony-settings.js';
@@ -49,11 +50,13 @@ export function checkKernelWiring(plan: Plan, role: 'outbox' | 'inbox'): void {
 export function checkPortInKernels({ code, verdict }: Plan, port: string): void {
   const found = code.project.findClass(port);
   if (found === null) return;
-  const provides = (kernel: CheckedKernel): boolean =>
-    defines(kernel, port) ||
-    (registers(kernel, found) &&
-      (found.node.type !== 'interface_declaration' ||
-        code.project.descendants(port).filter((each) => registers(kernel, each)).length === 1));
+  const provides = (kernel: CheckedKernel): boolean => {
+    if (defines(kernel, port)) return true;
+    if (!registers(kernel, found)) return false;
+    if (found.node.type !== 'interface_declaration') return true;
+    // Symfony autowires an interface that has exactly one implementation.
+    return code.project.descendants(port).filter((each) => registers(kernel, each)).length === 1;
+  };
   const kernels = wiringOf(code).kernels.filter(({ lack }) => lack === null);
   const without = kernels.find((kernel) => !provides(kernel));
   if (without !== undefined && kernels.some(provides))
@@ -65,9 +68,10 @@ export function checkPortInKernels({ code, verdict }: Plan, port: string): void 
 
 function mayBuildSubject({ code: { project }, subject }: Plan, kernel: CheckedKernel): boolean {
   const file = project.file(subject.file);
+  if (file === null) return false;
   const missing = kernel.lack === null ? undefined : MISSING[kernel.lack.kind];
   // A class that needs what the kernel lacks is unused there, and Symfony removes it.
-  return (file === null ? [] : classesIn(file))
+  return classesIn(file)
     .flatMap((owner) => [owner, ...project.descendants(owner.name)])
     .some((each) => registers(kernel, each) && (missing === undefined || !dependsOn(project, each.name, missing)));
 }
@@ -89,10 +93,9 @@ function dependsOn(project: PhpProject, name: string, type: RegExp, known = new 
   known.set(name, false);
   const depends = (other: string): boolean => dependsOn(project, other, type, known);
   const implementations = found.node.type === 'interface_declaration' ? project.descendants(name) : [];
-  const result =
-    implementations.length > 0
-      ? implementations.every((each) => depends(each.name))
-      : requiredTypes(project, name).some(depends);
+  let result: boolean;
+  if (implementations.length > 0) result = implementations.every((each) => depends(each.name));
+  else result = requiredTypes(project, name).some(depends);
   known.set(name, result);
   return result;
 }

@@ -1,3 +1,4 @@
+/** Finds the changes that a handler leaves for a middleware or a listener to flush, after its scope has committed. */
 import { describe, nameOf, type Located } from '../source/nodes.js';
 import type { PhpCode } from '../trace/code.js';
 import { listenersAfter, ownMiddleware } from '../trace/middleware.js';
@@ -38,6 +39,7 @@ export function flushesAfterRequest(code: PhpCode): boolean {
 
 const throwsAmong = picking('throw');
 
+/** Whether one of these steps is a flush that always follows a change. */
 export function isAlwaysFlushed(steps: readonly TraceStep[], change: TraceStep): boolean {
   const clause = catchAround(change);
   const isReached = (flush: TraceStep): boolean =>
@@ -62,7 +64,8 @@ export function findFlushAfterInbox(plan: Plan, steps: readonly TraceStep[]): st
   const isSavedLate = (change: TraceStep): boolean => flushes.some(({ isForOthers }) => isForOthers || isOwn(change));
   const change = open.find(isLeft) ?? open.find(isSavedLate);
   if (change === undefined) return null;
-  return `${describeSubject(plan)} can end without flushing ${describe(change)}. If ${late === undefined ? 'a later flush' : describe(late)} then fails, the inbox has recorded the message, and its retry is skipped. Call 'flush' in the handler, or add 'doctrine_transaction' to its bus.`;
+  const lateFlush = late === undefined ? 'a later flush' : describe(late);
+  return `${describeSubject(plan)} can end without flushing ${describe(change)}. If ${lateFlush} then fails, the inbox has recorded the message, and its retry is skipped. Call 'flush' in the handler, or add 'doctrine_transaction' to its bus.`;
 }
 
 /** Refuses a scope that would commit a message about a change which a middleware or a listener flushes afterwards. */
@@ -70,9 +73,10 @@ export function checkFlushAfterScope(plan: Plan, handler: Located): void {
   const steps = surveyOf(plan.code, handler);
   const isAnnounced = (change: TraceStep): boolean => publishesAmong(steps).some((step) => mayPrecede(change, step));
   const change = steps.find((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step) && isAnnounced(step));
-  const flushes = change === undefined ? [] : findLateFlushes(plan.code, ['message', 'request']);
+  if (change === undefined) return;
+  const flushes = findLateFlushes(plan.code, ['message', 'request']);
   const late = flushes.find(({ isForOthers }) => isForOthers)?.flush;
-  if (change !== undefined && late !== undefined)
+  if (late !== undefined)
     plan.verdict.refuse(
       'transaction-handed-in',
       `${describeSubject(plan)} can end without flushing ${describe(change)}, and ${describe(late)} does so after the message would be stored. Call 'flush' before the publish.`,

@@ -10,8 +10,9 @@ export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | u
     const callee = code.resolved(level)?.callee;
     return callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
   };
-  if (!steps.some((step) => isWrite(step) && step.transactions.every(isDispatch) && levelsOf(step).some(isDispatch)))
-    return undefined;
+  const isDispatchedWrite = (step: TraceStep): boolean =>
+    isWrite(step) && step.transactions.every(isDispatch) && levelsOf(step).some(isDispatch);
+  if (!steps.some(isDispatchedWrite)) return undefined;
   return ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
     .flatMap((handle) => surveyOf(code, handle))

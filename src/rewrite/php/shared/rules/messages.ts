@@ -1,3 +1,4 @@
+/** Rules for what a stored message holds (entities, secrets, an `eventId`), and for who consumes it. */
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import { isInService } from '../../../../workspace/services.js';
@@ -15,7 +16,8 @@ export function checkMessage(plan: Plan, message: string): void {
   const { code, verdict } = plan;
   const held = familyOf(code, message)
     .flatMap(propertiesOf)
-    .flatMap(({ type }) => (type === null ? [] : (code.project.findClass(type) ?? [])))
+    .flatMap(({ type }) => type ?? [])
+    .flatMap((type) => code.project.findClass(type) ?? [])
     .find((each) => isEntity(code, each));
   if (held !== undefined)
     verdict.decide({ id: questionId('entity', message), ...entityQuestion(shortName(message), shortName(held.name)) });
@@ -75,8 +77,10 @@ export function findEventIdOwner(code: PhpCode, message: string): PhpClass | und
   return familyOf(code, message).find((owner) => {
     const property = propertiesOf(owner).find(({ name }) => name === 'eventId')?.node;
     const getter = findMethod(owner, 'getEventId') ?? findMethod(owner, 'eventId');
-    const type = property === undefined ? getter && fieldOf(getter, 'return_type') : fieldOf(property, 'type');
-    return (property ?? getter) !== undefined && !/^\??int$/.test(sourceOf(owner.file, type));
+    const member = property ?? getter;
+    if (member === undefined) return false;
+    const type = property === undefined ? fieldOf(member, 'return_type') : fieldOf(member, 'type');
+    return !/^\??int$/.test(sourceOf(owner.file, type));
   });
 }
 
@@ -101,8 +105,8 @@ export function checkConsumer({ code, verdict }: Plan, message: string): void {
   const isConsumed = context.analysis.result.subscribers.some(
     ({ file, destination }) => isInService(context.service, file) && names.includes(destination ?? ''),
   );
-  // The messages of Symfony and of its bundles have their handlers there.
   if (isConsumed) return;
+  // The messages of Symfony and of its bundles have their handlers there.
   if (message.startsWith('Symfony\\')) return;
   if (/Bundle\\/.test(message) && project.findClass(message) === null) return;
   const stamp = code.generatedClass('EventIdStamp');

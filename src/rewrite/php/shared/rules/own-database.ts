@@ -50,9 +50,11 @@ export function isToOwnDatabase(plan: ScopePlan, step: TraceStep): boolean {
   );
   if (paired.length > 0) return paired.every(needsOnlyTransaction);
   const callee = code.resolved(step)?.callee;
-  if (step.kind !== 'mail' && !(callee?.kind === 'external' && callee.module.includes('\\Messenger\\'))) return false;
+  const isDispatch = callee?.kind === 'external' && callee.module.includes('\\Messenger\\');
+  if (step.kind !== 'mail' && !isDispatch) return false;
   const type =
     step.kind === 'mail' ? 'Symfony\\Component\\Mailer\\Messenger\\SendEmailMessage' : messageClass(code, step, 0);
   const routed = type === null ? [] : transportsOf(code, type);
-  return (routed.length > 0 ? routed : [...messenger.transports.values()]).every(isOwn);
+  if (routed.length > 0) return routed.every(isOwn);
+  return [...messenger.transports.values()].every(isOwn);
 }

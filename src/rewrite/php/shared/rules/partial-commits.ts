@@ -41,8 +41,10 @@ export function isCommittedBetween(points: readonly CommitPoint[], first: TraceS
   return points.some(({ statement, side }) => {
     const [from, to] = [rootOf(first).node, rootOf(second).node];
     const block = statement.parent ?? statement;
+    // The part of the block from a `before` commit to its end, or from its start to an `after` commit.
     const part = side === 'before' ? { ...block, start: statement.start } : { ...block, end: statement.end };
-    if (!contains(part, side === 'before' ? to : from)) return false;
+    const neighbour = side === 'before' ? to : from;
+    if (!contains(part, neighbour)) return false;
     const repeatsInPart = loopsAround(first).some(
       (loop) => isInside(second, loop) && contains(part, rootOf(loop).node),
     );

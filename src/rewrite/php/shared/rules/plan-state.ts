@@ -1,3 +1,4 @@
+/** The state that the rules of one rewrite share, and how they ask a question about its handler. */
 import type { Finding } from '../../../../core/finding.js';
 import { questionId, type Verdict, type Wording } from '../../../engine/verdict.js';
 import type { Region } from '../source/region.js';

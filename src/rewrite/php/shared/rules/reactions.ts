@@ -11,7 +11,7 @@ import { SEND_ERRORS } from './sends.js';
 
 /** Returns a `catch` that reacts to a failed send, in the handler or below it. `calls` lead from the handler to the send. */
 export function findSendReaction(code: PhpCode, calls: readonly Located[]): Located | undefined {
-  return findAround({ code, types: SEND_ERRORS, seen: null }, calls.toReversed());
+  return findAround({ code, types: SEND_ERRORS, seen: 'error-stops' }, calls.toReversed());
 }
 
 /** Returns a `catch` or `finally` that reacts to a failed send whose error leaves its function, also in a known caller. */
@@ -28,8 +28,8 @@ interface Search {
   readonly code: PhpCode;
   /** The short names of the classes that the error may have. */
   readonly types: RegExp;
-  /** The methods whose callers have been searched. Null if the error stops unless a `catch` needs it. */
-  readonly seen: Set<PhpNode> | null;
+  /** The methods whose callers have been searched. With `error-stops`, neither callers nor a `finally` count. */
+  readonly seen: Set<PhpNode> | 'error-stops';
 }
 
 /** `places` are the calls that the error passes, innermost first. */
@@ -43,7 +43,8 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
           caughtTypes({ file, node: clause }).some((type) => types.test(type)),
       );
       const last = childrenOfType(statement, 'finally_clause').filter((clause) => !contains(clause, node));
-      const found = [...catches, ...(seen === null ? [] : last)].find((clause) => reacts(code, { file, node: clause }));
+      const clauses = seen === 'error-stops' ? catches : [...catches, ...last];
+      const found = clauses.find((clause) => reacts(code, { file, node: clause }));
       if (found !== undefined) return { file, node: found };
       const takesAll = (clause: PhpNode): boolean =>
         caughtTypes({ file, node: clause }).some((type) => /^(?:Throwable|Exception)$/.test(type));
@@ -56,13 +57,14 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
       if (catches.some(throws)) types = /^/;
     }
   const method = methodAround(places.at(-1) as Located);
-  if (seen === null || method === undefined || seen.has(method.node)) return undefined;
+  if (seen === 'error-stops' || method === undefined || seen.has(method.node)) return undefined;
   seen.add(method.node);
   for (const call of callsOf(code, method)) {
     const site = code.project.locate(call.span);
+    if (site === null || code.isGenerated(site.file.path)) continue;
     // Messenger wraps the errors of a handler.
     const next = { code, types: call.deliveries === undefined ? types : /^/, seen };
-    const found = site === null || code.isGenerated(site.file.path) ? undefined : findAround(next, [site]);
+    const found = findAround(next, [site]);
     if (found !== undefined) return found;
   }
   return undefined;

@@ -1,9 +1,11 @@
+/** Rules for one dispatch in any kind of scope: its result, later changes to its message, and callbacks around it. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { argumentValues, contains, describe, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
 import { levelsOf, rootOf, closuresAround, type TraceStep } from '../trace/steps.js';
 import { withoutEnvelope } from '../trace/types.js';
 import type { ScopePlan } from './plan-state.js';
 
+/** The short names of the classes with which a `catch` may take a failed send. */
 export const SEND_ERRORS =
   /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
 
@@ -12,14 +14,16 @@ export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void 
   if (!sourceOf(step.file, step.frame.fn).includes('DispatchAfterCurrentBusStamp')) return;
   for (const { file, node, frame } of levelsOf(step)) {
     const [argument] = argumentValues(node);
-    const message = argument === undefined ? '' : sourceOf(file, withoutEnvelope({ file, node: argument }));
+    if (argument === undefined) continue;
+    const message = sourceOf(file, withoutEnvelope({ file, node: argument }));
+    if (!message.startsWith('$')) continue;
     const changes = (each: PhpNode): boolean =>
       each.start >= node.end &&
       sourceOf(file, fieldOf(each, 'object')) === message &&
       (each.field === 'left' ||
         each.parent?.field === 'left' ||
         (isCall(each) && useOf({ file, node: each }) === 'discarded'));
-    const [change] = message.startsWith('$') ? findAll([frame.fn], changes) : [];
+    const [change] = findAll([frame.fn], changes);
     if (change !== undefined)
       verdict.refuse(
         'message-changed-behind',
@@ -42,6 +46,7 @@ export function checkResult({ verdict }: ScopePlan, step: TraceStep): void {
   }
 }
 
+/** Returns what the code does with the result of a call. */
 export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
   const type = node.parent?.type;
   if (type === 'expression_statement') return 'discarded';
@@ -50,6 +55,7 @@ export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
 
 const RUNS_LATER = /^(?:addListener|register_shutdown_function|setCallback|defer|then|on[A-Z]\w*)$/;
 
+/** Refuses a publish in a callback that runs after the scope has ended. */
 export function checkClosures({ verdict, region }: ScopePlan, step: TraceStep): void {
   const inside = closuresAround(step).filter((closure) => contains(region, rootOf(closure).node));
   const later = inside.find(({ file, node }) => {
@@ -66,6 +72,7 @@ export function checkClosures({ verdict, region }: ScopePlan, step: TraceStep): 
 const LOGGING =
   /^(?:\$(?:this->)?\w*(?:log\w*|output|io)\??->|\\?error_log\(|(?:\\?Sentry\\)?capture\w+\(|continue;|\+\+\$\w+;|\$\w+\+\+;)/i;
 
+/** Whether a `catch` has a statement other than logging, reporting, counting or `continue`. */
 export function doesMoreThanLog({ file, node }: Located): boolean {
   return (fieldOf(node, 'body')?.children ?? []).some((statement) => !LOGGING.test(sourceOf(file, statement)));
 }

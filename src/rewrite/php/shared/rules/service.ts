@@ -10,6 +10,7 @@ import { checkTenantTables } from './tenants.js';
 export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
   const { workspace, service } = plan.code.context;
   const { verdict } = plan;
+  const missing = role === 'outbox' ? 'no-outbox' : 'no-inbox';
   if (service.database === 'sqlite' || service.database === 'mongodb')
     verdict.refuse(
       'database-unsupported',
@@ -22,17 +23,14 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
     );
   else if (service.orm !== 'doctrine')
     verdict.refuse(
-      role === 'outbox' ? 'no-outbox' : 'no-inbox',
+      missing,
       `The ${role} needs Doctrine ORM, which was not found in '${service.name}'. Run 'composer require doctrine/orm', and set 'orm' of the service to 'doctrine' in outboxify.json.`,
     );
   else if (!hasSymfonyCode(workspace, service, role))
-    verdict.refuse(
-      role === 'outbox' ? 'no-outbox' : 'no-inbox',
-      `'${service.outbox}' has no class for the ${role}. ${plan.code.context.advise(role)}`,
-    );
+    verdict.refuse(missing, `'${service.outbox}' has no class for the ${role}. ${plan.code.context.advise(role)}`);
   else if (isReadCommitted && !supports(workspace, service, 'isolation'))
     verdict.refuse(
-      role === 'outbox' ? 'no-outbox' : 'no-inbox',
+      missing,
       `The code in '${service.outbox}' is too old to set an isolation level. ${plan.code.context.advise('update')}`,
     );
   else checkKernelWiring(plan, role);

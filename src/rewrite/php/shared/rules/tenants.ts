@@ -43,16 +43,14 @@ export function isSetting(step: TraceStep): boolean {
 
 /** PostgreSQL undoes a SET or RESET with a rollback, and keeps a SET LOCAL beyond a savepoint. */
 export function checkSettings({ code, steps, verdict }: ScopePlan): void {
-  const settings = code.isOnMysql ? [] : steps.filter(isSetting);
+  if (code.isOnMysql) return;
+  const settings = steps.filter(isSetting);
   if (settings.length === 0) return;
   const queries = steps.filter((step) => (isWrite(step) || step.kind === 'read') && !settings.includes(step));
   const locals = settings.filter((step) => LOCAL.test(sqlOf(step)));
   const [first, second] = settings.filter((step) => !locals.includes(step));
-  if (
-    first !== undefined &&
-    (second === undefined || /\bRESET\b/i.test(sqlOf(first))) &&
-    queries.some((query) => mayPrecede(query, first))
-  )
+  const isLoneOrReset = first !== undefined && (second === undefined || /\bRESET\b/i.test(sqlOf(first)));
+  if (isLoneOrReset && queries.some((query) => mayPrecede(query, first)))
     verdict.refuse(
       'query-unsupported',
       `A rollback would undo ${describe(first)}, and leave the connection with its earlier role or setting. Move it after the last publish.`,

@@ -29,7 +29,8 @@ export function indexClasses(paths: readonly string[], read: (path: string) => s
       const declared = isClause ? undefined : matchAt(DECLARED, text, index)?.[1];
       if (declared !== undefined) add(declaring, declared, path);
       if (!isClause) continue;
-      const clause = matchAt(kind === 'use' ? IMPORT : NAMES, text, index + kind.length)?.[0] ?? '';
+      const pattern = kind === 'use' ? IMPORT : NAMES;
+      const clause = matchAt(pattern, text, index + kind.length)?.[0] ?? '';
       // An import counts only if it renames a class: a clause then has the other name.
       if (kind === 'use' && !mayBeInClass && !/\bas\b/i.test(clause)) continue;
       for (const name of clause.match(SHORT_NAME) ?? []) add(inheriting, name.toLowerCase(), path);

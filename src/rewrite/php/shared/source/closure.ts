@@ -1,3 +1,7 @@
+/**
+ * Moves a region into a closure, `function () use ($order) { … }`: checks that it can move, works out which variables
+ * cross its border, and writes the edits.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import { groupBy } from '../../../../core/group.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -108,10 +112,10 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
       'closure-unsafe',
       `${describe({ file, node: rebound.node.parent ?? rebound.node })} unsets or rebinds '${name}', which code outside the transaction uses too. Move it after the publish.`,
     );
-  const isPlain = !isAliased && variable.isSetAt(first);
+  const binding = !isAliased && variable.isSetAt(first) ? 'value' : 'reference';
   return {
     name,
-    input: !(needsOldValue && mayExist) ? 'none' : isPlain ? 'value' : 'reference',
+    input: needsOldValue && mayExist ? binding : 'none',
     isOutput,
     // A `catch` around the region has to see the variable even if the closure never returns.
     canBeResult:
@@ -133,30 +137,35 @@ export interface Wrapper {
 
 export function closureHead(uses: readonly string[], returnType: string): string {
   const use = uses.length === 0 ? '' : ` use (${uses.join(', ')})`;
-  return `function ()${use}${returnType === '' ? '' : `: ${returnType}`} {`;
+  const type = returnType === '' ? '' : `: ${returnType}`;
+  return `function ()${use}${type} {`;
 }
 
 /** Returns the edits that move a region into a closure. Each further wrapper nests in the one before it. */
 export function wrapRegion(region: Region, { uses, result }: Captures, wrappers: readonly Wrapper[]): readonly Edit[] {
   const { file, fn, statements } = region;
-  const hasValue = findOwn(statements, ({ type, children }) => type === 'return_statement' && children.length > 0);
-  const isValued = hasValue.length > 0 || result !== null;
+  const valuedReturns = findOwn(statements, ({ type, children }) => type === 'return_statement' && children.length > 0);
+  const isValued = valuedReturns.length > 0 || result !== null;
   const declared = sourceOf(file, fieldOf(fn, 'return_type'));
   const returned = findReturnOf(region, result);
   const assigned = findLastAssignment(region, result);
-  const head = closureHead(uses, !isValued ? 'void' : result === null ? declared : '');
+  // The function's return type says nothing about a variable that the closure hands back.
+  const valueType = result === null ? declared : '';
+  const head = closureHead(uses, isValued ? valueType : 'void');
   const lead = (depth: number): string => {
     if (!isValued) return '';
     return depth === 0 && result !== null && returned === null ? `${result} = ` : 'return ';
   };
   const mustReturn = region.returns && !isValued && !isTail(statements.at(-1) ?? fn, fn);
+  const lastLines = result === null || assigned !== null ? [] : ['', `return ${result};`];
+  const followingLines = mustReturn ? ['', 'return;'] : [];
   return [
     ...surround(
       region,
       wrappers.map(({ open }, depth) => `${lead(depth)}${open}${head}`),
-      result === null || assigned !== null ? [] : ['', `return ${result};`],
+      lastLines,
       wrappers.map(({ close }) => `}${close};`),
-      mustReturn ? ['', 'return;'] : [],
+      followingLines,
     ),
     ...region.continues.map((node) => replace(file, { start: node.start, end: node.end }, 'return;')),
     ...(assigned === null ? [] : [replace(file, assigned, 'return ')]),

@@ -1,3 +1,4 @@
+/** Control flow within one PHP function: where a statement jumps to, and which statements exclude each other. */
 import { oncePerObject } from '../../../../core/memo.js';
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { ancestorsOf, findOwn, isFunction, isLoop, type PhpFile } from './nodes.js';

@@ -1,3 +1,4 @@
+/** Adds and removes the `use` imports of a PHP file. */
 import type { Edit } from '../../../../core/edit.js';
 import { nameScopeAt, qualify } from '../../../../frontends/php/names.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -69,7 +70,10 @@ export class Imports {
   private statements(): readonly PhpNode[] {
     const { start } = nameScopeAt(this.file, this.offset);
     return this.file.root.children
-      .flatMap((node) => (node.type === 'namespace_definition' && fieldOf(node, 'body')?.children) || node)
+      .flatMap((node) => {
+        if (node.type !== 'namespace_definition') return node;
+        return fieldOf(node, 'body')?.children ?? node;
+      })
       .filter((node) => node.start >= start && node.end <= this.offset);
   }
 }

@@ -1,3 +1,4 @@
+/** Lines, indentation and comments of a PHP file, and the basic edits of its text. */
 import type { Edit } from '../../../../core/edit.js';
 import { sourceOf } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';

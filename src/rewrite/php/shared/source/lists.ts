@@ -1,9 +1,8 @@
+/** Reads and edits comma-separated lists: parameters, arguments and arrays. */
 import type { Edit } from '../../../../core/edit.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { deleteStatement, indentAt, insert, replace, startsLine, withComments } from './layout.js';
 import type { Located, PhpFile } from './nodes.js';
-
-// A list is the node of some parameters, of some arguments, or of an array.
 
 /** Inserts items before the one at `index`, or after the last, in the layout of the list. */
 export function insertItems({ file, node }: Located, index: number, added: readonly string[]): readonly Edit[] {
@@ -14,21 +13,16 @@ export function insertItems({ file, node }: Located, index: number, added: reado
     return [insert(file, node.start + sourceOf(file, node).search(/[([]/) + 1, added.join(', '))];
   const isTall = startsLine(text, model.start);
   const gap = isTall ? `\n${indentAt(text, model.start)}` : ' ';
-  if (next !== undefined)
-    return [
-      insert(
-        file,
-        isTall ? withComments(file, next).start : next.start,
-        added.map((each) => `${each},${gap}`).join(''),
-      ),
-    ];
+  if (next !== undefined) {
+    const start = isTall ? withComments(file, next).start : next.start;
+    return [insert(file, start, added.map((each) => `${each},${gap}`).join(''))];
+  }
   const comma = commaAfter(file, model);
   const end = comma ?? model.end;
-  const list = `${gap}${added.join(`,${gap}`)}${comma === undefined ? '' : ','}`;
-  return [
-    ...(comma === undefined ? [insert(file, end, ',')] : []),
-    insert(file, isTall ? withComments(file, { start: model.start, end }).end : end, list),
-  ];
+  const offset = isTall ? withComments(file, { start: model.start, end }).end : end;
+  const list = `${gap}${added.join(`,${gap}`)}`;
+  if (comma === undefined) return [insert(file, end, ','), insert(file, offset, list)];
+  return [insert(file, offset, `${list},`)];
 }
 
 /** Removes an item from its list, with its comma and its comments. */
@@ -37,9 +31,11 @@ export function removeItem({ file, node }: Located): readonly Edit[] {
   const [previous, next] = [items[items.indexOf(node) - 1], items[items.indexOf(node) + 1]];
   const comma = commaAfter(file, node);
   const range = { start: node.start, end: comma ?? node.end };
-  if (!startsLine(file.text, node.start) || (next !== undefined && !startsLine(file.text, next.start))) {
+  const sharesLine = !startsLine(file.text, node.start) || (next !== undefined && !startsLine(file.text, next.start));
+  if (sharesLine) {
     if (next !== undefined) return [replace(file, { start: node.start, end: next.start }, '')];
-    return [replace(file, previous === undefined ? range : { start: previous.end, end: node.end }, '')];
+    if (previous === undefined) return [replace(file, range, '')];
+    return [replace(file, { start: previous.end, end: node.end }, '')];
   }
   const dangling = comma === undefined && previous !== undefined ? commaAfter(file, previous) : undefined;
   return [
@@ -57,8 +53,8 @@ function commaAfter({ text }: PhpFile, { end }: PhpNode): number | undefined {
 
 /** Returns the name of a named argument or the key of an array element, else null. */
 export function keyOf({ file, node }: Located): string | null {
-  const key =
-    node.type === 'argument' ? fieldOf(node, 'name') : node.children.length > 1 ? node.children[0] : undefined;
+  const arrayKey = node.children.length > 1 ? node.children[0] : undefined;
+  const key = node.type === 'argument' ? fieldOf(node, 'name') : arrayKey;
   if (key === undefined) return null;
   return sourceOf(file, key).replace(/^['"]|['"]$/g, '');
 }
@@ -78,7 +74,7 @@ export function findItem({ file, node: list }: Located, { name, index }: Slot): 
   const isPositional = list.children
     .slice(0, index + 1)
     .every((node) => keyOf({ file, node }) === null && !isSpread({ file, node }));
-  return (
-    list.children.find((node) => keyOf({ file, node }) === name) ?? (isPositional ? list.children[index] : undefined)
-  );
+  const named = list.children.find((node) => keyOf({ file, node }) === name);
+  if (named !== undefined) return named;
+  return isPositional ? list.children[index] : undefined;
 }

@@ -20,9 +20,10 @@ export function breakLongLines(change: Change, { isPhp8 }: { readonly isPhp8: bo
   const old = new Set(findLongLines(before).map(({ start, end }) => before.slice(start, end).trim()));
   for (let text = change.after; ;) {
     const lines = findLongLines(text).filter(({ start, end }) => !old.has(text.slice(start, end).trim()));
-    const file = lines.length === 0 ? null : parseFile(change.file, text);
-    const [list] = file === null ? [] : lines.flatMap((line) => chooseList(file, line) ?? []);
-    if (file === null || list === undefined) return { ...change, after: text };
+    if (lines.length === 0) return { ...change, after: text };
+    const file = parseFile(change.file, text);
+    const [list] = lines.flatMap((line) => chooseList(file, line) ?? []);
+    if (list === undefined) return { ...change, after: text };
     text = applyEdits(text, breakList(file, list, isPhp8 ? ',' : ''));
   }
 }
@@ -65,10 +66,12 @@ function breakList(file: PhpFile, list: PhpNode, lastComma: string): readonly Ed
   const newLine = (/\r?\n/.exec(text.slice(list.start))?.[0] ?? '\n') + indentAt(text, list.start);
   // `f(...)` makes a closure, and takes no comma.
   const comma = list.children[0]?.type === 'variadic_placeholder' ? '' : lastComma;
+  const renderGap = (index: number): string => {
+    if (index === list.children.length) return comma + newLine;
+    return index === 0 ? newLine + unit : `,${newLine}${unit}`;
+  };
   return [
-    ...gapsOf(file, list).map((gap, index) =>
-      replace(file, gap, index === list.children.length ? comma + newLine : (index === 0 ? '' : ',') + newLine + unit),
-    ),
+    ...gapsOf(file, list).map((gap, index) => replace(file, gap, renderGap(index))),
     ...list.children.flatMap((item) => indentableLines(file, item)).map((offset) => insert(file, offset, unit)),
     ...raiseBrace(file, list),
   ];

@@ -1,3 +1,4 @@
+/** The edits that give a class a dependency: a constructor parameter, or a property with a setter. */
 import type { Edit } from '../../../../core/edit.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { indentAt, indentUnit, insert, startsLine, withComments } from './layout.js';
@@ -34,7 +35,8 @@ export function extendConstructor(
   const isPromoting = parametersOf(constructor).some(({ type }) => type === 'property_promotion_parameter');
   const assignment = bodyOf(constructor).findLast((each) => /^\$this->\w+\s*=\s*\$\w+;$/.test(sourceOf(file, each)));
   const isClassic = !isPromoting && assignment !== undefined && isBeforeExits(owner, constructor, assignment);
-  const parameters = added.map(({ type, name }) => `${isClassic ? '' : `${modifiersOf(owner)} `}${type} $${name}`);
+  const modifiers = isClassic ? '' : `${modifiersOf(owner)} `;
+  const parameters = added.map(({ type, name }) => `${modifiers}${type} $${name}`);
   if (!isClassic) return addParameters(owner, constructor, parameters);
   const separator = startsLine(file.text, assignment.start) ? `\n${indentAt(file.text, assignment.start)}` : ' ';
   const end = separator === ' ' ? assignment.end : withComments(file, assignment).end;
@@ -95,7 +97,10 @@ export function setterName(property: string): string {
 
 function addProperties(owner: PhpClass, added: readonly Dependency[]): readonly Edit[] {
   const { file } = owner;
-  const lines = added.map(({ type, name, isReadonly }) => `private ${isReadonly ? 'readonly ' : ''}${type} $${name};`);
+  const lines = added.map(({ type, name, isReadonly }) => {
+    const modifiers = isReadonly ? 'private readonly' : 'private';
+    return `${modifiers} ${type} $${name};`;
+  });
   const last = membersOf(owner, 'property_declaration').at(-1);
   if (last === undefined || !startsLine(file.text, last.start))
     return addBefore(owner, membersOf(owner, 'method_declaration')[0], lines);

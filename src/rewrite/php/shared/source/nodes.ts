@@ -1,3 +1,4 @@
+/** Tests and searches on the syntax tree of a PHP file. */
 import { oncePerObject } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import {

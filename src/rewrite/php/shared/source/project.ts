@@ -1,3 +1,4 @@
+/** Looks up the files and classes of a PHP service, and the parents, methods and properties of a class. */
 import { oncePerObject, oncePerText } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { classNameOf, nameScopeAt } from '../../../../frontends/php/names.js';
@@ -86,8 +87,9 @@ export class PhpProject {
 
   functionAt(span: Span): Located | null {
     const found = this.locate(span);
-    const node = found === null ? undefined : closest(found.node, isFunction);
-    if (found === null || node === undefined) return null;
+    if (found === null) return null;
+    const node = closest(found.node, isFunction);
+    if (node === undefined) return null;
     return { file: found.file, node };
   }
 
@@ -102,7 +104,9 @@ export class PhpProject {
 
   /** Returns the files outside tests whose text contains a word. */
   sourcesMentioning(word: string): readonly PhpFile[] {
-    return this.filesMentioning(word).flatMap((path) => (isTestFile(path) ? [] : (this.file(path) ?? [])));
+    return this.filesMentioning(word)
+      .filter((path) => !isTestFile(path))
+      .flatMap((path) => this.file(path) ?? []);
   }
 
   /** Returns a name with those of all its parents and interfaces, as far as the project declares them. */

@@ -1,3 +1,4 @@
+/** Finds the functions that take a parameter by reference, as `function add(array &$lines)` does. */
 import { oncePerObject } from '../../../../core/memo.js';
 import { findAll, isFunction, nameOf, parametersOf, type PhpFile } from './nodes.js';
 import { isTestFile, type PhpProject } from './project.js';

@@ -1,3 +1,4 @@
+/** Finds the run of statements that a scope can wrap without changing where `return`, `break` or `continue` lead. */
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import { isBlock, isJump, isTail, jumpTarget, leavesFunction, statementsOf } from './flow.js';

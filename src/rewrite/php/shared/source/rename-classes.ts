@@ -1,3 +1,4 @@
+/** Updates the references in a file to classes that have moved to another namespace. */
 import { applyEdits } from '../../../../core/edit.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
@@ -26,11 +27,15 @@ export function renameClasses(file: string, text: string, renames: Renames): str
   return withFullNames(file, isSorted ? sortImports(renamed) : renamed, renames);
 }
 
+/** Splits `use App\{A, B};` into one import for each class, if one of them has moved. */
 function withoutGroupImports(text: string, renames: Renames): string {
   return text.replace(
     /^([ \t]*)use\s+\\?([\w\\]+\\)\{([\w\\\s,]+)\};/gm,
     (all, indent: string, prefix: string, list: string) => {
-      const imports = list.split(',').flatMap((each) => (each.trim() === '' ? [] : prefix + each.trim()));
+      const imports = list
+        .split(',')
+        .filter((each) => each.trim() !== '')
+        .map((each) => prefix + each.trim());
       if (!imports.some((each) => renames.has(each.replace(/\s[^]*/, '')))) return all;
       return imports.map((each) => `${indent}use ${each};`).join(text.includes('\r\n') ? '\r\n' : '\n');
     },

@@ -14,7 +14,8 @@ export function checkSyntax(changes: readonly Change[]): {
   for (const { file, before, after } of changes) {
     if (after === null || !isPhp(file)) continue;
     const tree = parseFile(file, after);
-    const [error] = tree.errors.slice(before === null ? 0 : parseFile(file, before).errors.length);
+    const oldErrorCount = before === null ? 0 : parseFile(file, before).errors.length;
+    const [error] = tree.errors.slice(oldErrorCount);
     if (error !== undefined)
       return {
         problem: { code: 'syntax-error', message: `'${file}' would not parse at line ${lineOf(tree, error.start)}.` },

@@ -1,3 +1,4 @@
+/** Finds where a PHP function reads, assigns or aliases each of its variables, and where one is certain to be set. */
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import { branchesOf, isBlock, isJump, leavesFunction, outcomesOf, statementsOf } from './flow.js';
@@ -194,6 +195,7 @@ function isUnconditional(node: PhpNode, root: PhpNode): boolean {
     if (parent === null) return true;
     if (parent.type === 'conditional_expression' || parent.type === 'match_expression') return field === 'condition';
     const isLazy = childrenOfType(parent, '??=').length > 0 || parent.type === 'binary_expression';
-    return isLazy ? field === 'left' : parent.type !== 'nullsafe_member_call_expression' || field === 'object';
+    if (isLazy) return field === 'left';
+    return parent.type !== 'nullsafe_member_call_expression' || field === 'object';
   });
 }

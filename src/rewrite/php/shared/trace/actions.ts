@@ -102,7 +102,8 @@ function runsTransaction(code: PhpCode, call: Located): boolean {
   if (isQuietScope(call)) return false;
   const name = nameOf(call.file, call.node);
   // What such a scope has written may stand before its end, as it would without the scope.
-  if (/\bkeep:\s*true\b|->commitSoFar\(/.test(sourceOf(call.file, call.node)) && name !== 'handleOnce') return false;
+  const mayCommitPart = /\bkeep:\s*true\b|->commitSoFar\(/.test(sourceOf(call.file, call.node));
+  if (mayCommitPart && name !== 'handleOnce') return false;
   return RUNS_TRANSACTION.test(name) || code.resolved(call)?.effects.transaction === true;
 }
 
@@ -123,20 +124,21 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   const name = nameOf(call.file, call.node);
   const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
   if (call.node.type === 'function_call_expression' && /^(?:exit|die|dd)$/i.test(name)) return ['exit'];
-  if (isQuietScope(call) || (name === 'quiet' && /outbox/i.test(receiverClass(code, call, resolved) ?? ''))) return [];
+  const isOnOutbox = (): boolean => /outbox/i.test(receiverClass(code, call, resolved) ?? '');
+  if (isQuietScope(call) || (name === 'quiet' && isOnOutbox())) return [];
   if (RUNS_TRANSACTION.test(name) && functions.every(({ file }) => code.isGenerated(file)))
     return ['flush-and-listeners'];
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];
   if (name === 'commitSoFar') return [];
-  if (name === 'afterCommit' && /outbox/i.test(receiverClass(code, call, resolved) ?? '')) return [];
+  if (name === 'afterCommit' && isOnOutbox()) return [];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
   if (findCountedEntities(code, call).length > 0) return ['read'];
   const ofBundle = effectsOfBundle(call, resolved);
   if (ofBundle !== null) return ofBundle;
   const isDoctrine = isOfDoctrine(call, resolved);
   if (name === 'flush' && isDoctrine) return ['flush-and-listeners'];
-  if (resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved))
-    return [/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement'];
+  const writesAtOnce = resolved?.effects.write === true && WRITES.test(name) && !isOfOtherStore(resolved);
+  if (writesAtOnce) return [/^(?:dispatch|handle|doHandle)$/.test(name) ? 'flush' : 'statement'];
   const control = isDoctrine ? CONTROL.find(([names]) => names.test(name))?.[1] : undefined;
   if (control !== undefined) return [control];
   const read: readonly Effect[] = READS.test(name) && (isDoctrine || isOfRepository(resolved)) ? ['read'] : [];
@@ -150,12 +152,8 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
 /** The hooks that a bundle runs after its flush may do anything. */
 function effectsOfBundle({ file, node }: Located, resolved: ResolvedCall | undefined): readonly Effect[] | null {
   // Of the services that are called like a function, only a bundle's are known to write.
-  if (
-    node.type === 'function_call_expression' &&
-    resolved?.effects.write === true &&
-    sourceOf(file, node).startsWith('($this->')
-  )
-    return ['change', 'flush-and-listeners'];
+  const invokesService = node.type === 'function_call_expression' && sourceOf(file, node).startsWith('($this->');
+  if (invokesService && resolved?.effects.write === true) return ['change', 'flush-and-listeners'];
   if (resolved?.callee.kind !== 'external') return null;
   const write = findBundleWrite(resolved.callee.module, nameOf(file, node));
   if (write === undefined) return null;
@@ -167,7 +165,7 @@ function changesEntity(call: Located, resolved: ResolvedCall | undefined): boole
   const name = nameOf(call.file, call.node);
   if (/^(?:persist|remove)$/.test(name) && isOfDoctrine(call, resolved)) return true;
   if (QUERY_SETTER.test(name)) return false;
-  // A call that was not resolved, one on a collection, or a state machine's.
+  // A setter counts unless it is a package's. Of those, only a state machine and a collection change an entity.
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Workflow\\')) return name === 'apply';
   const isOpen = resolved?.callee.kind !== 'external' || resolved.callee.module.includes('Collection');
   return isOpen && /^(?:set|add|remove|mark)(?:[A-Z]|$)/.test(name) && fieldOf(call.node, 'object') !== undefined;

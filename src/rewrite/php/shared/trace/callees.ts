@@ -28,9 +28,9 @@ export function calleesOf(code: PhpCode, caller: Level): readonly Located[] {
 
 /** Returns those of some functions that are not generated and can run at a call, each once. */
 export function locateAll(code: PhpCode, caller: Level, functions: readonly FunctionRef[]): readonly Located[] {
-  const found = functions.flatMap(({ span }) =>
-    code.isGenerated(span.file) ? [] : (code.project.functionAt(span) ?? []),
-  );
+  const found = functions
+    .filter(({ span }) => !code.isGenerated(span.file))
+    .flatMap(({ span }) => code.project.functionAt(span) ?? []);
   return [...new Map(possibleCallees(code, caller, found).map((each) => [each.node, each])).values()];
 }
 
@@ -62,8 +62,8 @@ export function isHandedDown(closure: Located, caller: Level): boolean {
 /** The analysis lists what a bus of the project delivers for any caller. This caller's message narrows that. */
 export function listenersOf(code: PhpCode, level: Level, resolved: ResolvedCall | undefined): readonly FunctionRef[] {
   const deliveries = resolved?.deliveries ?? [];
-  if (new Set(deliveries.map(({ destination }) => destination)).size <= 1 && !code.isPublish(level))
-    return deliveries.flatMap(({ listeners }) => listeners);
+  const hasSeveralDestinations = new Set(deliveries.map(({ destination }) => destination)).size > 1;
+  if (!hasSeveralDestinations && !code.isPublish(level)) return deliveries.flatMap(({ listeners }) => listeners);
   const { project } = code;
   const type = messageClass(code, level, 0);
   const isKnown = type !== null && project.findClass(type) !== null && argumentValues(level.node).length === 1;

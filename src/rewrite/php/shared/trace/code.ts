@@ -1,3 +1,4 @@
+/** The tracer's and the rules' view of one service: its parsed PHP, its Symfony settings and its resolved calls. */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import { isMail, isStorable, otherPublishes, type ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';

@@ -15,7 +15,8 @@ function isMapped({ context: { workspace }, project }: PhpCode, { file, node, na
   const head = file.text.slice(0, fieldOf(node, 'name')?.start ?? node.start);
   if (/(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass)\b/.test(head)) return true;
   return project.mappingFiles.some((path) => {
-    const text = path.includes(`${shortName(name)}.`) ? (workspace.read(path) ?? '') : '';
+    if (!path.includes(`${shortName(name)}.`)) return false;
+    const text = workspace.read(path) ?? '';
     return text.includes('<entity') && text.includes(`name="${name}"`);
   });
 }

@@ -1,3 +1,4 @@
+/** Recognizes an assignment that changes a Doctrine entity, such as `$order->status = 'paid'`. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { ofType, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
@@ -30,8 +31,8 @@ function isOfEntity(code: PhpCode, { file, node }: Located): boolean {
   const values = node.type === 'variable_name' && !isThis ? assignedValues({ file, node }) : [];
   // A new one is saved only after a `persist`, or through a change to another entity.
   if (values.length > 0 && values.every(({ type }) => type === 'object_creation_expression')) return false;
-  const type = isThis ? (classAround({ file, node })?.name ?? null) : classOf(code.project, { file, node });
-  if (type === null) return true;
+  const type = isThis ? classAround({ file, node })?.name : classOf(code.project, { file, node });
+  if (type == null) return true;
   const owner = code.project.findClass(type);
   return (
     owner !== null && (isEntity(code, owner) || code.project.descendants(type).some((each) => isEntity(code, each)))

@@ -1,3 +1,7 @@
+/**
+ * Judges a call whose code is not in the project: whether it may leave the process, write or throw. The evidence is
+ * the class of its receiver and the name of its method.
+ */
 import { MAILER, type ResolvedCall } from '../../../../core/finding.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -31,6 +35,7 @@ const CLIENTS =
 const CACHES = /\\(?:Simple)?Cache\\/;
 const READS = /^(?:get|is|has|find|to)/;
 const SENDS = /^(?:(?:send|upload|download|notify|publish)\w*|request|post|flush|deliver|charge|refund)$/;
+/** Getters, setters, and methods of collections and query builders. They are assumed not to throw. */
 const NEVER_FAIL =
   /^(?:(?:get|is|has|to|with|set)(?:[A-Z0-9]|$)|(?:id|value|count|format|now|v[47]|map|filter|first|last|contains|u[ak]?sort|equals|addFlash|trans|createQueryBuilder|expr|(?:add)?(?:[sS]elect|[oO]rderBy|[gG]roupBy)|(?:and|or)?[wW]here|(?:left|inner)?[jJ]oin)$)/;
 /** Methods of any service that describe it, or convert a value. */
@@ -38,6 +43,7 @@ const COMPUTES =
   /^(?:get(?:Class(?:Name|Metadata)?|Name|Alias|Locale|Options?|Parameter)|supports\w*|(?:en|de)code|(?:de)?normalize|(?:de|un)?serialize|slugify|hash|format\w*|createNew)$/;
 /** Methods of a value whose class is not known: an entity's recorded events, a date or an id. */
 const CONVERTS = /^(?:(?:release|pull|pop)\w*Events|modify|diff|\w*Id|uuid|name|__toString)$/;
+/** Methods that configure or inspect a client, and send nothing. */
 const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
 
 /** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
@@ -66,11 +72,8 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   const own = code.project.findClass(type);
   // An interface whose implementation was not found.
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
-  return (
-    isService(call) ||
-    SENDS.test(name) ||
-    (/(?:Client|Api|Gateway|Transport|Sender|Producer)$/.test(type) && !BUILDERS.test(name))
-  );
+  if (isService(call) || SENDS.test(name)) return true;
+  return /(?:Client|Api|Gateway|Transport|Sender|Producer)$/.test(type) && !BUILDERS.test(name);
 }
 
 /** Whether nothing tells what a call outside the project does: it runs a callable, or a method of an unknown class. */
@@ -152,6 +155,7 @@ export function isQueuedMail(code: PhpCode, call: Located, resolved: ResolvedCal
   );
 }
 
+/** Returns the class that a method is called on, or null if it is not known. */
 export function receiverClass(
   code: PhpCode,
   { file, node }: Located,

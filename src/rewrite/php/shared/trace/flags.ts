@@ -1,3 +1,4 @@
+/** Follows boolean arguments into a callee, so that a trace skips the branches which they rule out. */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import {
@@ -39,13 +40,11 @@ function readPassed(callee: Located, call: Located): readonly Passed[] {
   if (!isDirect || given.some((each) => sourceOf(call.file, each).startsWith('...'))) return [];
   return parametersOf(callee.node).flatMap((parameter, index): Passed[] => {
     const name = nameOf(callee.file, parameter);
-    const positional =
-      given[index] !== undefined && fieldOf(given[index], 'name') === undefined ? given[index] : undefined;
-    const argument = positional ?? given.find((each) => `$${nameOf(call.file, each)}` === name);
-    const text =
-      argument === undefined
-        ? sourceOf(callee.file, fieldOf(parameter, 'default_value'))
-        : sourceOf(call.file, argument.children.at(-1));
+    const atIndex = given[index];
+    const isPositional = atIndex !== undefined && fieldOf(atIndex, 'name') === undefined;
+    const argument = isPositional ? atIndex : given.find((each) => `$${nameOf(call.file, each)}` === name);
+    const defaultText = sourceOf(callee.file, fieldOf(parameter, 'default_value'));
+    const text = argument === undefined ? defaultText : sourceOf(call.file, argument.children.at(-1));
     if (/^(?:true|false)$/i.test(text)) return [[name, /^t/i.test(text)]];
     if (argument?.children.at(-1)?.type !== 'variable_name') return [];
     return [[name, text]];
@@ -68,26 +67,26 @@ export function isSwitchedOff(frame: TraceFrame, node: PhpNode): boolean {
   return ancestorsOf(node, frame.fn).some((statement) => {
     const [condition, body] = [fieldOf(statement, 'condition'), fieldOf(statement, 'body')];
     if (statement.type !== 'if_statement' || condition === undefined || body === undefined) return false;
-    return !contains(condition, node) && valueOf(frame, condition) === !contains(body, node);
+    if (contains(condition, node)) return false;
+    const isInElse = !contains(body, node);
+    return evaluate(frame, condition) === isInElse;
   });
 }
 
-function valueOf(frame: TraceFrame, written: PhpNode | undefined): boolean | undefined {
-  if (written === undefined) return undefined;
+/** Returns the value of a condition, as far as the frame's flags decide it. */
+function evaluate(frame: TraceFrame, written: PhpNode | undefined): boolean | 'unknown' {
+  if (written === undefined) return 'unknown';
   const node = unwrap(written);
   const text = sourceOf(frame.file, node);
   if (node.type === 'boolean') return /^t/i.test(text);
-  if (node.type === 'variable_name') return frame.flags.get(text);
+  if (node.type === 'variable_name') return frame.flags.get(text) ?? 'unknown';
   const operator = fieldOf(node, 'operator')?.type;
-  const [left, right] = [
-    valueOf(frame, fieldOf(node, 'left') ?? fieldOf(node, 'argument')),
-    valueOf(frame, fieldOf(node, 'right')),
-  ];
-  if (operator === '!') return left === undefined ? undefined : !left;
+  const left = evaluate(frame, fieldOf(node, 'left') ?? fieldOf(node, 'argument'));
+  const right = evaluate(frame, fieldOf(node, 'right'));
+  if (operator === '!') return left === 'unknown' ? 'unknown' : !left;
   if (operator === '&&' && (left === false || right === false)) return false;
   if (operator === '||' && (left === true || right === true)) return true;
-  if (operator !== '===') return undefined;
-  if (left === undefined) return undefined;
-  if (right === undefined) return undefined;
+  if (operator !== '===') return 'unknown';
+  if (left === 'unknown' || right === 'unknown') return 'unknown';
   return left === right;
 }

@@ -1,3 +1,4 @@
+/** Finds code that takes or releases a lock which no transaction holds, such as `$lock->release()` or `flock()`. */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -47,7 +48,7 @@ function namesLock(text: string): boolean {
 
 /** Returns whether a call takes or releases a lock, or null. */
 export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): LockUse | null {
-  if (call.node.type === 'object_creation_expression') return isGuard(code, call) ? 'lock' : null;
+  if (call.node.type === 'object_creation_expression') return createsLockGuard(code, call) ? 'lock' : null;
   if (call.node.type === 'function_call_expression') return useOfFunction(call);
   const name = nameOf(call.file, call.node);
   if (/^(?:exec|query|prepare|fetch|create\w*Query)/.test(name)) {
@@ -58,8 +59,11 @@ export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall |
   const type = receiverClass(code, call, resolved) ?? ownerOf(code, resolved);
   const own = type === null ? null : code.project.findClass(type);
   // `$account->unlock()` changes a row, and Doctrine's own locks end with the transaction.
-  if ((own !== null && isEntity(code, own)) || type?.startsWith('Doctrine\\ORM\\') === true) return null;
-  return useOfMethod(call, type) ?? (own === null && removesLock(call) ? 'unlock' : null);
+  if (own !== null && isEntity(code, own)) return null;
+  if (type?.startsWith('Doctrine\\ORM\\') === true) return null;
+  const use = useOfMethod(call, type);
+  if (use !== null) return use;
+  return own === null && removesLock(call) ? 'unlock' : null;
 }
 
 function ownerOf({ project }: PhpCode, resolved: ResolvedCall | undefined): string | null {
@@ -88,8 +92,8 @@ function useOfMethod({ file, node }: Located, type: string | null): LockUse | nu
     (receiver === '$this' && /\buse\s+LockableTrait\b/.test(file.text));
   if (name === 'flock') return sourceOf(file, node).includes('LOCK_UN') ? 'unlock' : 'lock';
   if ((isLock || namesLock(name)) && argumentValues(node).some(isClosure)) return 'unlock';
-  if (name === 'synchronized' || /^(?:acquire|acquire read)$/.test(name))
-    return name === 'synchronized' ? 'unlock' : 'lock';
+  if (name === 'synchronized') return 'unlock';
+  if (/^(?:acquire|acquire read)$/.test(name)) return 'lock';
   // `unlockAccount()` is no lock, and `releaseLock()` is one.
   const isAboutLock = isLock || namesLock(name.replace(/^\w+/, ''));
   if (RELEASES.test(name)) return isAboutLock || isTakenInFile(file, receiver) ? 'unlock' : null;
@@ -137,16 +141,14 @@ function firstArgumentText({ file, node }: Located): string {
 }
 
 /** Whether `new` makes an object of the project that holds a lock until it is destroyed. */
-function isGuard({ project }: PhpCode, call: Located): boolean {
+function createsLockGuard({ project }: PhpCode, call: Located): boolean {
   const made = project.findClass(createdClass(call) ?? '');
   if (made === null) return false;
   const destructor = findMethod(made, '__destruct');
   const constructor = sourceOf(made.file, findMethod(made, '__construct'));
-  return (
-    /\bflock\(|->acquire\(/.test(constructor) ||
-    (destructor !== undefined &&
-      (namesLock(sourceOf(made.file, made.node)) || /release/i.test(sourceOf(made.file, destructor))))
-  );
+  if (/\bflock\(|->acquire\(/.test(constructor)) return true;
+  if (destructor === undefined) return false;
+  return namesLock(sourceOf(made.file, made.node)) || /release/i.test(sourceOf(made.file, destructor));
 }
 
 /** Whether a node is `unset(…)` or an assignment of null. */
@@ -166,7 +168,8 @@ export function dropsLock({ file, node }: Located): boolean {
     .some((holder) => {
       const isLocal = /^\$\w+$/.test(holder);
       // `$lock = null;` may only declare the variable, and `$user->lockedAt = null;` is a column.
-      if (isLocal ? !before.includes(holder) : !holder.startsWith('$this->')) return false;
+      const mayHoldLock = isLocal ? before.includes(holder) : holder.startsWith('$this->');
+      if (!mayHoldLock) return false;
       return isTakenInFile(file, holder) || /\b(?:locks?|mutex|semaphore)$/.test(wordsOf(holder.replace(/\[.*/, '')));
     });
 }

@@ -22,7 +22,8 @@ export function messageClass(code: PhpCode, level: Level, index: number): string
   const classes = (known[index] ??= readSources(code, level, index)).map(({ variable, type }) => {
     if (variable === null || frame.caller === null) return type;
     const position = parameterNames({ file, node: frame.fn }).indexOf(variable);
-    return (position === -1 ? null : messageClass(code, frame.caller, position)) ?? type;
+    if (position === -1) return type;
+    return messageClass(code, frame.caller, position) ?? type;
   });
   if (!classes.every((each) => each === classes[0])) return null;
   return classes[0] ?? null;
@@ -30,11 +31,11 @@ export function messageClass(code: PhpCode, level: Level, index: number): string
 
 function readSources({ project }: PhpCode, { file, node: call }: Located, index: number): readonly Source[] {
   const argument = argumentValues(call)[index];
-  return (argument === undefined ? [] : sourcesOf({ file, node: argument }, 0)).map((node) => ({
-    variable:
-      node.type === 'variable_name' && assignedValues({ file, node }).length === 0 ? sourceOf(file, node) : null,
-    type: classOf(project, { file, node }),
-  }));
+  if (argument === undefined) return [];
+  return sourcesOf({ file, node: argument }, 0).map((node) => {
+    const isUnassigned = node.type === 'variable_name' && assignedValues({ file, node }).length === 0;
+    return { variable: isUnassigned ? sourceOf(file, node) : null, type: classOf(project, { file, node }) };
+  });
 }
 
 /** The expressions that a value may come from, through local variables, conditions and envelopes. */
@@ -43,5 +44,6 @@ function sourcesOf({ file, node: written }: Located, depth: number): readonly Ph
   const isLocal = node.type === 'variable_name' && parameterOf({ file, node }) === undefined;
   const arms = node.type === 'conditional_expression' ? node.children.slice(-2) : [];
   const inner = isLocal ? assignedValues({ file, node }) : arms;
-  return inner.length === 0 || depth > 3 ? [node] : inner.flatMap((each) => sourcesOf({ file, node: each }, depth + 1));
+  if (inner.length === 0 || depth > 3) return [node];
+  return inner.flatMap((each) => sourcesOf({ file, node: each }, depth + 1));
 }

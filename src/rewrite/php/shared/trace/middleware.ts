@@ -1,3 +1,4 @@
+/** Finds the project's code that runs around or after a handler: Messenger middleware, and listeners of its end. */
 import { getOrMake } from '../../../../core/memo.js';
 import { findAll, nameOf, type Located } from '../source/nodes.js';
 import { classesIn, findMethod, namesIn, type PhpClass } from '../source/project.js';
@@ -12,10 +13,8 @@ export const ownMiddleware = oncePerService((code: PhpCode): readonly Located[] 
   };
   const listed = [...settings.messenger.buses.values()].flat().map(classOfService);
   // Where the configuration was not read completely, any of them may be listed.
-  const unlisted =
-    settings.problems.length === 0
-      ? []
-      : project.sourcesMentioning('MiddlewareInterface').flatMap(classesIn).filter(isMiddleware);
+  const candidates = settings.problems.length === 0 ? [] : project.sourcesMentioning('MiddlewareInterface');
+  const unlisted = candidates.flatMap(classesIn).filter(isMiddleware);
   return [...new Set([...listed, ...unlisted.map(({ name }) => name)])].flatMap((name) =>
     project
       .lineage(name)

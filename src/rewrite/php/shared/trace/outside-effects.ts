@@ -41,6 +41,7 @@ export function outsideEffectOf(code: PhpCode, call: Located): OutsideEffect {
   if (!isCall(node)) return 'unknown';
   const type = receiverClass(code, call, code.resolved(call)) ?? '';
   const name = nameOf(file, node);
+  // `request('GET', …)` and `request(Request::METHOD_GET, …)` count as `get(…)`.
   const verb = /^(?:['"]|[\w\\]+::METHOD_)(GET|HEAD)['"]?$/.exec(sourceOf(file, argumentValues(node)[0]))?.[1];
   const method = name === 'request' && verb !== undefined ? verb.toLowerCase() : name;
   return EFFECTS.find(([types, methods]) => types.test(type) && methods.test(method))?.[2] ?? 'unknown';

@@ -17,7 +17,9 @@ const BY_ID = /(?<![$>])\bid['"`]?\s*(?:=\s*[?:\d$'"{]|=>|IN\b)/i;
 export function reachOf(read: TraceStep): 'row' | 'search' | 'set' {
   const [name, text] = [nameOf(read.file, read.node), textOf(read)];
   if (/^(?:count|isEmpty|findBy\w*|matching)$/.test(name) || AGGREGATE.test(text)) return 'set';
-  return /^(?:find|findOneById|refresh)$/.test(name) || (BY_ID.test(text) && !/join\b/i.test(text)) ? 'row' : 'search';
+  if (/^(?:find|findOneById|refresh)$/.test(name)) return 'row';
+  const isById = BY_ID.test(text) && !/join\b/i.test(text);
+  return isById ? 'row' : 'search';
 }
 
 const keyOf = oncePerText((word) => toTableKey(shortName(word).replace(/^Doctrine|Repository(?:Interface)?$/g, '')));

@@ -1,3 +1,4 @@
+/** Chooses the statements of a handler that each scope wraps, from the writes and publishes of its findings. */
 import {
   transactionsOf,
   type Finding,
@@ -45,9 +46,8 @@ export function hasOuterTransaction(
       if (site === null || isInBody(site)) return false;
       const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
       if (site.style !== 'ambient') return write.order !== 'committed' && !isOnTheWay && !isBelow(site);
-      return (
-        isAroundPublish(site) || !(isOnTheWay || isBelow(site) || write.path.some(({ bus }) => bus === 'messenger'))
-      );
+      if (isAroundPublish(site)) return true;
+      return !isOnTheWay && !isBelow(site) && write.path.every(({ bus }) => bus !== 'messenger');
     };
     return writes.every((write) => transactionsOf(write).every((site) => isOuter(write, site)));
   });
@@ -105,7 +105,8 @@ export function publishAnchors(
     const text = sourceOf(root.file, root.node);
     const isSameMessage =
       publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
-    if (isSameWay && (isSameMessage || (rest.length > 1 && !/\bnew\s/.test(text)))) return root.node;
+    const isMadeByHelper = rest.length > 1 && !/\bnew\s/.test(text);
+    if (isSameWay && (isSameMessage || isMadeByHelper)) return root.node;
     return [];
   });
   return [...new Set([shown, ...twins])];
@@ -133,7 +134,7 @@ export function withOwnTransactions(
     const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
     const next = later.findIndex(({ kind, isNested }) => kind === 'begin' && !isNested);
     if (!controls.some(({ node }) => node === opening)) return [];
-    return later.slice(0, next === -1 ? undefined : next);
+    return next === -1 ? later : later.slice(0, next);
   });
   return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];
 }

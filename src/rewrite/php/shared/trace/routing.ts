@@ -1,3 +1,4 @@
+/** Reads Messenger's configuration: the transports that a message goes to, and the middleware of a bus. */
 import { DEFAULT_STAMPS_PROVIDER } from '../../../../ir/php.js';
 import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
@@ -8,9 +9,9 @@ export function transportsOf({ project, settings }: PhpCode, message: string): r
   const names = project.lineage(message);
   const matches = (key: string): boolean =>
     names.includes(key) || (key.endsWith('*') && message.startsWith(key.slice(0, -1)));
-  return [...routing].flatMap(([key, targets]) =>
-    matches(key) ? targets.flatMap((name) => transports.get(name) ?? []) : [],
-  );
+  return [...routing]
+    .filter(([key]) => matches(key))
+    .flatMap(([, targets]) => targets.flatMap((name) => transports.get(name) ?? []));
 }
 
 export function isAsynchronous(code: PhpCode, message: string): boolean {

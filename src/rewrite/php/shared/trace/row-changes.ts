@@ -29,7 +29,10 @@ export interface RowChange {
 /** Stands in a key for a variable that each round of a loop changes. */
 export const VARYING = '$*';
 
-/** `pending`: the changes to entities that wait for a flush when the steps begin. */
+/**
+ * Returns the row changes of some steps, in the order in which they are written.
+ * `pending`: the changes to entities that wait for a flush when the steps begin.
+ */
 export function findRowChanges(
   code: PhpCode,
   steps: readonly TraceStep[],
@@ -41,8 +44,8 @@ export function findRowChanges(
     flushes.find((flush) => mayPrecede(change, flush));
   return [
     ...pending.map((change) => readEntityChange(code, change, flushes[0])),
-    ...steps.map((step) => (step.kind === 'change' ? readEntityChange(code, step, flushOf(step)) : null)),
-    ...steps.map((step) => (step.kind === 'statement' ? readStatement(step) : null)),
+    ...steps.filter(({ kind }) => kind === 'change').map((step) => readEntityChange(code, step, flushOf(step))),
+    ...steps.filter(({ kind }) => kind === 'statement').map(readStatement),
     ...steps.filter(isLockingRead).map(readLock),
   ]
     .filter((change) => change !== null)
@@ -51,8 +54,9 @@ export function findRowChanges(
 
 function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | undefined): RowChange | null {
   const property = assignedProperty(change.node);
-  const method = property === undefined ? nameOf(change.file, change.node) : '';
-  const isOnManager = /^(?:persist|remove)$/.test(method);
+  const operation = property === undefined ? nameOf(change.file, change.node) : 'assignment';
+  const isPersist = operation === 'persist';
+  const isOnManager = /^(?:persist|remove)$/.test(operation);
   const node = isOnManager ? argumentValues(change.node)[0] : fieldOf(property ?? change.node, 'object');
   if (step === undefined || node === undefined) return null;
   const origins = originsOf({ frame: change.frame, file: change.file, node });
@@ -62,8 +66,10 @@ function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | un
   const key = (): string => (expanded ??= expand(origin));
   const isNew = /^(?:object_creation|scoped_call)_expression$/.test(origin.node.type);
   const isLoaded = (): boolean => !isNew && (key().includes(VARYING) || /->(?:find|get|load)\w*\(/.test(key()));
-  // Nobody else sees a new row, and `persist` of a loaded entity writes nothing.
-  if (method === 'persist' ? isLoaded() : isNew) return null;
+  // `persist` of a loaded entity writes nothing.
+  if (isPersist && isLoaded()) return null;
+  // Nobody else sees a new row.
+  if (!isPersist && isNew) return null;
   let entity: PhpClass | null = null;
   for (const each of origins) entity ??= findEntity(code, typeOf(code, each));
   entity ??= findEntity(code, /(?<![\w\\])([\w\\]+)::(?:class|\w+\()/.exec(key())?.[1] ?? null);
@@ -71,7 +77,7 @@ function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | un
   const { text } = entity.file;
   const table = tableOf(entity);
   const source = origins.findLast((each) => sourceOf(each.file, each.node) === '$this')?.frame.caller ?? change;
-  return { source, step, kind: method === 'persist' ? 'insert' : 'update', table, keys: () => [key()], entity, text };
+  return { source, step, kind: isPersist ? 'insert' : 'update', table, keys: () => [key()], entity, text };
 }
 
 const tableOf = oncePerObject(({ file, name }: PhpClass) =>
@@ -145,6 +151,7 @@ function criteriaOf({ file, node }: Level, text: string): readonly PhpNode[] {
   const list = argumentValues(node)[method === 'update' ? 2 : 1];
   if (list?.type !== 'array_creation_expression') return [list ?? node];
   const at = /^(?:update|delete)$/.test(method) ? -1 : text.search(/\bWHERE\b/i);
+  // Each `?` before the WHERE takes a value that is no criterion. `?->` and `??` are PHP's operators.
   const skipped =
     text
       .slice(0, Math.max(at, 0))

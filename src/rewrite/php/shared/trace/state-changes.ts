@@ -39,11 +39,8 @@ export function mayChangeState(code: PhpCode, place: Located, seen = new Set<Php
   const isQuery =
     fieldOf(node, 'object') === undefined ||
     /^(?:get|is|has|to[A-Z]|find|count|format|render|trans|generate|serialize)/.test(nameOf(file, node));
-  return (
-    (node.parent?.type === 'expression_statement' || !isQuery) &&
-    !/^\(?new /.test(sourceOf(file, node)) &&
-    isShared(node)
-  );
+  if (isQuery && node.parent?.type !== 'expression_statement') return false;
+  return !/^\(?new /.test(sourceOf(file, node)) && isShared(node);
 }
 
 function isOnNewObject({ file, node }: Located): boolean {

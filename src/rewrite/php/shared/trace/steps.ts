@@ -1,3 +1,4 @@
+/** The steps of a trace, and what rules ask about them: their order, and the loops and catches around them. */
 import { oncePerObject } from '../../../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { isExclusive, leavesFunction } from '../source/flow.js';

@@ -1,3 +1,4 @@
+/** The tracer walks a region and every function that it calls, and lists their writes, publishes and other steps. */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -126,7 +127,8 @@ class Tracer {
     const transactions = site.runners.length === 0 ? this.transactions : [...this.transactions, ...runnersOf(site)];
     this.steps.push({ frame, file, node, kind, index: this.steps.length, transactions });
     if (kind === 'flush' || kind === 'statement') this.writes += 1;
-    if (kind === 'flush' || kind === 'change') this.unflushed = kind === 'change' ? this.steps.at(-1) : undefined;
+    if (kind === 'flush') this.unflushed = undefined;
+    if (kind === 'change') this.unflushed = this.steps.at(-1);
   }
 
   private assign(site: Site, dropsLock: boolean): void {
@@ -163,7 +165,8 @@ class Tracer {
     const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
     const { writes, unflushed } = this;
     this.enterAll(locateAll(this.code, level, listeners), site, opens ? [level] : []);
-    if (opens && (resolved.effects.write || this.writes > writes || this.unflushed !== unflushed)) this.flush(site);
+    const hasChanged = this.writes > writes || this.unflushed !== unflushed;
+    if (opens && (resolved.effects.write || hasChanged)) this.flush(site);
     if (!this.code.isPublish(level)) return;
     // A bus of the project also carries messages that are handled at once.
     const type = isMessenger ? messageClass(this.code, level, 0) : null;

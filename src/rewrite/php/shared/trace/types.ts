@@ -1,3 +1,4 @@
+/** Infers the class of an expression from the declarations and assignments near it. */
 import { groupBy } from '../../../../core/group.js';
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -77,6 +78,7 @@ export function withoutEnvelope({ file, node: written }: Located): PhpNode {
   const node = unwrap(written);
   const isMade = createdClass({ file, node }) === ENVELOPE || /^[\w\\]*Envelope::wrap\(/.test(sourceOf(file, node));
   const isStamped = node.type === 'member_call_expression' && nameOf(file, node) === 'with';
-  const inner = isStamped ? fieldOf(node, 'object') : isMade ? argumentValues(node)[0] : undefined;
+  if (!isStamped && !isMade) return node;
+  const inner = isStamped ? fieldOf(node, 'object') : argumentValues(node)[0];
   return inner === undefined ? node : withoutEnvelope({ file, node: inner });
 }

@@ -1,3 +1,4 @@
+/** The rule for a loop that commits in each round, such as `foreach ($rows as $row) { …; $em->flush(); }`. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { PHP_EACH_BATCH, PHP_ONE_TRANSACTION, batchText } from '../../../engine/questions/errors.js';
 import { statementsAround, type CommitPoint } from '../rules/partial-commits.js';
@@ -19,13 +20,13 @@ export function checkBatches(plan: ScopePlan): void {
     plan.verdict.notes.add(
       `Each batch of ${describe(loop)} still commits by itself, now with its messages, which are sent after that commit.`,
     );
-  else if (
-    ask(plan, ['batch'], {
+  else {
+    const answer = ask(plan, ['batch'], {
       text: batchText(describe(loop)),
       choices: stuck === undefined ? [PHP_ONE_TRANSACTION, PHP_EACH_BATCH] : [PHP_ONE_TRANSACTION],
-    }) !== PHP_EACH_BATCH.value
-  )
-    return;
+    });
+    if (answer !== PHP_EACH_BATCH.value) return;
+  }
   const ends = points.flat();
   // One that ends a block is enough for the blocks inside its last statement, unless they repeat.
   const isCovered = ({ statement }: CommitPoint): boolean =>
@@ -66,10 +67,14 @@ function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): 
   const leavesChange =
     inside.some(({ kind, index }) => kind === 'change' && index > last.index) ||
     loops.some(({ node }) => findOwn([node], ({ type }) => type === 'return_statement').length > 0);
+  if (isEarly && leavesChange) return false;
+  const fitsOutside = (step: TraceStep): boolean => {
+    if (isPublish(step)) return shapes.has(shapeOf(step));
+    return !isWrite(step) || !mayPrecede(step, last);
+  };
   return (
-    !(isEarly && leavesChange) &&
     loops.every((loop) => inside.some((step) => isPublish(step) && isInside(step, loop))) &&
-    outside.every((step) => (isPublish(step) ? shapes.has(shapeOf(step)) : !isWrite(step) || !mayPrecede(step, last)))
+    outside.every(fitsOutside)
   );
 }
 
@@ -108,6 +113,8 @@ function findEndOfBatch(
   return undefined;
 }
 
+const QUERY_METHODS = /^(?:find|fetch|iterate|execute|toIterable|get(?:\w*Result|Iterator|Records))/;
+
 /** Whether a loop goes over what belongs to one object or one call, such as the lines of an order, and not over a query. */
 function isOverParts({ file, node }: Located): boolean {
   let subject: PhpNode | undefined = node.type === 'foreach_statement' ? node.children[0] : undefined;
@@ -115,10 +122,6 @@ function isOverParts({ file, node }: Located): boolean {
   if (subject?.type === 'array_creation_expression' || ownPropertyName(file, subject) !== null) return true;
   if (subject?.type === 'variable_name') return parameterOf({ file, node: subject })?.type === 'variadic_parameter';
   for (; subject !== undefined && subject.type !== 'variable_name'; subject = fieldOf(subject, 'object'))
-    if (
-      isCall(subject) &&
-      /^(?:find|fetch|iterate|execute|toIterable|get(?:\w*Result|Iterator|Records))/.test(nameOf(file, subject))
-    )
-      return false;
+    if (isCall(subject) && QUERY_METHODS.test(nameOf(file, subject))) return false;
   return subject !== undefined && sourceOf(file, subject) !== '$this';
 }

@@ -52,9 +52,9 @@ export function checkClosedManager(plan: ScopePlan): void {
     text: closedText(describe(clause), describe(cause)),
     choices: canKeep ? [PHP_CLOSE, PHP_KEEP] : [PHP_CLOSE],
   };
-  const keeps =
-    canKeep && !plan.isJoined ? assumeKeep(plan, question, cause) : plan.verdict.decide(question) === PHP_KEEP.value;
-  if (canKeep) partial.keeps = keeps;
+  if (!canKeep) plan.verdict.decide(question);
+  else if (plan.isJoined) partial.keeps = plan.verdict.decide(question) === PHP_KEEP.value;
+  else partial.keeps = assumeKeep(plan, question, cause);
 }
 
 function abortsTransaction({ code }: ScopePlan, { kind, transactions }: TraceStep): boolean {
@@ -93,7 +93,8 @@ function mayReach({ project }: PhpCode, step: TraceStep, clause: Located): boole
   if (thrown === undefined) return false;
   const type = createdClass({ file: step.file, node: unwrap(thrown) });
   // What a `catch` throws again is a step of its own.
-  return type === null ? catchAround(step) === undefined : project.lineage(type).some((name) => caught.includes(name));
+  if (type === null) return catchAround(step) === undefined;
+  return project.lineage(type).some((name) => caught.includes(name));
 }
 
 /** Whether a `catch` returns from a controller's action or a command, after which nothing of the project writes. */
@@ -123,26 +124,26 @@ function findSurvivor(search: Search, place: Located): Located | undefined {
   const method = methodAround(place);
   if (method === undefined) return undefined;
   const writesIn = (clause: PhpNode): boolean => surveyOf(code, { file, node: clause }).some(isWrite);
+  const mayGoOn = (clause: PhpNode): boolean => !rethrows(clause) && !endsEntry(code, method, clause);
   for (const node of ancestorsOf(place.node, method.node)) {
     if (closesManager({ file, node })) return undefined;
     if (node.type !== 'try_statement') continue;
     const body = fieldOf(node, 'body');
     if (body === undefined) continue;
     const catches = contains(body, place.node) ? childrenOfType(node, 'catch_clause') : [];
-    const last = childOfType(node, 'finally_clause');
-    const clause =
-      catches.find(
-        (each) =>
-          findCause({ file, node: each }) !== undefined &&
-          (!(rethrows(each) || endsEntry(code, method, each)) || writesIn(each)),
-      ) ?? (last !== undefined && !contains(last, place.node) && writesIn(last) ? last : undefined);
+    const clause = catches.find(
+      (each) => findCause({ file, node: each }) !== undefined && (mayGoOn(each) || writesIn(each)),
+    );
     if (clause !== undefined) return { file, node: clause };
+    const last = childOfType(node, 'finally_clause');
+    if (last !== undefined && !contains(last, place.node) && writesIn(last)) return { file, node: last };
   }
   if (seen.has(method.node)) return undefined;
   seen.add(method.node);
   for (const call of callsOf(code, method)) {
     const site = code.project.locate(call.span);
-    const found = site === null || code.isGenerated(site.file.path) ? undefined : findSurvivor(search, site);
+    if (site === null || code.isGenerated(site.file.path)) continue;
+    const found = findSurvivor(search, site);
     if (found !== undefined) return found;
   }
   return undefined;

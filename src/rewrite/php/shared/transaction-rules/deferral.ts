@@ -1,4 +1,4 @@
-/** Finds the notices and the clearings of a cache that can wait for the commit. */
+/** Finds the statements that can move into `afterCommit()`: those that send a notification or clear a cache. */
 import { childrenOfType, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { methodAround } from '../rules/callers.js';
 import { followsOpenWrite, statementsAround, type Deferral } from '../rules/partial-commits.js';
@@ -61,11 +61,11 @@ const leavesOrPrints = ofType('return_statement', 'yield_expression', 'echo_stat
 function toDeferral(plan: ScopePlan, statement: PhpNode): Deferral | null {
   const { code, region } = plan;
   const steps = plan.steps.filter((step) => contains(statement, rootOf(step).node));
-  const canWait = (step: TraceStep): boolean =>
-    step.transactions.length === 0 &&
-    (step.kind === 'external'
-      ? /^(?:notice|cache-\w+|none)$/.test(outsideEffectOf(code, step))
-      : /^(?:library|read|cache-read)$/.test(step.kind));
+  const canWait = (step: TraceStep): boolean => {
+    if (step.transactions.length > 0) return false;
+    if (step.kind === 'external') return /^(?:notice|cache-\w+|none)$/.test(outsideEffectOf(code, step));
+    return /^(?:library|read|cache-read)$/.test(step.kind);
+  };
   if (!isMovable(statement) || !steps.every(canWait)) return null;
   const reacts = (node: PhpNode): boolean =>
     node.type === 'catch_clause' && doesMoreThanLog({ file: region.file, node });
@@ -113,14 +113,16 @@ function findUses({ code, region: { file, fn } }: ScopePlan, statement: PhpNode)
       ancestorsOf(node, fn).some(
         (clause) => clause.type === 'catch_clause' && variable.mentions.some((each) => each.node.parent === clause),
       );
-    if (inside.every((each) => each.name !== name || each.access === 'read')) {
+    const isOnlyRead = inside.every((each) => each.name !== name || each.access === 'read');
+    if (isOnlyRead) {
       if (statement.type !== 'expression_statement' && !variable.isSetAt(statement)) return null;
       uses.push(name);
-    } else if (
+      continue;
+    }
+    const isSeenOutside =
       variable.declaration !== undefined ||
-      variable.mentions.some(({ node }) => !contains(statement, node) && !isCaught(node))
-    )
-      return null;
+      variable.mentions.some(({ node }) => !contains(statement, node) && !isCaught(node));
+    if (isSeenOutside) return null;
   }
   return uses;
 }

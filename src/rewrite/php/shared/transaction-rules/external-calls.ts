@@ -1,3 +1,7 @@
+/**
+ * The rule for an outside call after a write, such as an HTTP request. It stays inside the transaction, follows an
+ * early commit, or waits for the final one.
+ */
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../../../core/group.js';
 import type { Choice } from '../../../../core/outcome.js';
@@ -63,7 +67,8 @@ function placeEach(plan: ScopePlan, calls: CallsByName): CallsByName {
 }
 
 function decideAlone(plan: ScopePlan, name: string, calls: readonly TraceStep[], canCommit: boolean): string {
-  const question = toQuestion(plan, name, [calls], ...(canCommit ? [PHP_COMMIT_BEFORE] : []));
+  const otherChoices = canCommit ? [PHP_COMMIT_BEFORE] : [];
+  const question = toQuestion(plan, name, [calls], ...otherChoices);
   if (!calls.every((step) => isHarmlessRead(plan, step)))
     return plan.verdict.decide(canCommit ? { ...question, recommended: AS_TODAY } : question);
   const reads = calls.filter((step) => outsideEffectOf(plan.code, step) !== 'none');
@@ -123,7 +128,8 @@ const LISTED = 5;
 
 function listOf(steps: readonly TraceStep[]): string {
   const all = [...new Set(steps.map(describe))];
-  return all.slice(0, LISTED).join(', ') + (all.length > LISTED ? ` and ${all.length - LISTED} more` : '');
+  const listed = all.slice(0, LISTED).join(', ');
+  return all.length > LISTED ? `${listed} and ${all.length - LISTED} more` : listed;
 }
 
 /** `$this->dispatcher->dispatch(new Saved($order))` is `dispatcher.dispatch-Saved`. */

@@ -1,3 +1,4 @@
+/** The rule for a lock around a write: `$lock->acquire(); $em->flush(); $lock->release();`. */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { findMiddlewareRelease } from '../rules/lock-middleware.js';
@@ -100,8 +101,9 @@ function holdsNoWrite(steps: readonly TraceStep[], release: TraceStep): boolean 
 /** Whether a lock protects a write, and the last reference to it goes before the scope commits. */
 function endsBeforeCommit({ steps, region }: ScopePlan, lock: TraceStep): boolean {
   const variable = findHolder(lock, heldValue(lock));
-  const fn = variable === null ? undefined : enclosingFunction(variable.node);
-  if (variable === null || fn === undefined) return false;
+  if (variable === null) return false;
+  const fn = enclosingFunction(variable.node);
+  if (fn === undefined) return false;
   const owner = { ...variable, node: fn };
   const isOfRegion = fn === region.fn && variable.frame.caller === null;
   const isUsedLater = (node: PhpNode): boolean =>
@@ -137,6 +139,9 @@ function heldValue({ file, node }: TraceStep): PhpNode {
   return held?.type === 'variable_name' && sourceOf(file, held) !== '$this' ? held : node;
 }
 
+/** A lock that outlives its variable: a property holds it, or it is created without `autoRelease`. */
+const LASTING_LOCK = /^\$this->\w+(?:\[.*\])?$|create(?:Lock|Semaphore)\(.*(?:,|autoRelease:)\s*false\s*\)$/s;
+
 /** Returns the local variable that keeps a value longest, following returns and arguments; null if none ends with a function. */
 function findHolder(level: Level, value: PhpNode): Level | null {
   const { file, frame } = level;
@@ -152,24 +157,16 @@ function findHolder(level: Level, value: PhpNode): Level | null {
   const values = assignedValues({ file, node: value }).map((each) => sourceOf(file, each));
   if (values.length === 0) {
     const position = (fieldOf(frame.fn, 'parameters')?.children ?? []).findIndex((each) => nameOf(file, each) === name);
-    const given = frame.caller === null ? undefined : argumentValues(frame.caller.node)[position];
-    if (frame.caller === null || given === undefined) return null;
+    if (frame.caller === null) return null;
+    const given = argumentValues(frame.caller.node)[position];
+    if (given === undefined) return null;
     return findHolder(frame.caller, given);
   }
-  if (
-    values.every((text) =>
-      /^\$this->\w+(?:\[.*\])?$|create(?:Lock|Semaphore)\(.*(?:,|autoRelease:)\s*false\s*\)$/s.test(text),
-    )
-  )
-    return null;
+  if (values.every((text) => LASTING_LOCK.test(text))) return null;
   const uses = findAll([frame.fn], (node) => node.type === 'variable_name' && sourceOf(file, node) === name);
-  if (
-    uses.some(
-      ({ field, parent }) =>
-        field === 'right' && /^(?:\$this->|self::|static::)/.test(sourceOf(file, parent ?? undefined)),
-    )
-  )
-    return null;
+  const isStoredInProperty = ({ field, parent }: PhpNode): boolean =>
+    field === 'right' && /^(?:\$this->|self::|static::)/.test(sourceOf(file, parent ?? undefined));
+  if (uses.some(isStoredInProperty)) return null;
   const isHandedBack = (use: PhpNode): boolean =>
     isReturned(use) ||
     (use.field !== 'object' &&

@@ -35,6 +35,8 @@ function usesBody(request: TraceStep): boolean {
   );
 }
 
+const SCALAR_TYPE = /^\??(?:string|int|float|bool)$/;
+
 /** Whether a request is given anything that may name the written row, which another service cannot see yet. */
 function mayAskForWrite({ steps, region: { file, fn } }: ScopePlan, request: TraceStep): boolean {
   const writes = writesAmong(steps).filter((write) => mayPrecede(write, request));
@@ -53,13 +55,9 @@ function mayAskForWrite({ steps, region: { file, fn } }: ScopePlan, request: Tra
       if (node.type !== 'variable_name') continue;
       const parameter = parameterOf({ file, node });
       const values = assignedValues({ file, node });
+      if (parameter === undefined && values.length === 0) return true;
       // A caller may have changed an entity that it passes.
-      if (
-        parameter === undefined
-          ? values.length === 0
-          : !/^\??(?:string|int|float|bool)$/.test(sourceOf(file, fieldOf(parameter, 'type')))
-      )
-        return true;
+      if (parameter !== undefined && !SCALAR_TYPE.test(sourceOf(file, fieldOf(parameter, 'type')))) return true;
       for (const value of values) sources.add(value);
     }
   return false;

@@ -20,20 +20,6 @@ import { checkTransaction } from './transaction.js';
 export const ALL_OR_NOTHING =
   'The writes and their messages now commit together. An error between the first write and the last publish rolls all of them back, and messages are sent only after the commit.';
 
-export function toScopePlan(plan: Plan, handler: Located, region: Region, all: readonly Finding[]): ScopePlan {
-  const steps = traceRegion(plan.code, region);
-  const isReached = ({ publish }: Finding): boolean => {
-    const anchor = anchorOf(plan.code, handler, publish);
-    return anchor !== undefined && contains(region, anchor);
-  };
-  // A region around a second call of a helper has the findings that show the first.
-  const isRepeated = ({ publish: { span } }: Finding): boolean =>
-    steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
-  const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
-  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
-  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
-}
-
 export const READ_COMMITTED_ARGUMENT = ', readCommitted: true';
 
 /** Applies every rule to a region that gets a transaction, and returns what its scope stores. */
@@ -55,6 +41,21 @@ export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = [
     isReadCommitted,
     keeps: plan.partial?.keeps === true,
   };
+}
+
+/** Traces a region, and picks the findings that belong to it. */
+export function toScopePlan(plan: Plan, handler: Located, region: Region, all: readonly Finding[]): ScopePlan {
+  const steps = traceRegion(plan.code, region);
+  const isReached = ({ publish }: Finding): boolean => {
+    const anchor = anchorOf(plan.code, handler, publish);
+    return anchor !== undefined && contains(region, anchor);
+  };
+  // A region around a second call of a helper has the findings that show the first.
+  const isRepeated = ({ publish: { span } }: Finding): boolean =>
+    steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
+  const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
+  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
+  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
 }
 
 /** Returns the call of `dualPublish`, and the edits that it needs inside its region. */

@@ -1,4 +1,4 @@
-/** Rules for the dispatches of one transaction, which all follow its commit. */
+/** Rules for the dispatches in one transaction. Their messages are sent only after its commit. */
 import { childrenOfType, fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { PHP_GO_ON, mixedSendsText, skippedReactionText } from '../../../engine/questions/sends.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
@@ -54,7 +54,8 @@ function checkFailurePath(plan: ScopePlan, step: TraceStep): void {
 /** Returns whether a `catch` in the region takes a failed send today. */
 function checkCatch(plan: ScopePlan, step: TraceStep): boolean {
   const [clause] = swallowersOf(step, SEND_ERRORS);
-  const reacting = [...(clause === undefined ? [] : [clause]), ...compensationsOf(step)].find(doesMoreThanLog);
+  const swallowing = clause === undefined ? [] : [clause];
+  const reacting = [...swallowing, ...compensationsOf(step)].find(doesMoreThanLog);
   if (reacting !== undefined)
     ask(plan, ['send'], { text: skippedReactionText(describe(reacting), describe(step)), choices: [PHP_GO_ON] });
   return clause !== undefined;

@@ -156,7 +156,8 @@ function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {
   const isOmitted = /\binsertable\W+false/.test(text);
   if (SQL_TIME.test(text) && (entity === null || isOmitted)) return true;
   const columns = findTimedColumns(code, table);
-  const named = isOmitted || columns.length === 0 ? '' : text.toLowerCase().replaceAll('_', '');
+  if (columns.length === 0) return false;
+  const named = isOmitted ? '' : text.toLowerCase().replaceAll('_', '');
   return columns.some((column) => !named.includes(column));
 }
 

@@ -1,3 +1,4 @@
+/** The rule for an error after a write that is committed today. The scope rolls it back, or gets `keep: true`. */
 import { oncePerObject } from '../../../../core/memo.js';
 import { PHP_KEEP, PHP_ROLL_BACK, phpThrowText } from '../../../engine/questions/errors.js';
 import type { Decision } from '../../../engine/verdict.js';
@@ -100,7 +101,8 @@ export function outlivesFailure(plan: ScopePlan, publish: TraceStep): boolean {
 
 /** Whether a write in a `finally` is committed today while an error passes through, and that error leaves the region. */
 function recordsFailure(step: TraceStep): boolean {
-  const clause = isWrite(step) ? finallyAround(step) : undefined;
+  if (!isWrite(step)) return false;
+  const clause = finallyAround(step);
   if (clause?.node.parent == null) return false;
   const statement = { ...clause, node: clause.node.parent };
   return (

@@ -44,7 +44,8 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
   const isOpenAtEnd =
     opening !== undefined &&
     steps.findLast(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')?.kind === 'begin';
-  const unbalanced = control !== opening ? control : isOpenAtEnd || first('commit') === undefined ? opening : undefined;
+  const unclosed = isOpenAtEnd || first('commit') === undefined ? opening : undefined;
+  const unbalanced = control === opening ? unclosed : control;
   if (unbalanced !== undefined)
     verdict.refuse(
       'transaction-shape',
@@ -56,9 +57,8 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
       'transaction-shape',
       `A branch after ${describe(left)} neither commits nor rolls back, so a transaction around it could not commit. End it in each branch.`,
     );
-  const connection = isJoined
-    ? undefined
-    : steps.find((step) => step.kind === 'connection' && !guardsOwnRollback(steps, step));
+  if (isJoined) return;
+  const connection = steps.find((step) => step.kind === 'connection' && !guardsOwnRollback(steps, step));
   if (connection !== undefined)
     verdict.refuse(
       'transaction-shape',
@@ -69,8 +69,8 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
 /** `catch (…) { if ($connection->isTransactionActive()) … }` still means the code's own, if nothing can fail after its commit. */
 function guardsOwnRollback(steps: readonly TraceStep[], step: TraceStep): boolean {
   const clause = catchAround(step);
-  const body = clause?.node.parent == null ? undefined : fieldOf(clause.node.parent, 'body');
-  if (clause === undefined) return false;
+  if (clause?.node.parent == null) return false;
+  const body = fieldOf(clause.node.parent, 'body');
   if (body === undefined) return false;
   if (nameOf(step.file, step.node) !== 'isTransactionActive') return false;
   const commit = steps.findLast(
@@ -112,12 +112,13 @@ function checkStatements({ code, steps, verdict }: ScopePlan): void {
         `${describe(step)} changes the schema, locks tables or ends a transaction, which does not work inside another one. Move it before the write.`,
       );
     // MySQL undoes only the statement that failed. A transaction of the code's own becomes a savepoint.
-    const [swallower] = code.isOnMysql ? [] : swallowersOf(step, DATABASE_ERRORS);
-    const guarded = swallower && { ...swallower, node: swallower.node.parent ?? swallower.node };
+    if (code.isOnMysql) continue;
+    const [swallower] = swallowersOf(step, DATABASE_ERRORS);
+    if (swallower === undefined) continue;
+    const guarded = { ...swallower, node: swallower.node.parent ?? swallower.node };
     const isUndone = (opening: Level): boolean =>
-      guarded !== undefined &&
-      (isInside(opening, guarded) || steps.some((each) => each.kind === 'rollback' && isInside(each, guarded)));
-    if (swallower !== undefined && !step.transactions.some(isUndone))
+      isInside(opening, guarded) || steps.some((each) => each.kind === 'rollback' && isInside(each, guarded));
+    if (!step.transactions.some(isUndone))
       verdict.refuse(
         'catch-in-span',
         `${describe(swallower)} goes on after ${describe(step)} has failed, but PostgreSQL accepts nothing more in that transaction. Run the statement in 'transactional()', which becomes a savepoint.`,
