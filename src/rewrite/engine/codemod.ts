@@ -1,3 +1,4 @@
+/** The interface of a codemod: what it is given, and what it returns. */
 import type { Analysis } from '../../analysis/analysis.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';

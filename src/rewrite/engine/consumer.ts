@@ -1,5 +1,9 @@
+/** Chooses the name under which the inbox table records a subscriber's messages, such as `billing.onOrderPlaced`. */
 import type { Subscriber } from '../../core/finding.js';
 import type { CodemodContext } from './codemod.js';
+
+/** Names of callbacks that say nothing about their subscriber. */
+const GENERIC_NAME = /^(?:each(?:Message|Batch)|(?:handle|process)Message|callback)$/;
 
 /**
  * Returns the name of a subscriber in the inbox table: the shortest that no other subscriber of its service would get.
@@ -14,10 +18,7 @@ export function consumerOf(
   const namesOf = (each: Subscriber): readonly (string | null)[] => {
     const { name, destination, file } = each;
     const label = file === subscriber.file ? labelOf(each) : null;
-    const own =
-      /^[\w$.]+$/.test(name) && !/^(?:each(?:Message|Batch)|(?:handle|process)Message|callback)$/.test(name)
-        ? name
-        : null;
+    const own = /^[\w$.]+$/.test(name) && !GENERIC_NAME.test(name) ? name : null;
     const place = file.slice(prefix.length).replace(/^src\/|\.\w+$/g, '');
     const source = destination?.replace(/['"`$\\\s]/g, '') ?? null;
     const isBorrowed = each.isInline === true && own !== null && name !== each.forwardsTo?.name;

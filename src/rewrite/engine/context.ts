@@ -1,3 +1,4 @@
+/** Builds the context of a codemod from the project and the user's options. */
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { oncePerObject } from '../../core/memo.js';
@@ -24,10 +25,7 @@ export interface RewriteInput {
   readonly advise?: (prerequisite: Prerequisite, service: ServiceConfig) => string;
 }
 
-function advisePlainly(prerequisite: Prerequisite): string {
-  return `Run 'outboxify ${prerequisite === 'update' ? 'update' : `migration ${prerequisite}`} --write'.`;
-}
-
+/** The options that the user gives for one rewrite. */
 export interface RewriteWishes {
   readonly event?: string;
   readonly aggregateType?: string;
@@ -50,6 +48,7 @@ const relayUnknown: Reason = {
 
 const keptAnswersOf = oncePerObject(readKeptAnswers);
 
+/** Returns the context for the service that `file` belongs to. */
 export function contextFor(
   { workspace, config, analysis, advise = advisePlainly }: RewriteInput,
   file: string,
@@ -58,16 +57,15 @@ export function contextFor(
   const services = withHandlerPackages(workspace, resolveServices(workspace, config), analysis);
   const service = serviceOf(services, file) ?? services[0];
   if (service === undefined) throw new Error('a project has at least one service');
+  // The explicit form calls `withRepository`.
+  const needsCapturedForm =
+    service.orm === 'typeorm' && (service.database === 'mongodb' || hasOldTypeorm(workspace, service));
   return {
     workspace,
     analysis,
     service,
     services,
-    // The explicit form calls `withRepository`.
-    form:
-      service.orm === 'typeorm' && (service.database === 'mongodb' || hasOldTypeorm(workspace, service))
-        ? 'captured'
-        : (wishes.form ?? null),
+    form: needsCapturedForm ? 'captured' : (wishes.form ?? null),
     idempotent: wishes.idempotent ?? null,
     integrationEvent: wishes.integrationEvent === true,
     tables: config.tables,
@@ -78,4 +76,9 @@ export function contextFor(
     gate: wishes.gate ?? [relayUnknown],
     aggregate: { type: wishes.aggregateType ?? null, id: wishes.aggregateId ?? null, infer: true },
   };
+}
+
+function advisePlainly(prerequisite: Prerequisite): string {
+  const command = prerequisite === 'update' ? 'update' : `migration ${prerequisite}`;
+  return `Run 'outboxify ${command} --write'.`;
 }

@@ -1,3 +1,4 @@
+/** Line diffs for undo: finds where two texts differ, and applies that to a text that has been edited since. */
 import { diffArrays } from 'diff';
 
 /** One place where two texts differ. */
@@ -33,9 +34,12 @@ export function findHunks(first: Body, second: Body): readonly Hunk[] {
   for (const { added, removed, value } of diffArrays([...first.keys], [...second.keys])) {
     if (added || removed) {
       let last = hunks.at(-1);
-      if (last === undefined || last.start + last.from.length !== start)
-        hunks.push((last = { start, from: [], to: [] }));
-      (added ? last.to : last.from).push(...value.map((key) => key.slice(key.lastIndexOf('\n') + 1)));
+      if (last === undefined || last.start + last.from.length !== start) {
+        last = { start, from: [], to: [] };
+        hunks.push(last);
+      }
+      const lines = added ? last.to : last.from;
+      lines.push(...value.map((key) => key.slice(key.lastIndexOf('\n') + 1)));
     }
     if (!added) start += value.length;
   }
@@ -54,9 +58,8 @@ export function locator(old: Body, now: Body): (hunk: Hunk) => Hunk | null {
     // The function may have been moved or renamed.
     const [only, second] = placesOf(hunk.from, now);
     const isDistinct = placesOf(hunk.from, old).length === 1 && hunk.from.some((line) => /\w/.test(line));
-    if (only === undefined) return null;
-    if (second !== undefined) return null;
-    if (!isDistinct) return null;
+    const isUnique = only !== undefined && second === undefined;
+    if (!isUnique || !isDistinct) return null;
     return { ...hunk, start: only };
   };
 }

@@ -1,3 +1,4 @@
+/** Reports a bug that stops one rewrite as a refusal of that rewrite. */
 import { CancelledError, ConfigError, UsageError } from '../../core/errors.js';
 import type { Reason } from '../../core/outcome.js';
 import type { RefusalCode } from './reasons.js';
@@ -10,7 +11,8 @@ export function toRefusal(
   { name, file, line }: { readonly name: string; readonly file: string; readonly line: number },
 ): Reason {
   if (error instanceof UsageError || error instanceof ConfigError || error instanceof CancelledError) throw error;
-  const [text = ''] = (error instanceof Error ? error.message : String(error)).split('\n', 1);
+  const message = error instanceof Error ? error.message : String(error);
+  const [text = ''] = message.split('\n', 1);
   return {
     code: INTERNAL_ERROR,
     message: `The rewrite of '${name}' (${file}:${line}) failed with an internal error: ${text.replace(/\.$/, '')}. This is a bug of outboxify: report it, and change the code by hand.`,

@@ -1,3 +1,5 @@
+/** Tells a file's language by its extension. */
+
 export function isJavaScript(file: string): boolean {
   return /\.[cm]?jsx?$/.test(file);
 }

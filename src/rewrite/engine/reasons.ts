@@ -1,3 +1,5 @@
+/** The codes of all refusals, with their explanations. */
+
 const explicitOnly = (text: string): string => `${text} Only the explicit form refuses for this reason.`;
 
 /** Every reason for which a codemod leaves a handler or subscriber alone. The ids are stable; `explain <id>` prints the text. */

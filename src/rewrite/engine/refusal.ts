@@ -1,3 +1,4 @@
+/** Throws and catches a refusal, which ends a plan at once. `Verdict` collects the reasons after which planning goes on. */
 import type { CodemodResult, Reason } from '../../core/outcome.js';
 import type { RefusalCode } from './reasons.js';
 import { Refusal } from '../../editing/refusal.js';

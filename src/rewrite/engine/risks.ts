@@ -1,3 +1,4 @@
+/** A risk is a question with only one choice. The risks of a rewrite form a list with one id, by which they are accepted together. */
 import { createHash } from 'node:crypto';
 import type { Question, RiskList } from '../../core/outcome.js';
 import { kindOf, questionKinds } from './questions/kinds.js';

@@ -1,6 +1,7 @@
 /** What the owner is told about a stored payload. A broker forgets a message soon; the outbox and its backups keep it. */
 import { note, type Note } from '../../core/note.js';
 
+/** Matches the end of a name in snake case. A token for paging or for a lock is no secret. */
 const SECRET =
   /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset(?:_password)?|verify|verification|magic|invite|invitation|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
 
@@ -9,12 +10,11 @@ export function isIdName(name: string): boolean {
 }
 
 export function isSecretName(name: string): boolean {
-  return SECRET.test(
-    name
-      .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')
-      .replaceAll('-', '_')
-      .toLowerCase(),
-  );
+  const snakeCase = name
+    .replace(/([a-z\d])-?([A-Z])/g, '$1_$2')
+    .replaceAll('-', '_')
+    .toLowerCase();
+  return SECRET.test(snakeCase);
 }
 
 /** Returns null if no field is named like a secret. `model` is that of a row which the message holds whole. */

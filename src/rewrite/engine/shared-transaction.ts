@@ -1,3 +1,5 @@
+/** What both languages need to judge statements that share one transaction. */
+
 /** SQL's functions for the time, which PostgreSQL holds still during a transaction. */
 export const SQL_TIME = /(?<![.\w:>])now\(\)|\bcurrent_timestamp\b/i;
 

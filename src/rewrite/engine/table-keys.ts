@@ -59,7 +59,7 @@ function merge(definitions: readonly Definition[]): TableKeys {
     hasGeneratedKey:
       definitions.some(({ hasGeneratedKey }) => hasGeneratedKey) ||
       columns.some((each) => primaryKeys.flat().includes(each.name) && GENERATED.test(`${each.type} ${each.default}`)),
-    // What could not be read is taken at its word.
+    // A definition that could not be parsed counts if it mentions 'unique'.
     hasUniqueKey: keys.some(({ isPrimary }) => !isPrimary) || unread.some((text) => /unique/i.test(text)),
     hasForeignKey: definitions.some(({ hasForeignKey }) => hasForeignKey),
   };

@@ -3,7 +3,9 @@ import { isInFolder } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CodemodContext } from './codemod.js';
 
+/** An ordering in SQL, an ORM or plain code, such as `ORDER BY`, `order:` or `sortBy(`. */
 const ORDERING = /order[_ ]?by|\border['"]?\s*:|sort(?:ed|By)?\s*[(:]|\bm(?:ax|in)(?:By)?\(|\bfind(?:One)?By\(\s*\[/gi;
+/** A name such as `created_at`, `paidOn` or `timestamp`. */
 const TIME_COLUMN = /(?:\b|_)(?:at|ts)\b|_on\b|[a-z](?:At|On)\b|[tT]ime|(?:\b|_)date|Date|created|inserted/;
 /** How many characters may lie between an ordering and its column, and between it and the name of its table. */
 const COLUMN_REACH = 120;

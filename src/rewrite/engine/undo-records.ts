@@ -1,3 +1,4 @@
+/** Writes, reads and looks up the records in `.outboxify/undo`, from which a rewrite is taken back. */
 import { createHash } from 'node:crypto';
 import { createTwoFilesPatch, applyPatch, parsePatch, reversePatch } from 'diff';
 import { ToolError, UsageError } from '../../core/errors.js';
@@ -7,7 +8,7 @@ import type { Workspace } from '../../workspace/workspace.js';
 import { parseJson, property } from '../../editing/style.js';
 import { lookUp, didYouMean } from '../../core/look-up.js';
 
-/** What it takes to give one file back. */
+/** What is needed to restore one file. */
 export interface UndoFile {
   readonly file: string;
   /** The file before the rewrite; null: it did not exist. */
@@ -20,7 +21,7 @@ export interface UndoFile {
 
 const folder = '.outboxify/undo';
 
-/** What a rewrite was of. */
+/** The handler or subscriber that a rewrite changed. */
 export interface UndoSubject {
   /** Handler or subscriber. */
   readonly name: string;
@@ -101,8 +102,10 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
   );
   if (other !== undefined) {
     const isSameName = first.file === other.file && first.name === other.name;
-    const full = (record: UndoRecord): string =>
-      record.id ?? `${record.file}#${isSameName ? (record.destination ?? record.name) : record.name}`;
+    const full = (record: UndoRecord): string => {
+      const name = isSameName ? (record.destination ?? record.name) : record.name;
+      return record.id ?? `${record.file}#${name}`;
+    };
     throw new UsageError(`'${subject}' names several rewrites: ${full(first)} and ${full(other)}.`, {
       code: 'ambiguous-rewrite',
       hint: `Name one as '${full(first)}'.`,
@@ -183,8 +186,8 @@ export function changedSince(file: string, why: string): ToolError {
 /** Returns the text that a rewrite left, from the text before it and the patch that leads back. */
 export function textAfter(before: string, patch: string): string | null {
   const [parsed] = parsePatch(patch);
-  const text =
-    parsed === undefined ? false : applyPatch(before, reversePatch(parsed), { autoConvertLineEndings: false });
+  if (parsed === undefined) return null;
+  const text = applyPatch(before, reversePatch(parsed), { autoConvertLineEndings: false });
   if (text === false) return null;
   return text;
 }

@@ -1,3 +1,4 @@
+/** Collects what the rules say about one rewrite: refusals, questions and notes. */
 import { listSubjects, note, toNote, type GivenNote, type Note } from '../../core/note.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Choice, Question, Reason } from '../../core/outcome.js';

@@ -39,9 +39,9 @@ const ONLY_THE_RELAY =
 /** Ends the legacy send: a scope becomes `storeOnly`, and the dispatch of a stored envelope goes. */
 export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { context } = plan.code;
-  const [closed] = context.force === null ? context.gate : [];
-  if (closed !== undefined)
-    refuse('gate-not-met', `${closed.message} Pass it with '--force <why>'; the commit will say why.`);
+  const [unmet] = context.gate;
+  if (unmet !== undefined && context.force === null)
+    refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
   const handler = readFunction(plan, findings[0].handler.span);
   if (handler === null)
     return blocked(plan, "// Change 'dualPublish' to 'storeOnly', or remove the dispatch of the stored envelope.");
@@ -50,15 +50,17 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const dispatches = new Map<PhpNode, readonly Edit[]>();
   const others = findings.filter((finding) => {
     const anchor = anchorOf(plan.code, handler, finding.publish);
-    const removal = anchor === undefined ? null : removeDispatch(plan, { file, node: anchor }, finding);
-    if (anchor !== undefined && removal !== null) dispatches.set(anchor, removal);
-    return anchor === undefined || (removal === null && !scopes.some((scope) => contains(scope, anchor)));
+    if (anchor === undefined) return true;
+    const removal = removeDispatch(plan, { file, node: anchor }, finding);
+    if (removal !== null) dispatches.set(anchor, removal);
+    return removal === null && !scopes.some((scope) => contains(scope, anchor));
   });
   const followUps = [ONLY_THE_RELAY, ...testsNote(plan, handler, findings)];
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
   if (others.length === findings.length) {
     const isQuiet = canHoldCommits(context) && supports(context.workspace, context.service, 'quietScope');
-    const result = (isQuiet ? planQuiet : planScoped)(plan, findings, 'storeOnly');
+    const planScope = isQuiet ? planQuiet : planScoped;
+    const result = planScope(plan, findings, 'storeOnly');
     return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }
   if (others[0] !== undefined)
@@ -67,11 +69,9 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
       `${describeSubject(plan)} stores some messages itself, but not the one at ${others[0].publish.file}:${others[0].publish.line}. Add its class to the handler's scope first.`,
     );
   const removed = [...dispatches.values()].flat();
-  const edits = [
-    ...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')),
-    ...removed,
-    ...(removed.length === 0 ? [] : [dropImport(file, ENVELOPE, removed) ?? []].flat()),
-  ];
+  const edits = [...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')), ...removed];
+  const unusedImport = removed.length === 0 ? null : dropImport(file, ENVELOPE, removed);
+  if (unusedImport !== null) edits.push(unusedImport);
   const [bus] = [...dispatches.keys()].flatMap((node) => fieldOf(node, 'object') ?? []);
   const cleanup = bus === undefined ? [] : removeBus(plan, { file, node: bus }, removed);
   return { kind: 'edits', edits: [...edits, ...cleanup], followUps: [...followUps, ...plan.verdict.notes] };

@@ -1,3 +1,4 @@
+/** Chooses the form and the kind of scope of a rewrite or an inbox in PHP. */
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
@@ -25,15 +26,32 @@ export const PLAIN_TRANSACTION = 'symfony-transaction';
 
 const SCOPED = 'symfony-scoped';
 
-function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
-  return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
-}
-
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   if (to === 'dual-publish' && findReleasedPhpScopes(findings, context).length > 0)
     return planReleasedPhp(findings, context);
   const reason = findRefusal(() => guardStage(findings, to));
-  return reason === null ? chooseScope(findings, to, context) : { codemod: null, result: { kind: 'skip', reason } };
+  if (reason !== null) return { codemod: null, result: { kind: 'skip', reason } };
+  return chooseScope(findings, to, context);
+}
+
+/** Plans the inbox of a PHP message handler. */
+export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+  const { name, file, line, idempotent, inbox, unguardedWrites: [unguarded] = [] } = subscriber;
+  const result = guarded(() => {
+    if (idempotent !== undefined) refuse('already-there', `'${name}' (${file}:${line}) is marked as idempotent.`);
+    if (inbox) refuse('already-there', `'${name}' (${file}:${line}) goes through the inbox already.`);
+    if (unguarded !== undefined && context.idempotent === null)
+      refuse(
+        'write-outside-inbox',
+        `'${name}' (${file}:${line}) calls 'handleOnce', but its write at ${unguarded.file}:${unguarded.line} is outside the closure. Move it there.`,
+      );
+    return planInboxScope(planFor(subscriber, context), subscriber);
+  });
+  return { codemod: 'symfony-inbox', result };
+}
+
+function planFor(subject: Plan['subject'], context: CodemodContext): Plan {
+  return { code: new PhpCode(context), subject, verdict: new Verdict(context.answers) };
 }
 
 /** A handler gets a quiet scope unless its owner chooses another form. */
@@ -92,12 +110,15 @@ function withPlainAlternative(result: CodemodResult): CodemodResult {
   return { ...result, reasons };
 }
 
+const MAIL_IN_DATABASE =
+  "Its transport is a table of the same database, so put the write and this call into one 'wrapInTransaction'.";
+const MAIL_TO_BROKER =
+  "Dispatch a message of your own there, send from its handler, and run this again. Or route it to a 'doctrine://' transport, and put the write and this call into one 'wrapInTransaction'.";
+
 function guardMail({ publish }: Finding): void {
   if (!isMail(publish)) return;
-  const byHand =
-    publish.transport === 'same-database'
-      ? "Its transport is a table of the same database, so put the write and this call into one 'wrapInTransaction'."
-      : "Dispatch a message of your own there, send from its handler, and run this again. Or route it to a 'doctrine://' transport, and put the write and this call into one 'wrapInTransaction'.";
+  const isInDatabase = publish.transport === 'same-database';
+  const byHand = isInDatabase ? MAIL_IN_DATABASE : MAIL_TO_BROKER;
   refuse(
     'no-codemod',
     `Symfony's ${publish.bus} builds and dispatches the message at ${publish.file}:${publish.line} itself, and a rewrite stores only what your code dispatches. ${byHand}`,
@@ -118,20 +139,4 @@ function guardFinding(finding: Finding): void {
     refuse('by-name', `Only names say that '${publish.bus}' (${at}) publishes, or that '${handler.name}' writes.`);
   const obstacle = findHookObstacle(finding);
   if (obstacle !== null) refuse(obstacle.id, obstacle.message);
-}
-
-/** Plans the inbox of a PHP message handler. */
-export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): Planned {
-  const { name, file, line, idempotent, inbox, unguardedWrites: [unguarded] = [] } = subscriber;
-  const result = guarded(() => {
-    if (idempotent !== undefined) refuse('already-there', `'${name}' (${file}:${line}) is marked as idempotent.`);
-    if (inbox) refuse('already-there', `'${name}' (${file}:${line}) goes through the inbox already.`);
-    if (unguarded !== undefined && context.idempotent === null)
-      refuse(
-        'write-outside-inbox',
-        `'${name}' (${file}:${line}) calls 'handleOnce', but its write at ${unguarded.file}:${unguarded.line} is outside the closure. Move it there.`,
-      );
-    return planInboxScope(planFor(subscriber, context), subscriber);
-  });
-  return { codemod: 'symfony-inbox', result };
 }

@@ -29,6 +29,7 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
     .filter(({ orm }) => orm === 'doctrine')
     .flatMap(({ outbox }) => {
       const code = new PhpCode(contextFor(input, `${outbox}/OutboxInterface.php`, {}));
+      // 'utbox' finds both 'outbox' and 'Outbox'.
       return code.project
         .sourcesMentioning('utbox')
         .filter(({ path }) => !code.isGenerated(path) && !isTestFile(path))
@@ -67,7 +68,8 @@ function findUndoneSend(code: PhpCode, store: Located): string | null {
   const method = methodAround(store);
   const dispatches = method === undefined ? [] : findOutboxCalls(method, /^dispatch$/);
   const dispatch = dispatches.find(({ start }) => start >= store.node.end);
-  const reaction = dispatch && findThrownSendReaction(code, { file: store.file, node: dispatch });
+  if (dispatch === undefined) return null;
+  const reaction = findThrownSendReaction(code, { file: store.file, node: dispatch });
   if (reaction === undefined) return null;
   return `The stored message is sent later although ${describe(reaction)} may undo or repeat the work when its dispatch fails`;
 }
@@ -78,9 +80,8 @@ function findLostNotice(code: PhpCode, scope: Located): string | null {
   const steps = method === undefined ? [] : surveyOf(code, method);
   const hasOuter = /\binTransaction:\s*true/.test(sourceOf(scope.file, fieldOf(scope.node, 'object')));
   const isQueuedInDatabase = nameOf(scope.file, scope.node) === 'transactional';
-  const publishes = isQueuedInDatabase
-    ? []
-    : publishesAmong(steps).filter((step) => contains(scope.node, rootOf(step).node));
+  if (isQueuedInDatabase) return null;
+  const publishes = publishesAmong(steps).filter((step) => contains(scope.node, rootOf(step).node));
   const [reason] = publishes.flatMap((publish) => {
     const loss = explainLoss(steps, publish, hasOuter);
     if (loss === null) return [];
@@ -91,7 +92,8 @@ function findLostNotice(code: PhpCode, scope: Located): string | null {
 
 function isAnswered({ context }: PhpCode, call: Located): boolean {
   const method = methodAround(call);
-  const name = `${shortName(classAround(call)?.name ?? '')}.${method === undefined ? '' : nameOf(call.file, method.node)}`;
+  const methodName = method === undefined ? '' : nameOf(call.file, method.node);
+  const name = `${shortName(classAround(call)?.name ?? '')}.${methodName}`;
   const prefix = `${questionId('external', call.file.path, name)}:`;
   return Object.entries(context.answers).some(([id, value]) => id.startsWith(prefix) && value === 'after');
 }

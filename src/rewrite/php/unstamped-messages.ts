@@ -89,13 +89,11 @@ function findUnstoredDispatches(workspace: Workspace, result: ScanResult): reado
     .filter(
       ({ file, bus, handler, span }) => isPhp(file) && bus === 'messenger' && !stampsByHand(handler?.span ?? span),
     )
-    .flatMap(({ file, line, destination, messageClasses }) =>
-      (messageClasses?.map(shortName) ?? (destination === null ? [] : [destination])).map((name) => ({
-        file,
-        line,
-        destination: name,
-      })),
-    );
+    .flatMap(({ file, line, destination, messageClasses }) => {
+      const fallback = destination === null ? [] : [destination];
+      const names = messageClasses?.map(shortName) ?? fallback;
+      return names.map((name) => ({ file, line, destination: name }));
+    });
   return [...new Map(dispatches.map((each) => [`${each.file}:${each.line}:${each.destination}`, each])).values()];
 }
 

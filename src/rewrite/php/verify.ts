@@ -34,16 +34,7 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
   if (promised.kind === 'handler' && promised.stage === 'outbox-only') return null;
   for (const { file, before, after } of changes) {
     if (before === null || after === null || !isPhp(file)) continue;
-    const [old = [], kept = []] = [before, after].map((text) => {
-      const tree = parseFile(file, text);
-      // `publishThrough` and `publishWith` name the method that they call.
-      const named = [...text.matchAll(/->publish(?:Through\(|With\([^,]+,)[^,]+,\s*'(\w+)'/g)].map(
-        ([, name = '']) => name,
-      );
-      return [...findAll([tree.root], isCall).map((call) => nameOf(tree, call)), ...named].filter((name) =>
-        /^\w*$/.test(name),
-      );
-    });
+    const [old, kept] = [listCalledNames(file, before), listCalledNames(file, after)];
     const count = (names: readonly string[], name: string): number => names.filter((each) => each === name).length;
     const read = promised.kind === 'subscriber' ? replacedGetters(before, after) : [];
     const lost = old.find((name) => count([...kept, ...read], name) < count(old, name));
@@ -54,6 +45,14 @@ function findLostCall(changes: readonly Change[], promised: Promised): Reason | 
       );
   }
   return null;
+}
+
+function listCalledNames(file: string, text: string): readonly string[] {
+  const tree = parseFile(file, text);
+  // `publishThrough` and `publishWith` name the method that they call.
+  const named = [...text.matchAll(/->publish(?:Through\(|With\([^,]+,)[^,]+,\s*'(\w+)'/g)].map(([, name = '']) => name);
+  const called = findAll([tree.root], isCall).map((call) => nameOf(tree, call));
+  return [...called, ...named].filter((name) => /^\w*$/.test(name));
 }
 
 /** A subscriber that has moved to an integration event reads its properties where it called the message's getters. */

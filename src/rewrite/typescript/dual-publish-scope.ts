@@ -54,7 +54,7 @@ function findGapId([{ handler }]: HandlerFindings, { answers }: CodemodContext):
   return answers[id] === undefined && answers['gap'] !== undefined ? 'gap' : id;
 }
 
-/** Returns one transaction if the owner has given an answer that only this kind of scope uses, and else null. */
+/** Returns the plan of one transaction if the owner has given an answer that only this kind of scope uses, and else null. */
 function planByClosingAnswers(findings: HandlerFindings, context: CodemodContext): CodemodResult | null {
   if (!hasClosingAnswer(context.answers)) return null;
   const result = planOneTransaction(findings, context);

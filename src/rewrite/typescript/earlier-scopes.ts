@@ -78,10 +78,15 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
 
 /** Returns the names in a scope's options. Its routes are among them. */
 function namesIn(scope: ts.Node): readonly string[] {
-  const options = ts.isCallExpression(scope)
-    ? scope.arguments.filter(ts.isObjectLiteralExpression)
-    : [findDecoratorOptions(scope) ?? []].flat();
-  return options.flatMap(identifiersIn).map(({ text }) => text);
+  return listOptions(scope)
+    .flatMap(identifiersIn)
+    .map(({ text }) => text);
+}
+
+function listOptions(scope: ts.Node): readonly ts.Node[] {
+  if (ts.isCallExpression(scope)) return scope.arguments.filter(ts.isObjectLiteralExpression);
+  const options = findDecoratorOptions(scope);
+  return options ? [options] : [];
 }
 
 function isNoted({ node, call }: PublishStep): boolean {
@@ -124,8 +129,12 @@ function toRoute({ file, name, type, transport, connection, destinations }: Rout
 function valueOf(route: ts.Node, field: string): string | undefined {
   const member = findIn(route, (node) => ts.isObjectLiteralElement(node) && node.name?.getText() === field);
   if (member === undefined) return undefined;
-  if (ts.isPropertyAssignment(member))
-    return (ts.isArrowFunction(member.initializer) ? member.initializer.body : member.initializer).getText();
+  if (ts.isPropertyAssignment(member)) {
+    const value = ts.isArrowFunction(member.initializer) ? member.initializer.body : member.initializer;
+    return value.getText();
+  }
   const returned = findIn(member, ts.isReturnStatement);
-  return returned !== undefined && ts.isReturnStatement(returned) ? returned.expression?.getText() : field;
+  if (returned !== undefined && ts.isReturnStatement(returned)) return returned.expression?.getText();
+  // A shorthand property, as in `{ client }`.
+  return field;
 }

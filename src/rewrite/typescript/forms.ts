@@ -20,12 +20,6 @@ export interface Candidates {
   refusal(captured: Planned, explicit: Planned | null): Planned;
 }
 
-/** True if the service's form is the captured one. Only the explicit form takes an aggregate from the command line. */
-export function prefersCaptured({ form, service, workspace, aggregate }: CodemodContext): boolean {
-  const own = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
-  return form === null && own === 'captured' && aggregate.id === null && aggregate.type === null;
-}
-
 /**
  * Returns the plan of the service's form. Where that is the explicit one and does not fit, returns the captured one with a note.
  * The explicit form is never taken in place of the captured one.
@@ -33,20 +27,33 @@ export function prefersCaptured({ form, service, workspace, aggregate }: Codemod
 export function chooseForm(candidates: Candidates, context: CodemodContext): Planned {
   if (candidates.isCapturedFirst) return candidates.captured();
   const explicit = candidates.explicit();
-  const { result, drawback = null, isFinal = false } = explicit ?? {};
-  if (explicit !== null && (isFinal || (result?.kind === 'edits' && drawback === null))) return explicit;
+  if (explicit !== null && settlesChoice(explicit)) return explicit;
   const captured = candidates.captured();
   if (captured.result.kind !== 'edits')
     return explicit?.result.kind === 'edits' ? explicit : candidates.refusal(captured, explicit);
   if (context.form !== null || context.service.form !== 'explicit') return captured;
-  const why =
-    drawback ??
-    (result === undefined ? 'The explicit form does not know its language, ORM or client.' : describeObstacle(result));
+  const why = explainWhyNotExplicit(explicit);
   const followUps = [...captured.result.followUps, `This is the captured form, unlike the rest of the service. ${why}`];
   return { ...captured, result: { ...captured.result, followUps } };
 }
 
+/** True if the service's form is the captured one. Only the explicit form takes an aggregate from the command line. */
+export function prefersCaptured({ form, service, workspace, aggregate }: CodemodContext): boolean {
+  const own = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
+  return form === null && own === 'captured' && aggregate.id === null && aggregate.type === null;
+}
+
+function settlesChoice({ result, drawback = null, isFinal = false }: Attempt): boolean {
+  return isFinal || (result.kind === 'edits' && drawback === null);
+}
+
+function explainWhyNotExplicit(explicit: Attempt | null): string {
+  if (explicit === null) return 'The explicit form does not know its language, ORM or client.';
+  return explicit.drawback ?? describeObstacle(explicit.result);
+}
+
 function describeObstacle(result: CodemodResult): string {
-  if (result.kind !== 'blocked') return result.kind === 'edits' ? '' : result.reason.message;
+  if (result.kind === 'edits') return '';
+  if (result.kind !== 'blocked') return result.reason.message;
   return result.reasons[0]?.message ?? result.questions[0]?.text ?? '';
 }

@@ -18,7 +18,7 @@ export const outboxOnly = {
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const [unmet] = context.gate;
   if (unmet !== undefined && context.force === null)
-    refuse('gate-not-met', `${unmet.message} ${"Pass it with '--force <why>'; the commit will say why."}`);
+    refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
   checkExpectations(findings, new Code(context));
   const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
   if (reasons.length > 0 || questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null };

@@ -169,7 +169,8 @@ function planInboxScope(subscriber: Subscriber, context: CodemodContext): Codemo
   const { name, file, line, bus } = subscriber;
   return guarded(() => {
     guardSubscriber(subscriber, context);
-    if (context.idempotent === null && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
+    const needsInbox = context.idempotent === null;
+    if (needsInbox && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
       refuse(
         'no-codemod',
         `'${name}' (${file}:${line}) gets its messages from '${bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work, or pass '--idempotent <reason>'.`,

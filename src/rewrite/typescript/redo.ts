@@ -15,21 +15,26 @@ const FOLLOWS_SEND = /\.(?:close|disconnect|quit|connect|ack|flush|drain)\(|^(?:
 export function findScopesToRedo(input: RewriteInput): readonly (Place & { readonly reason: string })[] {
   return findScopes(input.workspace).flatMap((scope) => {
     const isCall = ts.isCallExpression(scope);
-    const options = (isCall ? scope.arguments[0] : findDecoratorOptions(scope))?.getText() ?? '';
-    if (/\bquiet\b/.test(options) || (isCall && scope.expression.getText() !== 'withOutbox')) return [];
+    const optionsNode = isCall ? scope.arguments[0] : findDecoratorOptions(scope);
+    const options = optionsNode?.getText() ?? '';
+    if (/\bquiet\b/.test(options)) return [];
+    if (isCall && scope.expression.getText() !== 'withOutbox') return [];
     const code = new Code(contextFor(input, fileOf(scope), {}), true);
-    const reasons = [
-      /\bkeep: true\b/.test(options) ? null : findRepeatedUndo(code, scope),
-      ...workOf(scope).map((work) => findDefaultMove(code, work)),
-    ];
-    return reasons.flatMap((reason) => (reason === null ? [] : { file: fileOf(scope), line: lineOf(scope), reason }));
+    const repeatedUndo = /\bkeep: true\b/.test(options) ? null : findRepeatedUndo(code, scope);
+    const reasons = [repeatedUndo, ...workOf(scope).map((work) => findDefaultMove(code, work))];
+    return reasons
+      .filter((reason) => reason !== null)
+      .map((reason) => ({ file: fileOf(scope), line: lineOf(scope), reason }));
   });
 }
 
 function findRepeatedUndo(code: Code, scope: ts.Node): string | null {
   const fn = ts.isCallExpression(scope) ? enclosingFunction(scope) : (scope as FunctionNode);
-  const calls = [...(ts.isCallExpression(scope) ? [scope] : []), ...(fn === null ? [] : code.callersOf(fn))];
-  const [found] = calls.flatMap((call) => (enclosingFunction(call) && findCatchWithEffects(code, call)) ?? []);
+  const callers = fn === null ? [] : code.callersOf(fn);
+  const calls: readonly ts.Node[] = ts.isCallExpression(scope) ? [scope, ...callers] : callers;
+  const [found] = calls
+    .filter((call) => enclosingFunction(call) !== null)
+    .flatMap((call) => findCatchWithEffects(code, call) ?? []);
   if (found === undefined) return null;
   return `the 'catch' at ${fileOf(found)}:${lineOf(found)} may take back a write that the scope has rolled back already`;
 }

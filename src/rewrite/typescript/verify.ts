@@ -33,7 +33,7 @@ export function verifyTypescript(input: VerificationInput): Verification {
       'message-has-event-id',
       `By its type, a message has a field that the event sets itself (${types.reserved.slice(0, 3).join('; ')}). Rename that field, or write down the fields that subscribers need.`,
     );
-  if (types !== null && types.errors.length > 0) return failed('type-errors', typeErrors(types.errors));
+  if (types !== null && types.errors.length > 0) return failed('type-errors', describeTypeErrors(types.errors));
   const { before, promised } = input;
   const analysis = analyseState('proposed', changed(input.workspace, input.changes), input.config, onProgress);
   const scans = { before, after: analysis };
@@ -55,16 +55,13 @@ function mayGo(call: string, promised: Promised): boolean {
   return /^ack|Ack|^(?:commitOffsets|resolveOffset|get(?:ChannelRef|Message|Consumer))/.test(call);
 }
 
-/** What is left without a use can't be taken out before the rewrite, which is what leaves it. */
-function typeErrors(errors: readonly string[]): string {
+/** A declaration that only the rewrite leaves unused cannot be removed beforehand, so such errors get their own advice. */
+function describeTypeErrors(errors: readonly string[]): string {
   const isLeftOver = errors.every((error) => /is declared but (?:its value is )?never (?:read|used)/.test(error));
-  const remedy = isLeftOver
-    ? " Something else names it, or making it has an effect, so it can't go by itself: turn 'noUnusedLocals' and 'noUnusedParameters' off for this rewrite, and take it out by hand."
-    : '';
-  return `The result would have new type errors: ${errors
-    .slice(0, 3)
-    .map((error) => error.replace(/\.$/, ''))
-    .join('; ')}.${remedy}`;
+  const listed = errors.slice(0, 3).map((error) => error.replace(/\.$/, ''));
+  const text = `The result would have new type errors: ${listed.join('; ')}.`;
+  if (!isLeftOver) return text;
+  return `${text} Something else names it, or making it has an effect, so it can't go by itself: turn 'noUnusedLocals' and 'noUnusedParameters' off for this rewrite, and take it out by hand.`;
 }
 
 function failed(code: RefusalCode, message: string): Verification {
@@ -74,7 +71,8 @@ function failed(code: RefusalCode, message: string): Verification {
 function findUnjoinedCall(scans: Scans, promised: Promised): string | null {
   if (promised.kind === 'handler') return null;
   const subscriber = scans.after.result.subscribers.find(subscriptionsOf(scans, promised.subscriber));
-  const call = subscriber === undefined ? null : unjoinedCall(scans.after, subscriber);
+  if (subscriber === undefined) return null;
+  const call = unjoinedCall(scans.after, subscriber);
   if (call === null) return null;
   return `${call}.`;
 }

@@ -1,3 +1,4 @@
+/** The explicit form of dual-publish for Symfony, which calls `store` in the handler's own `wrapInTransaction`. */
 import type { Edit } from '../../../core/edit.js';
 import { transactionsOf, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -86,7 +87,8 @@ function checkTests(plan: Plan, handler: Located): void {
 
 function busOf({ code }: Plan, { publish }: Finding): string | null {
   const { buses, defaultBus } = code.settings.messenger;
-  return publish.route.client ?? (buses.size === 1 ? defaultBus : null);
+  const onlyBus = buses.size === 1 ? defaultBus : null;
+  return publish.route.client ?? onlyBus;
 }
 
 function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
@@ -126,14 +128,14 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
   const manager = fieldOf(calls[at] ?? file.root, 'object');
   if (dispatch?.start !== finding.publish.span.start) return null;
   if (manager === undefined) return null;
-  if (returns) return null;
-  if (continues.length > 0) return null;
+  if (returns || continues.length > 0) return null;
   const isManager = /^Doctrine\\ORM\\EntityManager(?:Interface)?$/.test(
     classOf(plan.code.project, { file, node: manager }) ?? '',
   );
+  const between = statements.slice(at + 1, -1);
   const isPlain =
-    [...statements.slice(at + 1, -1)].every((statement) => isLocalAssignment(statement)) &&
-    [...statements.slice(at + 1, -1), ...argumentsOf(dispatch)].every((node) => onlyReads({ file, node })) &&
+    between.every((statement) => isLocalAssignment(statement)) &&
+    [...between, ...argumentsOf(dispatch)].every((node) => onlyReads({ file, node })) &&
     argumentsOf(dispatch).every(
       (each) => fieldOf(each, 'name') === undefined && !/^\.\.\./.test(sourceOf(file, each)),
     ) &&
@@ -212,9 +214,8 @@ function wrap(
   const opening = `${envelope} = ${manager}->wrapInTransaction(${closureHead(needed, imports.nameFor(ENVELOPE))}`;
   const last = argumentsOf(dispatch).at(-1);
   const { workspace, service } = code.context;
-  const named =
-    (bus === null ? '' : `, bus: ${quote(bus)}`) +
-    (supports(workspace, service, 'sendNotes') ? ', alsoSends: true' : '');
+  let named = bus === null ? '' : `, bus: ${quote(bus)}`;
+  if (supports(workspace, service, 'sendNotes')) named += ', alsoSends: true';
   const previous = region.statements.at(-2);
   const isTight = previous !== undefined && /^[ \t]*\r?\n[ \t]*$/.test(file.text.slice(previous.end, dispatch.start));
   return [
@@ -225,10 +226,12 @@ function wrap(
   ];
 }
 
+/** Returns the first of `$envelope`, `$storedEnvelope`, `$storedEnvelope2` and so on that a function does not use. */
 function freeVariable(file: PhpFile, fn: PhpNode): string {
   const text = sourceOf(file, fn);
-  for (let count = 0; ; count += 1) {
-    const name = count === 0 ? 'envelope' : `storedEnvelope${count === 1 ? '' : count}`;
-    if (!new RegExp(`[$'"{]${name}\\b`).test(text)) return `$${name}`;
-  }
+  const isFree = (name: string): boolean => !new RegExp(`[$'"{]${name}\\b`).test(text);
+  if (isFree('envelope')) return '$envelope';
+  let name = 'storedEnvelope';
+  for (let count = 2; !isFree(name); count += 1) name = `storedEnvelope${count}`;
+  return `$${name}`;
 }

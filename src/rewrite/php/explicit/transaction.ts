@@ -80,6 +80,7 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
   return { kind: 'edits', edits: [...imports.edits(), ...injected, ...wraps], followUps, answers: verdict.answered };
 }
 
+/** True if the application cannot run the generated code. */
 function isOld({ code: { context } }: Plan): boolean {
   return findSymfonyObstacle(context.workspace, context.service) !== null;
 }
@@ -147,5 +148,6 @@ function findManager({ code, region, steps }: ScopePlan, handler: Located): stri
     .map(({ node }) => sourceOf(file, fieldOf(node, 'object')))
     .find((text) => /^\$this->\w+$/.test(text) || own.some((each) => each.text === text));
   const certain = own.find(({ node }) => !/\?|null/i.test(sourceOf(file, node)));
-  return flushed ?? (code.settings.entityManagers.length <= 1 ? certain?.text : undefined);
+  if (flushed !== undefined) return flushed;
+  return code.settings.entityManagers.length <= 1 ? certain?.text : undefined;
 }

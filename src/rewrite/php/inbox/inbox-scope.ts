@@ -1,3 +1,4 @@
+import type { Edit } from '../../../core/edit.js';
 import { isStorable, type Finding, type Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -71,9 +72,10 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const scope = checkScope(scopePlan, unpairedMessages(scopePlan, findings));
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
+  const isolation = scope.isReadCommitted ? READ_COMMITTED_ARGUMENT : '';
   const inbox = {
     open: `${injector.use('Inbox')}->handleOnce(${message}, ${quote(consumerName(plan, subscriber))}, `,
-    close: `${scope.isReadCommitted ? READ_COMMITTED_ARGUMENT : ''})`,
+    close: `${isolation})`,
   };
   const outbox = scope.messages.length === 0 ? null : renderScope(scope, injector, imports);
   const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
@@ -86,12 +88,8 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox', scope.isReadCommitted);
   if (verdict.reasons.length === 0 && outbox !== null) checkGeneratedCode(plan, 'outbox', scope.isReadCommitted);
   if (isBlocked(plan)) return blocked(plan, SNIPPET);
-  return toResult(
-    plan,
-    [...imports.edits(), ...edits],
-    [scope],
-    outbox === null ? [ONCE] : [ONCE, ALSO_STORED, DEPLOY_FIRST],
-  );
+  const notes = outbox === null ? [ONCE] : [ONCE, ALSO_STORED, DEPLOY_FIRST];
+  return toResult(plan, [...imports.edits(), ...edits], [scope], notes);
 }
 
 function askAboutEffect(plan: Plan, canRecord: boolean): string {
@@ -139,6 +137,7 @@ function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): s
   }
   const message = declaredClass({ file, node: parameter });
   if (message !== null) checkEventId(plan, message);
+  // An abstract class or a trait is shared only from its second user on.
   if (owner !== null && code.project.descendants(owner.name).length > Number(isAbstract(owner)))
     ask(plan, ['subscriptions'], sharedMethodQuestion(who));
   return nameOf(file, parameter);
@@ -219,16 +218,21 @@ function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readon
 function markIdempotent({ verdict }: Plan, { file, node }: Located, reason: string): CodemodResult {
   // `?>` ends PHP even in a line comment.
   const comment = `outboxify-idempotent: ${reason.replace(/\s+/g, ' ').replaceAll('*/', '* /').replaceAll('?>', '? >').trim()}`;
-  const [first] = bodyOf(node);
-  const start = first === undefined ? 0 : withComments(file, first).start;
-  const edit =
-    first !== undefined && startsLine(file.text, start)
-      ? insert(file, start, `// ${comment}\n${indentAt(file.text, start)}`)
-      : insert(file, (fieldOf(node, 'body')?.start ?? node.start) + 1, ` /* ${comment} */`);
+  const edit = insertComment({ file, node }, comment);
   return {
     kind: 'edits',
     edits: [edit],
     followUps: ['The handler still gets every copy of a message.'],
     answers: verdict.answered,
   };
+}
+
+/** Puts a comment at the start of a function's body, on its own line if the first statement has one. */
+function insertComment({ file, node }: Located, comment: string): Edit {
+  const [first] = bodyOf(node);
+  if (first !== undefined) {
+    const { start } = withComments(file, first);
+    if (startsLine(file.text, start)) return insert(file, start, `// ${comment}\n${indentAt(file.text, start)}`);
+  }
+  return insert(file, (fieldOf(node, 'body')?.start ?? node.start) + 1, ` /* ${comment} */`);
 }

@@ -25,10 +25,10 @@ export function findMappingProblems(workspace: Workspace, service: ServiceConfig
   return new Map(
     mappings.flatMap(({ file, message, event }) => {
       const text = workspace.read(file) ?? '';
+      const isGone = project.findClass(event) === null;
+      const missing = isGone ? [`'${file}' needs '${event}', which is gone. Restore that class.`] : [];
       const [problem] = [
-        ...(project.findClass(event) === null
-          ? [`'${file}' needs '${event}', which is gone. Restore that class.`]
-          : []),
+        ...missing,
         ...instanceProperties(project, message)
           .filter(({ name }) => !new RegExp(`['">]${name}\\b|\\b${name}:`).test(text))
           .map(

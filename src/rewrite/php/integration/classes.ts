@@ -10,7 +10,8 @@ import { readShape } from './shape.js';
 export function renderIntegrationEvent(code: PhpCode, message: string): readonly NewFile[] {
   const { outbox } = code.context.service;
   const isShared = code.project.classesNamed(shortName(message)).length > 1;
-  const stem = shortName(message) + (isShared ? createHash('sha256').update(message).digest('hex').slice(0, 6) : '');
+  const suffix = isShared ? createHash('sha256').update(message).digest('hex').slice(0, 6) : '';
+  const stem = shortName(message) + suffix;
   const [event, mapping] = [`${stem}IntegrationEvent`, `${stem}Mapping`];
   const imports = new Map(
     [`Events/${event}`, 'Integration/Mapping', 'Integration/Properties']

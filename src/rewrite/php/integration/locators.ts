@@ -1,13 +1,10 @@
+/** Decorates the handlers locator of each bus, so that an integration event reaches the handlers of its message. */
 import type { Edit } from '../../../core/edit.js';
 import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { refuse } from '../../engine/refusal.js';
 import type { PhpCode } from '../shared/trace/code.js';
 
 export const LOCATOR_PREFIX = 'outbox.mapping_locator.';
-
-export function hasLocator(configuration: string, bus: string): boolean {
-  return configuration.includes(`${LOCATOR_PREFIX}${bus}.inner`);
-}
 
 /** Returns the edits of the generated configuration that let each bus convert. A kernel may lack some of the buses. */
 export function decorateLocators(code: PhpCode): readonly Edit[] {
@@ -21,27 +18,37 @@ export function decorateLocators(code: PhpCode): readonly Edit[] {
     );
   return files.flatMap((file) => {
     const text = workspace.read(file) ?? '';
+    // The definition of 'outbox.middleware' in YAML or PHP, with the comments above it.
     const anchor = /^(?:[ \t]*(?:#|\/\/).*\r?\n)*([ \t]+)(?:\$services->set\()?['"]?outbox\.middleware\b/m.exec(text);
     if (anchor === null) refuse('no-outbox', `'${file}' does not define 'outbox.middleware' any more. Restore it.`);
     const { index, 1: indent = '' } = anchor;
     return [...code.settings.messenger.buses.keys()]
       .filter((bus) => !hasLocator(text, bus))
       .map((bus) => {
-        const [id, inner] = [LOCATOR_PREFIX + bus, `${bus}.messenger.handlers_locator`];
-        const lines = file.endsWith('.php')
-          ? [
-              `$services->set('${id}', \\${locator}::class)`,
-              `->decorate('${inner}', null, 0, \\Symfony\\Component\\DependencyInjection\\ContainerInterface::IGNORE_ON_INVALID_REFERENCE)`,
-              `->arg('$inner', service('${id}.inner'));`,
-            ]
-          : [
-              `${id}:`,
-              `class: ${locator}`,
-              `decorates: ${inner}`,
-              'decoration_on_invalid: ignore',
-              `arguments: { $inner: '@${id}.inner' }`,
-            ];
+        const lines = renderDecorator(file, bus, locator);
         return { file, start: index, end: index, text: `${indent}${lines.join(`\n${indent}${indent}`)}\n\n` };
       });
   });
+}
+
+export function hasLocator(configuration: string, bus: string): boolean {
+  return configuration.includes(`${LOCATOR_PREFIX}${bus}.inner`);
+}
+
+/** Returns the lines of the service definition, in PHP or YAML as `file` is. */
+function renderDecorator(file: string, bus: string, locator: string): readonly string[] {
+  const [id, inner] = [LOCATOR_PREFIX + bus, `${bus}.messenger.handlers_locator`];
+  if (file.endsWith('.php'))
+    return [
+      `$services->set('${id}', \\${locator}::class)`,
+      `->decorate('${inner}', null, 0, \\Symfony\\Component\\DependencyInjection\\ContainerInterface::IGNORE_ON_INVALID_REFERENCE)`,
+      `->arg('$inner', service('${id}.inner'));`,
+    ];
+  return [
+    `${id}:`,
+    `class: ${locator}`,
+    `decorates: ${inner}`,
+    'decoration_on_invalid: ignore',
+    `arguments: { $inner: '@${id}.inner' }`,
+  ];
 }

@@ -40,7 +40,8 @@ function extend(plan: Plan, findings: HandlerFindings, result: CodemodResult): C
     refuse('message-shape-unknown', `'${taken.file}' exists and belongs to no mapping. Rename or delete it.`);
   for (const message of added) checkConsumers(plan, message);
   const protection = 'protection' in result ? { protection: result.protection, protections: result.protections } : {};
-  const questions = [...(result.kind === 'blocked' ? result.questions : []), ...verdict.questions];
+  const asked = result.kind === 'blocked' ? result.questions : [];
+  const questions = [...asked, ...verdict.questions];
   if (questions.length > 0) return { kind: 'blocked', reasons: [], questions, snippet: null, ...protection };
   const edits = [
     ...decorateLocators(code),
@@ -118,13 +119,13 @@ function checkConsumers({ code, verdict }: Plan, message: string): void {
   );
   const transports = transportsOf(code, message);
   const names = project.lineage(message).map(shortName);
+  const isReadElsewhere =
+    subscribers.length === 0 || subscribers.some(({ file }) => !isInFolder(file, context.service.root));
   const readers = [
-    ...(subscribers.length === 0 || subscribers.some(({ file }) => !isInFolder(file, context.service.root))
-      ? ['the consumers in other applications']
-      : []),
-    ...transports.flatMap(({ serializer }) =>
-      serializer === null || serializer.startsWith('messenger.') ? [] : `the serializer '${serializer}'`,
-    ),
+    ...(isReadElsewhere ? ['the consumers in other applications'] : []),
+    ...transports
+      .filter(({ serializer }) => serializer !== null && !serializer.startsWith('messenger.'))
+      .map(({ serializer }) => `the serializer '${serializer}'`),
     ...[...settings.messenger.buses.keys()]
       .filter((bus) => hasOwnMiddleware(code, bus))
       .map((bus) => `the middleware of '${bus}'`),

@@ -1,3 +1,4 @@
+/** Flattens a message class into the primitive fields of its integration event, and writes the PHP that converts both ways. */
 import { childOfType, docCommentOf, fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { refuse } from '../../engine/refusal.js';
@@ -31,6 +32,7 @@ export interface Shape {
 
 /** A value inside the message. */
 interface Source {
+  /** The name of its field, which is also the prefix of the fields inside it. The message itself has no prefix. */
   readonly name: string;
   readonly read: string;
   /** Whether it, or an object around it, may be null. */
@@ -103,10 +105,9 @@ function objectShape(reader: Reader, type: string, source: Source): Shape {
   const members = instanceProperties(project, type);
   const parts = members.map((member) => {
     const [accessor] = accessorsOf(project, type, member);
+    const arrow = source.isNullable ? '?->' : '->';
     const read =
-      accessor === undefined
-        ? `Properties::get(${source.read}, '${member.name}')`
-        : `${source.read}${source.isNullable ? '?' : ''}->${accessor}`;
+      accessor === undefined ? `Properties::get(${source.read}, '${member.name}')` : `${source.read}${arrow}${accessor}`;
     const nested =
       members.length === 1 ? source.name : source.name + member.name.replace(/^./, (letter) => letter.toUpperCase());
     // A message's own `eventId` need not be the id of the row.
@@ -129,8 +130,8 @@ function findObstacle(code: PhpCode, type: string, around: readonly string[]): s
   if (own.node.type !== 'class_declaration' || (around.length > 0 && code.project.descendants(type).length > 0))
     return 'may be one of several classes';
   const hooks = ['__sleep', '__wakeup', '__serialize', '__set'];
-  if (!parts.some((part) => hooks.some((hook) => findMethod(part, hook) !== undefined))) return null;
-  return 'serializes itself';
+  const hasHook = parts.some((part) => hooks.some((hook) => findMethod(part, hook) !== undefined));
+  return hasHook ? 'serializes itself' : null;
 }
 
 function memberShape(reader: Reader, member: Member, source: Source): Shape {
@@ -145,6 +146,7 @@ function memberShape(reader: Reader, member: Member, source: Source): Shape {
   const plain = valueShape(reader, type, { ...source, isNullable: false });
   const shape = valueShape(reader, type, { ...source, isNullable: source.isNullable || written.startsWith('?') });
   if (!written.startsWith('?')) return shape;
+  // A field that is null only when the whole object is.
   const witness =
     plain.fields.find((field) => !/^\?|\|null/.test(field.type)) ?? fail('may be null, and so may all its values');
   return { ...shape, build: `null === $event->${witness.name} ? null : ${shape.build}` };
@@ -173,7 +175,8 @@ function toField({ name, isNullable }: Source, type: string, read: string): Fiel
 
 function valueShape(reader: Reader, type: string, source: Source): Shape {
   const { code, nameFor } = reader;
-  const [value, of] = [`$event->${source.name}`, `${source.read}${source.isNullable ? '?' : ''}->`];
+  const value = `$event->${source.name}`;
+  const of = source.isNullable ? `${source.read}?->` : `${source.read}->`;
   const single = (scalar: string, read: string, build: string): Shape => ({
     fields: [toField(source, scalar, of + read)],
     build,

@@ -1,3 +1,4 @@
+/** Changes a subscriber's parameter from the class of a message to its integration event, or to a union of both. */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import type { Subscriber } from '../../../core/finding.js';
 import { classNameOf } from '../../../frontends/php/names.js';
@@ -39,11 +40,13 @@ export function withMove(planned: Planned, subscriber: Subscriber, context: Code
   const all = readMappings(context.workspace, context.service.outbox);
   const base = result.kind === 'edits' ? result : null;
   if (all.length === 0) return planned;
-  if (base === null && (result.kind !== 'skip' || result.reason.code !== 'already-there')) return planned;
+  const hasInbox = result.kind === 'skip' && result.reason.code === 'already-there';
+  if (base === null && !hasInbox) return planned;
   const code = new PhpCode(context);
   const old = code.project.functionAt(subscriber.span);
-  const method = old === null ? null : readMethod(old, base?.edits ?? []);
-  if (old === null || method === null) return planned;
+  if (old === null) return planned;
+  const method = readMethod(old, base?.edits ?? []);
+  if (method === null) return planned;
   const { file } = method;
   const declared = findAll([method.type], isName).map((name) => classNameOf(file, name));
   const mappings = all.filter(
@@ -55,13 +58,8 @@ export function withMove(planned: Planned, subscriber: Subscriber, context: Code
   const obstacle = findObstacle(code, method);
   if (obstacle !== null) {
     const note = `'${subscriber.name}' is not moved to ${events}, because ${obstacle}. It gets each one converted to the old class.`;
-    return {
-      ...planned,
-      result:
-        base === null
-          ? { kind: 'skip', reason: { code: 'already-there', message: note } }
-          : { ...base, followUps: [...base.followUps, note] },
-    };
+    if (base === null) return { ...planned, result: { kind: 'skip', reason: { code: 'already-there', message: note } } };
+    return { ...planned, result: { ...base, followUps: [...base.followUps, note] } };
   }
   const imports = new Imports(file, method.node.start);
   const edits = replaceType(code, method, mappings, imports) ?? widenType(method, mappings, imports);
@@ -91,10 +89,13 @@ function readMethod(old: Located, edits: readonly Edit[]): Method | null {
     ),
   );
   const owner = classesIn(file).find(({ name }) => name === classAround(old)?.name);
-  const node = owner && findMethod(owner, nameOf(old.file, old.node));
-  const [parameter] = node === undefined ? [] : parametersOf(node);
-  const type = parameter && fieldOf(parameter, 'type');
-  if (owner === undefined || node === undefined || parameter === undefined || type === undefined) return null;
+  if (owner === undefined) return null;
+  const node = findMethod(owner, nameOf(old.file, old.node));
+  if (node === undefined) return null;
+  const [parameter] = parametersOf(node);
+  if (parameter === undefined) return null;
+  const type = fieldOf(parameter, 'type');
+  if (type === undefined) return null;
   const variable = nameOf(file, parameter);
   const [inbox] = findAll([node], (each) => isMethodCall(each) && nameOf(file, each) === 'handleOnce');
   const [given, , work = node] = inbox === undefined ? [] : argumentValues(inbox);
@@ -160,8 +161,9 @@ function replaceType(
     }),
   );
   const reads = uses.map(({ parent, field, end }) => {
-    const name = parent === null || field !== 'object' ? undefined : fields.get(file.text.slice(end, parent.end));
-    if (parent === null || name === undefined) return null;
+    if (parent === null || field !== 'object') return null;
+    const name = fields.get(file.text.slice(end, parent.end));
+    if (name === undefined) return null;
     return replace(file, { start: end, end: parent.end }, `->${name}`);
   });
   if (isBound || !reads.every((each) => each !== null)) return null;

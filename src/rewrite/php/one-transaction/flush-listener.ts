@@ -31,8 +31,9 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   const effects = surveyOf(plan.code, handler).filter(({ kind }) => kind !== 'library' && kind !== 'change');
   const from = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
   const region = toRegion(file, fn, bodyOf(fn).slice(from));
-  const steps = region === null ? [] : traceRegion(plan.code, region);
-  if (region === null || steps[0] === undefined) return null;
+  if (region === null) return null;
+  const steps = traceRegion(plan.code, region);
+  if (steps[0] === undefined) return null;
   const flush: TraceStep = {
     ...rootOf(steps[0]),
     node: fieldOf(fn, 'name') ?? fn,
@@ -69,6 +70,7 @@ function askAboutOwnTransactions(plan: Plan): void {
   if (file !== undefined) ask(plan, ['delay'], delayQuestion(file.path, WAITS));
 }
 
+/** Returns the edit that gives the listener the attribute `#[BeforeCommit]`. */
 export function markListener(plan: Plan, { file, node }: Located, imports: Imports): Edit {
   if (nameOf(file, node) !== 'postFlush')
     plan.verdict.refuse(

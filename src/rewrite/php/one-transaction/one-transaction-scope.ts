@@ -40,13 +40,15 @@ const JOINED =
 export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  const plans = handler === null ? null : planRegions(plan, handler, findings);
-  if (handler !== null && plans === null)
+  if (handler === null) return blocked(plan, renderSnippet(findings));
+  const plans = planRegions(plan, handler, findings);
+  if (plans === null) {
     verdict.refuse(
       'publish-not-found',
       `The write and the publish of ${describeSubject(plan)} are not statements of one function body. Put them into one.`,
     );
-  if (handler === null || plans === null) return blocked(plan, renderSnippet(findings));
+    return blocked(plan, renderSnippet(findings));
+  }
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
   const planned = plans.map((each) => {
@@ -80,15 +82,11 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
       home,
     ),
   ];
-  if (verdict.reasons.length === 0)
-    checkGeneratedCode(
-      plan,
-      'outbox',
-      scopes.some(({ isReadCommitted }) => isReadCommitted),
-    );
-  const result = isBlocked(plan)
-    ? blocked(plan, renderSnippet(findings))
-    : toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+  const needsReadCommitted = scopes.some(({ isReadCommitted }) => isReadCommitted);
+  if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox', needsReadCommitted);
+  let result: CodemodResult;
+  if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
+  else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
   if (cut === undefined) return withProtection(result, 'all-writes');
   return withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
@@ -97,7 +95,7 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
 function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): readonly ScopePlan[] | null {
   if (findings.some(isAfterFlush)) {
     const scope = planListenerScope(plan, handler, findings);
-    return scope && [scope];
+    return scope === null ? null : [scope];
   }
   const plans = findRegions(plan.code, handler, findings)?.map((region) => ({
     ...toScopePlan(plan, handler, region, findings),
@@ -116,7 +114,8 @@ function deferStatements({ region: { file, start }, partial }: ScopePlan, inject
     if (statement.type === 'expression_statement')
       return [insert(file, statement.start, `${call}fn () => `), replace(file, last, ');')];
     const unit = indentUnit(file);
-    const line = `\n${indentAt(file.text, statement.start)}${startsLine(file.text, start) ? unit : ''}`;
+    const scopeIndent = startsLine(file.text, start) ? unit : '';
+    const line = `\n${indentAt(file.text, statement.start)}${scopeIndent}`;
     return [
       insert(file, statement.start, `${call}${closureHead(uses, 'void')}${line}${unit}`),
       ...indentableLines(file, statement).map((offset) => insert(file, offset, unit)),
@@ -135,9 +134,9 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
   // The end of a dispatch follows the commit of its middleware at once.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
   const waits = plans.flatMap(findOuterTransactions).some(({ style }) => isHook || style !== 'ambient');
-  return [
-    ...new Set(plans.map(change)),
-    ...(findings.some(needsOnlyTransaction) ? [OWN_DATABASE] : []),
-    ...(findings.every(needsOnlyTransaction) ? [] : [...(waits ? [WAITS] : []), DEPLOY_FIRST]),
-  ];
+  const notes = [...new Set(plans.map(change))];
+  if (findings.some(needsOnlyTransaction)) notes.push(OWN_DATABASE);
+  if (findings.every(needsOnlyTransaction)) return notes;
+  if (waits) notes.push(WAITS);
+  return [...notes, DEPLOY_FIRST];
 }

@@ -27,7 +27,7 @@ import { isFlushObserved } from './observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
 
-/** `publishes` are those that the scope stores. A step whose index is not whole stands for what a call does unseen. */
+/** `publishes` are those that the scope stores. A step with a fractional index stands for what a call does unseen. */
 export function findBarriers(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
   const blind = new Set(findBlindReads(plan));
   return [
@@ -156,14 +156,14 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
   const inMiddleware = findMiddlewareRelease(plan);
   return steps.filter(isWrite).flatMap((write) => {
     const below = steps.filter((step) => rootOf(step).node === rootOf(write).node);
-    const lock =
-      below.find(({ kind, frame, index }) => kind === 'lock' && frame.caller !== null && index < write.index) ??
-      (inMiddleware !== undefined && /->dispatch\(/.test(sourceOf(rootOf(write).file, rootOf(write).node))
-        ? write
-        : undefined);
+    const root = rootOf(write);
+    const inCallee = below.find(
+      ({ kind, frame, index }) => kind === 'lock' && frame.caller !== null && index < write.index,
+    );
+    const isLockedByMiddleware = inMiddleware !== undefined && /->dispatch\(/.test(sourceOf(root.file, root.node));
+    if (inCallee === undefined && !isLockedByMiddleware) return [];
     const index = (below.at(-1) ?? write).index + 0.5;
-    if (lock === undefined) return [];
-    return { ...lock, kind: 'unlock' as const, index, transactions: [] };
+    return { ...(inCallee ?? write), kind: 'unlock' as const, index, transactions: [] };
   });
 }
 

@@ -33,15 +33,6 @@ export interface Commits {
   readonly obstacle: TraceStep | undefined;
 }
 
-export function isIn(region: Region, step: Level): boolean {
-  return contains(region, rootOf(step).node);
-}
-
-/** Whether a publish runs again in a loop that has none of its writes. */
-export function repeats({ publish, earlier }: Span): boolean {
-  return earlier.length > 0 && loopsAround(publish).some((loop) => !earlier.some((write) => isInside(write, loop)));
-}
-
 /** `plan` has the steps of the whole handler. */
 export function planCommits(
   plan: ScopePlan,
@@ -86,6 +77,15 @@ export function planCommits(
         !writes.some((write) => contains({ start: other.start, end: statement.start }, rootOf(write).node)),
     );
   return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), obstacle };
+}
+
+export function isIn(region: Region, step: Level): boolean {
+  return contains(region, rootOf(step).node);
+}
+
+/** Whether a publish runs again in a loop that has none of its writes. */
+export function repeats({ publish, earlier }: Span): boolean {
+  return earlier.length > 0 && loopsAround(publish).some((loop) => !earlier.some((write) => isInside(write, loop)));
 }
 
 /** Whether one run of a statement can write and then reach a barrier, so that a commit before it does not help. */

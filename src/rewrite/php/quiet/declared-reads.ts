@@ -7,16 +7,6 @@ import { findUnknownLibrary } from '../shared/trace/external-calls.js';
 import { outsideEffectOf } from '../shared/trace/outside-effects.js';
 import type { TraceStep } from '../shared/trace/steps.js';
 
-function findLibraryCall(code: PhpCode, step: TraceStep): LibraryCall | null {
-  if (step.kind !== 'external' && step.kind !== 'library') return null;
-  if (outsideEffectOf(code, step) !== 'unknown' || code.isPublish(step)) return null;
-  // A bundle's write, whose hooks run the project's own code.
-  if (code.resolved(step)?.effects.write === true) return null;
-  const library = findUnknownLibrary(code, step);
-  if (library === null) return null;
-  return { library, name: nameOf(step.file, step.node) };
-}
-
 /** Returns the methods that some steps call, each once. Empty unless all are of unknown libraries. */
 export function listLibraryCalls(code: PhpCode, steps: readonly TraceStep[]): readonly LibraryCall[] {
   const calls = steps.map((step) => findLibraryCall(code, step));
@@ -31,4 +21,14 @@ export function isDeclaredRead({ code, verdict }: Plan, step: TraceStep): boolea
   const id = libraryReadId(call);
   if (verdict.answerTo(id) === ONLY_READS) verdict.answered[id] = ONLY_READS;
   return verdict.answered[id] === ONLY_READS;
+}
+
+function findLibraryCall(code: PhpCode, step: TraceStep): LibraryCall | null {
+  if (step.kind !== 'external' && step.kind !== 'library') return null;
+  if (outsideEffectOf(code, step) !== 'unknown' || code.isPublish(step)) return null;
+  // A bundle's write, whose hooks run the project's own code.
+  if (code.resolved(step)?.effects.write === true) return null;
+  const library = findUnknownLibrary(code, step);
+  if (library === null) return null;
+  return { library, name: nameOf(step.file, step.node) };
 }

@@ -47,5 +47,6 @@ function findNeedForError(code: PhpCode, way: Way): string | undefined {
   const send = way.at(-1);
   if (send !== undefined && isResultUsed(way)) return `the result of ${describe(send)} is used`;
   const reaction = findSendReaction(code, way);
-  return reaction && `${describe(reaction)} may undo or repeat the work when a send fails`;
+  if (reaction === undefined) return undefined;
+  return `${describe(reaction)} may undo or repeat the work when a send fails`;
 }

@@ -23,11 +23,12 @@ export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, 
  */
 export function checkFailureNotice(plan: ScopePlan, publish: TraceStep, hasOuter: boolean): void {
   const reason = isToOwnDatabase(plan, publish) ? null : explainLoss(plan.steps, publish, hasOuter);
-  if (reason !== null)
-    plan.verdict.refuse(
-      finallyAround(publish) === undefined ? 'publish-in-catch' : 'publish-in-finally',
-      `${describe(publish)} is sent today although ${reason}. In the outbox it would be rolled back. Dispatch it outside the transaction.`,
-    );
+  if (reason === null) return;
+  const code = finallyAround(publish) === undefined ? 'publish-in-catch' : 'publish-in-finally';
+  plan.verdict.refuse(
+    code,
+    `${describe(publish)} is sent today although ${reason}. In the outbox it would be rolled back. Dispatch it outside the transaction.`,
+  );
 }
 
 /** Returns why a publish announces no write that commits, or null if it does. */
@@ -56,8 +57,9 @@ function isInFailedTransaction(steps: readonly TraceStep[], publish: TraceStep, 
   const ending = finallyAround(publish);
   if (ending !== undefined && isAround(ending)) return true;
   const clause = catchAround(publish);
-  const body = clause && fieldOf(clause.node.parent ?? clause.node, 'body');
-  if (clause === undefined || body === undefined || !isAround(clause)) return false;
+  if (clause === undefined) return false;
+  const body = fieldOf(clause.node.parent ?? clause.node, 'body');
+  if (body === undefined || !isAround(clause)) return false;
   // A failed flush closes the entity manager, so that the transaction cannot commit.
   return steps.some((step) => step.kind === 'flush' && isInside(step, { ...clause, node: body }));
 }

@@ -30,10 +30,9 @@ export function askAboutGap(
   const question = gapQuestion(idOf(plan, 'gap'), [...new Set(places.map(describeWithWay))], null, libraryCalls);
   const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
   const [flush] = between?.later ?? [];
-  const text =
-    between === undefined || flush === undefined
-      ? question.text
-      : `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
+  let text = question.text;
+  if (between !== undefined && flush !== undefined)
+    text = `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
   // A message for `doctrine://` gains nothing from a scope that holds none of its writes.
   const isInVain = scopes.some(({ region, spans, obstacle }) =>
     spans.some(
@@ -51,7 +50,10 @@ export function askAboutGap(
     );
 }
 
-/** With a gap, a crash loses the event. With `withdraw`, an outage does. In a caller's transaction, the scope still saves it. */
+/**
+ * Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. In a caller's
+ * transaction, the scope still saves it.
+ */
 export function refuseUseless(
   plan: ScopePlan,
   scopes: readonly PlannedScope[],

@@ -18,9 +18,12 @@ export function leadsTo(first: TraceStep, second: TraceStep): boolean {
   return first.index < second.index && mayPrecede(first, second) && !leavesBefore(first, second);
 }
 
+/** Whether `first` is in a `catch` that leaves its function before `second`. */
 function leavesBefore(first: TraceStep, second: TraceStep): boolean {
   const clause = catchAround(first);
-  if (clause === undefined || isInside(second, clause) || (catchAround(second) ?? finallyAround(second))) return false;
+  if (clause === undefined || isInside(second, clause)) return false;
+  const mayRunAfterError = (catchAround(second) ?? finallyAround(second)) !== undefined;
+  if (mayRunAfterError) return false;
   if (clause.frame.caller === null) return leavesFunction(fieldOf(clause.node, 'body') ?? clause.node);
   return rethrows(clause.node);
 }

@@ -2,6 +2,7 @@
 import type { Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
+import type { Region } from '../shared/source/region.js';
 import { isInside, isSameUnit, loopsAround, unitOf, type TraceStep } from '../shared/trace/steps.js';
 import { isIn, repeats, type Commits } from './commits.js';
 import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
@@ -32,7 +33,8 @@ export function findProtections(
       if (plan.isJoined) return { span, protection: 'all-writes', places: [] };
       const own = protectionOf(plan, scope, span, { barriers, sends });
       if (early.length === 0) return { span, ...own };
-      return { span, protection: 'gap', places: [...(own.protection === 'gap' ? own.places : []), ...early] };
+      const ownGaps = own.protection === 'gap' ? own.places : [];
+      return { span, protection: 'gap', places: [...ownGaps, ...early] };
     });
   });
 }
@@ -56,12 +58,9 @@ function protectionOf(
   span: Span,
   { barriers, sends }: { readonly barriers: readonly TraceStep[]; readonly sends: readonly TraceStep[] },
 ): Protected {
-  const { publish, position, earlier, later } = span;
+  const { publish, position, earlier } = span;
   if (position === 'between') return { protection: 'gap', places: [publish] };
-  const writes =
-    position === 'ahead'
-      ? later.filter((write) => isIn(region, write))
-      : [...earlier, ...later.filter((write) => position === 'inside' && isSameUnit(write, publish))];
+  const writes = listAnnouncedWrites(region, span);
   const breaks = [...barriers, ...sends].filter(
     (step) =>
       step.kind !== 'exit' &&
@@ -91,7 +90,14 @@ function protectionOf(
   const from = Math.max(...[...breaks, ...cuts].map(({ index }) => index));
   const first = writes.find((write) => write.index >= from && isIn(region, write));
   const isWhole = breaks.length + cuts.length === 0 && writes.every((write) => isIn(region, write));
-  return isWhole ? { protection: 'all-writes', places: [] } : { protection: 'last-write', places: [first ?? publish] };
+  if (isWhole) return { protection: 'all-writes', places: [] };
+  return { protection: 'last-write', places: [first ?? publish] };
+}
+
+function listAnnouncedWrites(region: Region, { publish, position, earlier, later }: Span): readonly TraceStep[] {
+  if (position === 'ahead') return later.filter((write) => isIn(region, write));
+  if (position === 'inside') return [...earlier, ...later.filter((write) => isSameUnit(write, publish))];
+  return earlier;
 }
 
 /** Whether the run time commits another write of a span, or an earlier round of this one, before a write. */

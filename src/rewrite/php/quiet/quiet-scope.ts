@@ -1,3 +1,4 @@
+/** The default rewrite to dual-publish in PHP. Unless the process dies, the handler does what it did before. */
 import type { Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
@@ -54,8 +55,9 @@ import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Spa
 export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
-  const whole = handler && toHandlerPlan(plan, handler, findings);
-  if (handler === null || whole === null) return refuseAsScattered(plan, findings);
+  if (handler === null) return refuseAsScattered(plan, findings);
+  const whole = toHandlerPlan(plan, handler, findings);
+  if (whole === null) return refuseAsScattered(plan, findings);
   const calls = findStoredCalls(whole);
   const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
   const found = findSpans(survey, handler);
@@ -108,15 +110,16 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   const mayBeDeclared = libraryCalls.length > 0 && answer === undefined;
   if (asks && !mayBeDeclared) refuseUseless(survey, scopes, reached);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
-  if (verdict.reasons.length === 0)
-    requireQuietScope(plan, scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope');
-  const result = isBlocked(plan)
-    ? blocked(plan, renderSnippet(findings))
-    : toResult(plan, [...imports.edits(), ...edits], scopes, [
-        ...describeBetterProtected(reached, protection),
-        ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
-        ...describeChange(survey, spans),
-      ]);
+  const feature = scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope';
+  if (verdict.reasons.length === 0) requireQuietScope(plan, feature);
+  let result: CodemodResult;
+  if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
+  else
+    result = toResult(plan, [...imports.edits(), ...edits], scopes, [
+      ...describeBetterProtected(reached, protection),
+      ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
+      ...describeChange(survey, spans),
+    ]);
   return withProtection(result, protection, places[0] && describe(places[0]), listByFinding(findings, reached));
 }
 
@@ -262,14 +265,13 @@ function renderWrapper(
 ): Wrapper {
   const listOf = (names: readonly string[]): string =>
     `[${names.map((name) => `${imports.nameFor(name)}::class`).join(', ')}]`;
-  const options = [
-    ...(scope.isTogether ? ['together: true'] : []),
-    ...(scope.afterFlush.length > 0 ? [`afterFlush: ${listOf(scope.afterFlush)}`] : []),
-    ...(scope.isInTransaction ? ['inTransaction: true'] : []),
-    ...(scope.outcome === undefined ? [] : [`${scope.outcome.option}: true`]),
-    ...(scope.holds ? [] : ['hold: false']),
-    ...(scope.protection === 'all-writes' ? [] : [`protection: '${scope.protection}'`]),
-  ];
+  const options: string[] = [];
+  if (scope.isTogether) options.push('together: true');
+  if (scope.afterFlush.length > 0) options.push(`afterFlush: ${listOf(scope.afterFlush)}`);
+  if (scope.isInTransaction) options.push('inTransaction: true');
+  if (scope.outcome !== undefined) options.push(`${scope.outcome.option}: true`);
+  if (!scope.holds) options.push('hold: false');
+  if (scope.protection !== 'all-writes') options.push(`protection: '${scope.protection}'`);
   const call = scope.messages.length === 0 ? 'transactional(' : `${method}(${listOf(scope.messages)}, `;
   return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
 }
@@ -280,15 +282,13 @@ function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly strin
   const outer = findOuterTransactions(plan);
   // The end of a dispatch follows the commit of its middleware at once.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
-  const phantom = spans.find(({ position }) => position === 'ahead' || position === 'inside');
-  return [
-    ...(phantom === undefined && outer.length === 0
-      ? []
-      : [
-          'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery or a relay sends it.',
-        ]),
-    ...(outer.some(({ style }) => isHook || style !== 'ambient') ? [WAITS] : []),
-    ...(findings.some(needsOnlyTransaction) ? [QUIET_OWN_DATABASE] : []),
-    DEPLOY_FIRST,
-  ];
+  const hasPhantom = spans.some(({ position }) => position === 'ahead' || position === 'inside');
+  const notes: string[] = [];
+  if (hasPhantom || outer.length > 0)
+    notes.push(
+      'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery or a relay sends it.',
+    );
+  if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(WAITS);
+  if (findings.some(needsOnlyTransaction)) notes.push(QUIET_OWN_DATABASE);
+  return [...notes, DEPLOY_FIRST];
 }

@@ -4,7 +4,9 @@ import type { PhpCode } from '../shared/trace/code.js';
 import { expand } from '../shared/trace/row-changes.js';
 import type { TraceStep } from '../shared/trace/steps.js';
 
+/** A string literal of PHP: quoted, or a heredoc. */
 const STRING = /'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<<<['"]?(\w+)['"]?\n[^]*?\n\s*\1/g;
+/** Such a literal that begins with `SELECT` or `WITH`. */
 const SELECT = /^(?:<<<\S+|.)[\s(]*(?:SELECT|WITH)\b/i;
 const WRITES_IN_WITH = /[()]\s*(?:INSERT|UPDATE|DELETE|MERGE)\s/i;
 const TELLS_TIME = /\b(?:now\s*\(|(?:CURRENT_|LOCAL)TIME(?:STAMP)?\b)/i;

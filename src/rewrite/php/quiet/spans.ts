@@ -47,16 +47,6 @@ export interface Span {
   readonly later: readonly TraceStep[];
 }
 
-/** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
-export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): boolean {
-  return (
-    position !== 'ahead' &&
-    position !== 'inside' &&
-    publish.transactions.length === 0 &&
-    !isToOwnDatabase(plan, publish)
-  );
-}
-
 /** `plan` has the steps of the whole handler. */
 export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
   const { code, steps } = plan;
@@ -68,8 +58,10 @@ export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
   const spans: Span[] = [];
   for (const publish of found) {
     const before = writes.filter((write) => leadsTo(write, publish));
+    const mayBeAbout = (other: Span, write: TraceStep): boolean =>
+      other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write);
     const announces = (other: Span, write: TraceStep): boolean =>
-      (other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write)) &&
+      mayBeAbout(other, write) &&
       before.some((next) => leadsTo(write, next) && leadsTo(other.publish, next) && alwaysPrecedes(next, publish));
     const span = {
       publish,
@@ -80,6 +72,16 @@ export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
     spans.push({ ...span, position: positionOf(plan, span) });
   }
   return spans;
+}
+
+/** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
+export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): boolean {
+  return (
+    position !== 'ahead' &&
+    position !== 'inside' &&
+    publish.transactions.length === 0 &&
+    !isToOwnDatabase(plan, publish)
+  );
 }
 
 /** Returns the writes after a publish, up to the first flush that always runs. */
@@ -110,10 +112,13 @@ export function withClearPositions(
   );
 }
 
+/** Stands for a message whose class is not known, and so may be any. */
+const UNKNOWN_CLASS = '';
+
 function mayShareClass({ code }: ScopePlan, one: Span, other: Span): boolean {
   const classesOf = ({ findings }: Span): readonly string[] =>
-    findings.flatMap(({ publish }) => publish.messageClasses ?? '');
-  const isKindOf = (a: string, b: string): boolean => a === '' || code.project.lineage(a).includes(b);
+    findings.flatMap(({ publish }) => publish.messageClasses ?? UNKNOWN_CLASS);
+  const isKindOf = (a: string, b: string): boolean => a === UNKNOWN_CLASS || code.project.lineage(a).includes(b);
   return classesOf(one).some((a) => classesOf(other).some((b) => isKindOf(a, b) || isKindOf(b, a)));
 }
 
@@ -197,7 +202,8 @@ export function findQuietRegions(
 
 /** On MySQL, the insert of the message resets `lastInsertId()`, which only the scope remembers. */
 function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish, later }: Span): readonly PhpNode[] {
-  const [from, to] = [rootOf(publish).node.end, later[0] === undefined ? fn.end : rootOf(later[0]).node.start];
+  const from = rootOf(publish).node.end;
+  const to = later[0] === undefined ? fn.end : rootOf(later[0]).node.start;
   const isRead = (node: PhpNode): boolean => isCall(node) && nameOf(file, node) === 'lastInsertId';
   if (!code.isOnMysql) return [];
   return findAll([fn], (node) => node.start >= from && node.end <= to && isRead(node));

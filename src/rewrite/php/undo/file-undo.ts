@@ -1,3 +1,4 @@
+/** Takes a PHP rewrite out of one file, which may have been edited since. */
 import { applyEdits } from '../../../core/edit.js';
 import { withLineEndsOf } from '../../../core/line-ends.js';
 import { lineOf } from '../../../frontends/php/syntax.js';

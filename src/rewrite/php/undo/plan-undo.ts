@@ -42,13 +42,14 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
   }
   const service = serviceOf(resolveServices(workspace, config), record.file);
   if (service != null) removeDoubles(workspace, service, record.file, texts);
-  const unused = new Set(
-    service == null ? [] : [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)],
-  );
+  const unused = new Set<string>();
+  if (service != null)
+    for (const file of [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)])
+      unused.add(file);
   for (const [each, files] of open) {
     const rest = files.filter(({ file, before, afterHash }) => {
-      const text = before === null ? workspace.read(file) : '';
       if (before !== null) return true;
+      const text = workspace.read(file);
       // A route that has been edited is the user's.
       if (text === null || hash(text.replaceAll('\r\n', '\n')) !== afterHash) return false;
       if (unused.has(file)) texts.set(file, null);
@@ -98,8 +99,8 @@ function takeSources(
     const { file, before, patch } = each;
     if (before === null) return each;
     const [now, after] = [workspace.read(file), textAfter(before, patch)];
-    if (now === null || after === null)
-      throw changedSince(file, now === null ? 'it is gone' : 'its undo record does not fit it');
+    if (now === null) throw changedSince(file, 'it is gone');
+    if (after === null) throw changedSince(file, 'its undo record does not fit it');
     const { text, remainder } = revertFile({ file, before, after }, now);
     texts.set(file, text);
     if (remainder === null) return [];

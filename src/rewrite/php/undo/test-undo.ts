@@ -1,3 +1,4 @@
+/** Takes the in-memory outbox and inbox out of a project's tests when a rewrite is undone. */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';
@@ -21,20 +22,6 @@ import {
   type PhpClass,
   type Property,
 } from '../shared/source/project.js';
-
-/** Returns the outbox and inbox properties that one text of a file has and the other lacks. */
-export function findInjected(
-  file: string,
-  withThem: string,
-  without: string,
-): readonly (Property & { readonly owner: PhpClass })[] {
-  const [had = [], has = []] = [withThem, without].map((text) =>
-    classesIn(parseFile(file, text)).flatMap((owner) => propertiesOf(owner).map((each) => ({ ...each, owner }))),
-  );
-  return had.filter(
-    ({ name, type }) => /\\(?:Out|In)boxInterface$/.test(type ?? '') && !has.some((each) => each.name === name),
-  );
-}
 
 /** Takes the doubles that a class no longer accepts out of tests that were written or edited since its rewrite. */
 export function removeDoubles(
@@ -64,6 +51,20 @@ export function removeDoubles(
   }
 }
 
+/** Returns the outbox and inbox properties that one text of a file has and the other lacks. */
+export function findInjected(
+  file: string,
+  withThem: string,
+  without: string,
+): readonly (Property & { readonly owner: PhpClass })[] {
+  const [had = [], has = []] = [withThem, without].map((text) =>
+    classesIn(parseFile(file, text)).flatMap((owner) => propertiesOf(owner).map((each) => ({ ...each, owner }))),
+  );
+  return had.filter(
+    ({ name, type }) => /\\(?:Out|In)boxInterface$/.test(type ?? '') && !has.some((each) => each.name === name),
+  );
+}
+
 /** Returns the files of the in-memory classes that no test names. */
 export function unusedDoubles(workspace: Workspace, service: Placed): readonly string[] {
   const project = new PhpProject(workspace, service.root);
@@ -75,14 +76,14 @@ export function unusedDoubles(workspace: Workspace, service: Placed): readonly s
 function removeArgument(site: Construction, name: string, index: number): readonly Edit[] {
   const { file } = site;
   const list = listOf(site);
+  if (list === null) return [];
   const node =
-    list === null
-      ? undefined
-      : (findItem(list, { name, index }) ??
-        list.node.children.find((each) => sourceOf(file, each).startsWith(`...['${name}' =>`)));
-  // Where the record has restored the call, another argument is at this position.
+    findItem(list, { name, index }) ??
+    list.node.children.find((each) => sourceOf(file, each).startsWith(`...['${name}' =>`));
   if (node === undefined) return [];
-  if (!(/inbox/i.test(name) ? /inbox/i : /outbox/i).test(sourceOf(file, node))) return [];
+  // Where the record has restored the call, another argument is at this position.
+  const double = /inbox/i.test(name) ? /inbox/i : /outbox/i;
+  if (!double.test(sourceOf(file, node))) return [];
   return removeItem({ file, node });
 }
 

@@ -40,6 +40,7 @@ interface Source {
   readonly text: string;
 }
 
+/** Returns null if the file may pass the argument in a way that cannot be edited. */
 function removeFromYaml(source: Source, classes: readonly string[], slot: Slot): readonly Edit[] | null {
   const document = parseDocument(source.text, { logLevel: 'silent' });
   const entries: (readonly [id: string, definition: unknown])[] = [];
@@ -51,7 +52,8 @@ function removeFromYaml(source: Source, classes: readonly string[], slot: Slot):
   });
   const isOwn = ([id, definition]: (typeof entries)[number]): boolean => {
     const named = isMap(definition) ? definition.get('class') : undefined;
-    return classes.includes((typeof named === 'string' ? named : id).replace(/^\\/, ''));
+    const className = typeof named === 'string' ? named : id;
+    return classes.includes(className.replace(/^\\/, ''));
   };
   const ids: readonly unknown[] = [...classes, ...entries.filter(isOwn).map(([id]) => id)];
   const results = entries.map((entry) => {
@@ -94,14 +96,9 @@ function removeFromDefinition({ file, text }: Source, definition: YAMLMap, slot:
   const [start, end] = [offset(item.key, 0), offset(item.value, 1)];
   if (list.flow === true) {
     const comma = /^\s*,\s*/.exec(text.slice(end))?.[0];
-    return [
-      {
-        file,
-        start: comma === undefined && at > 0 ? offset(items[at - 1]?.value, 1) : start,
-        end: end + (comma?.length ?? 0),
-        text: '',
-      },
-    ];
+    // The last item takes the comma before it along.
+    const from = comma === undefined && at > 0 ? offset(items[at - 1]?.value, 1) : start;
+    return [{ file, start: from, end: end + (comma?.length ?? 0), text: '' }];
   }
   const line = lineStart(text, items.length === 1 ? offset(pair.key, 0) : start);
   return [{ file, start: lineEnd(text, line - 1), end: lineEnd(text, end), text: '' }];

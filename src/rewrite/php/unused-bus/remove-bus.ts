@@ -42,10 +42,8 @@ export function removeBus({ code, verdict }: Plan, bus: Located, gone: readonly 
   if (owner === null) return [];
   const property = ownPropertyName(file, bus.node);
   const supply = property === null ? readParameter(owner, bus) : readProperty(owner, property);
-  const isUnused = !isUsed(code, owner, bus, [
-    ...gone,
-    ...(supply === null ? [] : [supply.parameter, ...supply.statements]),
-  ]);
+  const declarations = supply === null ? [] : [supply.parameter, ...supply.statements];
+  const isUnused = !isUsed(code, owner, bus, [...gone, ...declarations]);
   const keep = (why: string): void => {
     if (isUnused)
       verdict.notes.add(`'${sourceOf(file, bus.node)}' is now unused in ${file.path}. It stays, because ${why}.`);
@@ -61,10 +59,11 @@ export function removeBus({ code, verdict }: Plan, bus: Located, gone: readonly 
   const family = [owner, ...code.project.descendants(owner.name)];
   const sites = property === null ? [] : findConstructions(code.project, owner);
   const fixed = sites.find((site) => !canDropBus(site, slot));
-  const configured =
-    (property === null ? findActionObstacle(code, supply) : findConstructorObstacle(code, supply, family)) ??
-    (fixed === undefined ? null : `a test may rely on it: ${describe(fixed)}`) ??
-    removeConfiguredArgument(code, property === null ? [] : family.map(({ name }) => name), slot);
+  let obstacle = property === null ? findActionObstacle(code, supply) : findConstructorObstacle(code, supply, family);
+  if (obstacle === null && fixed !== undefined) obstacle = `a test may rely on it: ${describe(fixed)}`;
+  const classes = property === null ? [] : family.map(({ name }) => name);
+  // The edits of the configuration, or why the bus stays.
+  const configured = obstacle ?? removeConfiguredArgument(code, classes, slot);
   if (typeof configured === 'string') keep(configured);
   if (typeof configured === 'string' || !isUnused) return relayToBus(sites, slot, 'keep');
   return [...removeSupply(supply, gone), ...configured, ...relayToBus(sites, slot, 'drop')];
@@ -105,23 +104,25 @@ function isUsed(
   const { file } = bus;
   const property = ownPropertyName(file, bus.node);
   const scope = property === null ? (parameterOf(bus)?.parent?.parent ?? owner.node) : owner.node;
-  const mention = new RegExp(
-    property === null
-      ? `[$'"]${sourceOf(file, bus.node).replace(/\W/g, '')}\\b|func_get_arg`
-      : `->\\s*${property}\\b|\\$this->[$\\{]`,
-    'g',
-  );
+  const mention = toMentionPattern(bus, property);
   const usesTrait = (user: PhpClass): boolean =>
     traitsOf(user).some((name) => {
       const trait = project.findClass(name);
       // Messenger's HandleTrait reads `$messageBus`.
-      return trait === null ? name.includes('\\Messenger\\') : trait.file.text.search(mention) >= 0 || usesTrait(trait);
+      if (trait === null) return name.includes('\\Messenger\\');
+      return trait.file.text.search(mention) >= 0 || usesTrait(trait);
     });
   const offsets = [...sourceOf(file, scope).matchAll(mention)].map(({ index }) => scope.start + index);
   return (
     offsets.some((start) => !gone.some((range) => contains(range, { start, end: start + 1 }))) ||
     (property !== null && usesTrait(owner))
   );
+}
+
+/** Matches the uses of a parameter or a property, also dynamic ones such as `func_get_args()` and `$this->$name`. */
+function toMentionPattern({ file, node }: Located, property: string | null): RegExp {
+  if (property !== null) return new RegExp(`->\\s*${property}\\b|\\$this->[$\\{]`, 'g');
+  return new RegExp(`[$'"]${sourceOf(file, node).replace(/\W/g, '')}\\b|func_get_arg`, 'g');
 }
 
 function findConstructorObstacle(code: PhpCode, supply: Supply, family: readonly PhpClass[]): string | null {
@@ -150,8 +151,9 @@ function findActionObstacle(code: PhpCode, supply: Supply): string | null {
   const name = nameOf(owner.file, method);
   const isCalled = project
     .filesMentioning(shortName(owner.name))
-    .some((path) =>
-      path === owner.file.path ? new RegExp(`(?:\\$this->|::|\\$this,\\s*['"])${name}\\b`).test(owner.file.text) : true,
+    .some(
+      (path) =>
+        path !== owner.file.path || new RegExp(`(?:\\$this->|::|\\$this,\\s*['"])${name}\\b`).test(owner.file.text),
     );
   if (!/Controller/.test(project.lineage(owner.name).join()) || isCalled || inherited(code, supply).length > 0)
     return `callers of '${name}' may pass it`;

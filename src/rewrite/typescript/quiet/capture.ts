@@ -30,6 +30,7 @@ export interface QuietScope {
 
 const IN_TRANSACTION: FailedSend = { option: 'withdraw: true', cause: 'it rolls your transaction back.' };
 
+/** Adds the edits inside one scope: its commits, its deferred calls and the captures of its sends. */
 export function writeScope(state: ScopeState, part: Part): QuietScope {
   const { draft, findings } = part;
   const { edits, verdict, span } = state;
@@ -44,10 +45,11 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   }
   for (const place of commits.places) edits.commitBefore(place.node, !isPrivate(state, place));
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
-  if (!sendsFirst || sends.some((send) => send.isInTransaction))
+  const sendsInTransaction = sends.some((send) => send.isInTransaction);
+  if (!sendsFirst || sendsInTransaction)
     for (const step of commits.stuck.filter(countsOnSend)) placeAfterSend(state, step);
   for (const send of sends) checkSend(state, send);
-  if (sends.some((send) => send.isInTransaction)) checkExpectations(state);
+  if (sendsInTransaction) checkExpectations(state);
   const named = sends.filter(({ isScoped }) => !isScoped);
   // A send in its place needs no mode: the code gets the real error.
   const usual = named.find(getsStandIn)?.mode ?? 'awaited';
@@ -60,8 +62,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const keepsPhantoms = sends.some(({ isPhantom }) => isPhantom);
   // A failed send still rolls the code's own transaction back.
   const mayRollBack =
-    !sends.some((send) => send.isInTransaction) &&
-    findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
+    !sendsInTransaction && findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   const failedSend = keepsPhantoms || mayRollBack ? IN_TRANSACTION : planFailedSends(state, sends);
   writeCaptures(state, blocks);
   checkFound(state);
@@ -77,19 +78,17 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
       step.kind !== 'throw' &&
       !sends.some(({ parts }) => parts.has(step)),
   );
-  const types =
-    deferred.length === events.length ? 'true' : `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
-  const fields = [
-    'quiet: true',
-    ...(part.protection === 'all-writes' ? [] : [`protection: ${renderProtection(state, part, events)}`]),
-    ...(commits.holds === 'all' || (commits.holds === 'none' && !hasQueries)
-      ? []
-      : [`holds: ${quoted(style, commits.holds)}`]),
-    ...(sendsFirst ? ['sendFirst: true'] : []),
-    ...(deferred.length === 0 ? [] : [`defer: ${types}`]),
-    failedSend.option,
-    ...(isInOuterTransaction || keepsPhantoms ? [`inTransaction: ${String(!keepsPhantoms)}`] : []),
-  ];
+  const fields = ['quiet: true'];
+  if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
+  const omitsHolds = commits.holds === 'all' || (commits.holds === 'none' && !hasQueries);
+  if (!omitsHolds) fields.push(`holds: ${quoted(style, commits.holds)}`);
+  if (sendsFirst) fields.push('sendFirst: true');
+  if (deferred.length > 0) {
+    const types = `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
+    fields.push(deferred.length === events.length ? 'defer: true' : `defer: ${types}`);
+  }
+  fields.push(failedSend.option);
+  if (isInOuterTransaction || keepsPhantoms) fields.push(`inTransaction: ${String(!keepsPhantoms)}`);
   return {
     events,
     failedSend,
@@ -111,6 +110,7 @@ function renderProtection({ edits, span }: ScopeState, part: Part, events: reado
   return `{ ${byType.map(({ type, protection }) => `${keyOf(type)}: ${quoted(style, protection)}`).join(', ')} }`;
 }
 
+/** True if the call returns before the message is sent, so the code gets a substitute for the broker's answer. */
 function getsStandIn({ isDeferred, isSynchronous, isInTransaction }: Send): boolean {
   return isDeferred || isSynchronous || isInTransaction;
 }

@@ -20,12 +20,17 @@ export function catchesAround(step: Level): readonly Catch[] {
 
 export function catchesAt(level: Level): readonly Catch[] {
   return ancestorsOf(level).flatMap((node) => {
-    const body = ts.isTryStatement(node)
-      ? isInside(level.node, node.tryBlock) && node.catchClause?.block
-      : ts.isCallExpression(node) && isInside(level.node, node.expression) && rejectionCallbackOf(node);
-    if (body === false || body === undefined) return [];
+    const body = findCatchBody(node, level.node);
+    if (body === undefined) return [];
     return { frame: level.frame, node, body };
   });
+}
+
+/** Returns the code of `host` that runs when `inner` fails. */
+function findCatchBody(host: ts.Node, inner: ts.Node): ts.Node | undefined {
+  if (ts.isTryStatement(host) && isInside(inner, host.tryBlock)) return host.catchClause?.block;
+  if (ts.isCallExpression(host) && isInside(inner, host.expression)) return rejectionCallbackOf(host);
+  return undefined;
 }
 
 function rejectionCallbackOf(call: ts.CallExpression): ts.Node | undefined {
@@ -52,16 +57,14 @@ export function isLogOnly(each: Catch): boolean {
 export function passesOn(each: Catch): boolean {
   const statements = statementsOf(each);
   const last = statements.at(-1);
-  const { body } = each;
-  const error = ts.isCatchClause(body.parent)
-    ? body.parent.variableDeclaration
-    : isFunctionNode(body) && body.parameters[0];
-  return (
-    last !== undefined &&
-    ts.isThrowStatement(last) &&
-    last.expression.getText() === (error ? error.name.getText() : null) &&
-    statements.slice(0, -1).every(isLog)
-  );
+  if (last === undefined || !ts.isThrowStatement(last)) return false;
+  return last.expression.getText() === findErrorName(each) && statements.slice(0, -1).every(isLog);
+}
+
+function findErrorName({ body }: Catch): string | undefined {
+  if (ts.isCatchClause(body.parent)) return body.parent.variableDeclaration?.name.getText();
+  if (isFunctionNode(body)) return body.parameters[0]?.name.getText();
+  return undefined;
 }
 
 /** Also true for a declaration that only prepares a log line, such as `const text = error.message;`. */

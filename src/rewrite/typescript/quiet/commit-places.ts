@@ -31,9 +31,11 @@ export function findPlace(state: PlanState, barrier: TraceStep, open: readonly T
   const publishes = indexOf(state.steps).publishes.all;
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
-    const fits = (each: ts.Node): boolean =>
-      (canCommitAt(state, { frame, node: each }) || precedesOwnWrite(state, barrier, { frame, node: each })) &&
-      open.every((step) => (step === barrier ? isInLoopBody(each) : hasEnded(step, { frame, node: each })));
+    const fits = (each: ts.Node): boolean => {
+      const place = { frame, node: each };
+      if (!canCommitAt(state, place) && !precedesOwnWrite(state, barrier, place)) return false;
+      return open.every((step) => (step === barrier ? isInLoopBody(each) : hasEnded(step, place)));
+    };
     if (statement === undefined || !fits(statement)) continue;
     const canPass = (each: ts.Node): boolean =>
       fits(each) && !publishes.some((step) => isUnder(step, { frame, node: each }));
@@ -52,13 +54,17 @@ export function findPlace(state: PlanState, barrier: TraceStep, open: readonly T
   return undefined;
 }
 
-/** Returns the first and the last statement of the run that ends in one. It leaves a `try`, whose `catch` must not get the commit's error. */
+/**
+ * Moves a commit up from `statement`, past the statements that never wait, and returns the first and the last statement of
+ * that run. From the start of a `try` it moves out, because the `catch` must not get the commit's error.
+ */
 function hoist(statement: ts.Node, canPass: (statement: ts.Node) => boolean): readonly [ts.Node, ts.Node] {
   const earlier = runBefore(statement);
   const first = earlier[earlier.findLastIndex((each) => !canPass(each)) + 1] ?? statement;
   const host = first.parent.parent;
   const opensTry = ts.isTryStatement(host) && host.tryBlock.statements[0] === first;
-  return opensTry && statementOf(host)?.statement === host && canPass(host) ? hoist(host, canPass) : [first, statement];
+  if (opensTry && statementOf(host)?.statement === host && canPass(host)) return hoist(host, canPass);
+  return [first, statement];
 }
 
 /** Returns the statements directly before one that never wait. */
@@ -69,11 +75,8 @@ function runBefore(statement: ts.Node): readonly ts.Node[] {
 
 /** A step that is its own barrier has ended when the next round of its loop begins. */
 function isInLoopBody(statement: ts.Node): boolean {
-  return (
-    ts.findAncestor(statement.parent, (node) =>
-      isFunctionNode(node) ? 'quit' : ts.isIterationStatement(node, false),
-    ) !== undefined
-  );
+  const host = ts.findAncestor(statement.parent, (node) => isFunctionNode(node) || ts.isIterationStatement(node, false));
+  return host !== undefined && ts.isIterationStatement(host, false);
 }
 
 function waits(node: ts.Node): boolean {
@@ -81,7 +84,7 @@ function waits(node: ts.Node): boolean {
   return findIn(node, (each) => isPause(each) && enclosingFunction(each) === enclosingFunction(node)) !== undefined;
 }
 
-/** Whether a commit before `first` would part code that uses one shared variable without a pause, as in `if (!isBusy) { isBusy = true; … }`. */
+/** Whether a commit before `first` would split code that uses one shared variable without a pause, as in `if (!isBusy) { isBusy = true; … }`. */
 function splitsSharedState(first: ts.Node, last: ts.Node): boolean {
   const before: ts.Node[] = [];
   for (let node = first; !isFunctionNode(node) && !ts.isCatchClause(node); node = node.parent) {
@@ -139,7 +142,7 @@ function precedesOwnWrite({ code, steps }: PlanState, barrier: TraceStep, place:
   return writesAgain && supports(workspace, service, 'oneOutcome');
 }
 
-/** A commit in a helper that has other callers would also end their transactions. */
+/** True if only this handler reaches a place. A commit in a helper that has other callers would also end their transactions. */
 export function isPrivate({ code }: PlanState, place: Level): boolean {
   return (
     (place.frame.parent === null || reachesOutbox(code, fileOf(place.node))) &&

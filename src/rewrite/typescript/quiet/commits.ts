@@ -77,7 +77,8 @@ export function planCommits(
       (send) =>
         !isAwaitedBy(send, step) && send.lateWork.every((work) => isUnder(step, work)) && send.lostWork === null,
     );
-    const earlier = [...writes, ...(isQuery(step) ? [] : pending.map((send) => send.step))].filter(
+    const unsent = isQuery(step) ? [] : pending.map((send) => send.step);
+    const earlier = [...writes, ...unsent].filter(
       (each) => mayPrecede(steps, each, step) && !isHeldByCode(state, each, step),
     );
     if (earlier.length === 0) continue;
@@ -90,6 +91,7 @@ export function planCommits(
     else if (stopsIfStuck) return { holds, writes, barriers, afterUnseen: [], stuck: [step], places: [] };
     else stuck.push(step);
   }
+  // A write or a transaction needs a commit before it if a send may still be under way.
   const openers = observable.filter(isQuery);
   for (const write of [...indexOf(steps).writes.all, ...openers]) {
     const pending = findPendingSend(state, sends, write);
@@ -101,6 +103,7 @@ export function planCommits(
     if (!isCommitted && !openers.includes(write) && writes.some((each) => mayPrecede(steps, each, write)))
       barriers.push(write);
   }
+  // An unresolved call may have written, so the outside calls after it need a commit too.
   const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
   const isHeld = (step: TraceStep): boolean => holds === 'all' || !followsSend(state, sends, step);
   const afterUnseen: TraceStep[] = [];
@@ -134,12 +137,16 @@ function isAwaitedUnresolved(code: Code, call: ts.Node): boolean {
 
 /** A helper without a known query is one step. True if it makes an outside call after an unresolved one, with no commit between. */
 function hidesUnseenWrite({ code }: PlanState, step: TraceStep): boolean {
-  const parts = step.kind === 'external' && step.role !== 'broker' ? (step.parts ?? []) : [];
+  if (step.kind !== 'external' || step.role === 'broker') return false;
+  const parts = step.parts ?? [];
   const first = parts.findIndex((call) => isAwaitedUnresolved(code, call));
   return first >= 0 && parts.slice(first + 1).some((call) => effectOfCall(code, call) !== 'unknown');
 }
 
-/** The run time would throw the error of a stand-in from the next write or transaction, and an ORM wraps the errors of its statements. */
+/**
+ * Returns the send that may still be under way at a write. Without a commit between them, the run time would throw the
+ * send's error from that write or transaction, and an ORM wraps the errors of its statements.
+ */
 function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): TraceStep | undefined {
   const { steps } = state;
   const earlier = indexOf(steps).writes.before(write).at(-1);
@@ -245,6 +252,7 @@ function closes(state: PlanState, closer: Closer, earlier: TraceStep, barrier: T
   return commit <= end && isOnWay && isPassedFirst(state, closer, barrier);
 }
 
+/** True if no run reaches `later` without having passed a commit. */
 function isPassedFirst({ steps }: PlanState, closer: Closer, later: TraceStep): boolean {
   const canFail = (block: Level): boolean =>
     stepsUnder(steps, block).some(

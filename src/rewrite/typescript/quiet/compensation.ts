@@ -38,7 +38,7 @@ export function findCompensation({ code, findings }: PlanState, sends: readonly 
     if (isInTransaction) continue;
     // The root frame ends at the span, and the search goes on to the end of the handler.
     const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
-    const found = search(code, levels, writesLater, isAnswered && step.bus.isAsync);
+    const found = followError(code, levels, writesLater, isAnswered && step.bus.isAsync);
     if (found !== null) return found;
   }
   return null;
@@ -55,8 +55,11 @@ function levelAt(node: ts.Node): Level {
   return { frame: { parent: null, site: null, kind: 'root', fn }, node };
 }
 
-/** Follows an error up through some levels. `startsAsPromise`: it rejects the promise of the first. */
-function search(code: Code, levels: readonly Level[], writesLater: boolean, startsAsPromise: boolean): ts.Node | null {
+/**
+ * Follows an error up the calls, and returns the code that reacts to it. With `startsAsPromise`, the error rejects the promise
+ * of the innermost call.
+ */
+function followError(code: Code, levels: readonly Level[], writesLater: boolean, startsAsPromise: boolean): ts.Node | null {
   let isPromise = startsAsPromise;
   for (const level of levels) {
     const { frame } = level;
@@ -78,7 +81,9 @@ function search(code: Code, levels: readonly Level[], writesLater: boolean, star
     const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
     if (cleanUp !== undefined) return cleanUp;
     const settled = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
-    if (settled !== undefined) return writesLater || actsAfter(code, { frame, node: settled }) ? settled : null;
+    if (settled === undefined) continue;
+    const goesOnToAct = writesLater || actsAfter(code, { frame, node: settled });
+    return goesOnToAct ? settled : null;
   }
   return null;
 }
@@ -117,15 +122,9 @@ function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): re
 }
 
 function stepsOf(code: Code, { frame, node }: Level): readonly TraceStep[] {
-  const functions = isFunctionNode(node)
-    ? [node]
-    : ts.isBlock(node)
-      ? []
-      : calleeFunctions(code, node).filter(isFunctionNode);
-  const roots = ts.isBlock(node)
-    ? [{ fn: frame.fn, body: node }]
-    : functions.map((fn) => ({ fn, body: fn.body ?? fn }));
-  return roots.flatMap(({ fn, body }) => trace(code, fn, [body]));
+  if (ts.isBlock(node)) return trace(code, frame.fn, [node]);
+  const functions = isFunctionNode(node) ? [node] : calleeFunctions(code, node).filter(isFunctionNode);
+  return functions.flatMap((fn) => trace(code, fn, [fn.body ?? fn]));
 }
 
 function hasEffects(code: Code, each: Catch): boolean {
@@ -150,6 +149,7 @@ function mayThrow({ body }: Catch): boolean {
   return /\bthrow\b|\breject\b/.test(body.getText());
 }
 
+/** Whether later code can tell that a `catch` has run, by a flag or a result. */
 function tellsOutcome(each: Catch): boolean {
   const { node, body } = each;
   const tells = (inner: ts.Node): boolean =>
@@ -160,7 +160,8 @@ function tellsOutcome(each: Catch): boolean {
   if (ts.isTryStatement(node))
     return findIn(body, tells) !== undefined || /\b(?:= true|return true)\b/.test(node.tryBlock.getText());
   const use = useOf(node);
-  return use.kind === 'awaited' ? useOf(use.node).kind !== 'discarded' : use.kind !== 'discarded';
+  const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  return kind !== 'discarded';
 }
 
 /** `res.statusCode = 500`, or `ctx.status = 500` in Koa. */

@@ -11,6 +11,19 @@ import { packageExportOf } from '../shared/trace/origins.js';
 import { effectOfCall, findPackage } from '../shared/trace/outside-effects.js';
 import type { ExternalStep, TraceStep } from '../shared/trace/trace.js';
 
+/** Returns the steps without the calls that are declared to only read. */
+export function withoutDeclaredReads(code: Code, steps: readonly TraceStep[]): readonly TraceStep[] {
+  if (!hasDeclarations(code)) return steps;
+  return steps.flatMap((step): readonly TraceStep[] => {
+    if (!isOtherCall(step)) return [step];
+    const all = step.parts ?? [step.node];
+    const parts = all.filter((part) => findDeclaration(code, part) === null);
+    if (parts.length === all.length) return [step];
+    if (parts.length === 0) return [];
+    return [{ ...step, parts }];
+  });
+}
+
 /** Returns the function that a call runs, if it is a library's and its effect is not known. */
 export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCall | null {
   const library = findPackage(code, call);
@@ -28,7 +41,7 @@ export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCal
 /** Returns the ids of the declarations that apply to some steps. */
 export function listDeclaredReads(code: Code, steps: readonly TraceStep[]): readonly string[] {
   if (!hasDeclarations(code)) return [];
-  const calls = steps.flatMap((step) => (isOtherCall(step) ? (step.parts ?? step.node) : []));
+  const calls = steps.filter(isOtherCall).flatMap((step): readonly ts.Node[] => step.parts ?? [step.node]);
   return calls.flatMap((node) => findDeclaration(code, node) ?? []);
 }
 
@@ -47,16 +60,4 @@ function findDeclaration(code: Code, node: ts.Node): string | null {
   const id = libraryReadId(call);
   if (code.context.answers[id] !== ONLY_READS) return null;
   return id;
-}
-
-export function withoutDeclaredReads(code: Code, steps: readonly TraceStep[]): readonly TraceStep[] {
-  if (!hasDeclarations(code)) return steps;
-  return steps.flatMap((step): readonly TraceStep[] => {
-    if (!isOtherCall(step)) return [step];
-    const all = step.parts ?? [step.node];
-    const parts = all.filter((part) => findDeclaration(code, part) === null);
-    if (parts.length === all.length) return [step];
-    if (parts.length === 0) return [];
-    return [{ ...step, parts }];
-  });
 }

@@ -24,11 +24,13 @@ import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes
 import { routeError } from './send-errors.js';
 import { readSend, type Send } from './sends.js';
 
+/** Returns the sends of a span, each with whether it is deferred and how its error reaches the code. */
 export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayDefer: boolean): readonly Send[] {
   const read = (keepsPhantoms: boolean): readonly Send[] =>
     indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction, keepsPhantoms));
   const cured = read(false);
-  const sends = cured.some((send) => send.isInTransaction && needsAnswer(state, send)) ? read(true) : cured;
+  const mustKeepPhantoms = cured.some((send) => send.isInTransaction && needsAnswer(state, send));
+  const sends = mustKeepPhantoms ? read(true) : cured;
   const inPlace = (send: Send, deferred: readonly Send[]): Send => {
     if (!send.isSynchronous || send.isInTransaction) return send;
     return { ...send, ...routeError(state, sends, send, deferred) };
@@ -46,6 +48,7 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
       wanted.some((earlier) => !earlier.flow.isUnawaited && precedes(state.steps, earlier.step, step)),
   );
   let deferred = withSameRoutes(state, sends, [...new Set([...wanted, ...followers])]);
+  // Drops the sends that cannot wait. That changes how the errors of the others travel, so it repeats until none is dropped.
   for (let count = -1; count !== deferred.length;) {
     const chosen = deferred;
     const refused = chosen.filter(
@@ -101,16 +104,17 @@ export function findCommitBetween(
   const hasCallbacks = 'callbacks' in state.span && state.span.callbacks !== undefined;
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
-  const waits = (pause: TraceStep): boolean =>
-    !earlier.isSynchronous ||
-    stepsUnder(steps, pause).some((step) =>
-      isPublish(step) ? step.bus.isAsync : isQuery(step) || step.kind === 'external',
-    );
+  const waits = (pause: TraceStep): boolean => !earlier.isSynchronous || stepsUnder(steps, pause).some(isAsynchronous);
   const holdsUp = (pause: TraceStep): boolean =>
     !sends.some(({ parts }) => parts.has(pause)) &&
     (isBetween(pause) || (!isSameRound && isRepeatedWith(pause, first) && isRepeatedWith(pause, second))) &&
     waits(pause);
   return pausesOnStack(steps, second).find(holdsUp) ?? null;
+}
+
+function isAsynchronous(step: TraceStep): boolean {
+  if (isPublish(step)) return step.bus.isAsync;
+  return isQuery(step) || step.kind === 'external';
 }
 
 /** Returns the last write before a publish, if that runs whenever the publish does. */
@@ -150,8 +154,9 @@ function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchro
     !indexOf(steps).controls.all.some((control) => isUnder(control, each));
   if (flow.isUnawaited || isSynchronous) return false;
   if (catchesAround(step).some(goesOn)) return true;
-  const uses = flow.reader === null ? null : findResultUses(code, step, block !== null);
-  return uses !== null && uses.ids.length + uses.needs.length > 0;
+  if (flow.reader === null) return false;
+  const { ids, needs } = findResultUses(code, step, block !== null);
+  return ids.length + needs.length > 0;
 }
 
 function dropsListenersResult(call: ts.Node): boolean {

@@ -197,9 +197,10 @@ function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
 /** Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the publish. */
 function spanOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {
   const isOpen = ({ order }: Write): boolean => order === 'pending' || order === 'after';
-  const inner = findings.every(({ writes }) => writes.some(({ order }) => order === 'pending') && writes.every(isOpen))
-    ? findSpanInTransaction(code, fn, findings)
-    : null;
+  const isInTransaction = findings.every(
+    ({ writes }) => writes.some(({ order }) => order === 'pending') && writes.every(isOpen),
+  );
+  const inner = isInTransaction ? findSpanInTransaction(code, fn, findings) : null;
   const opensInside = findings.some(({ writes }) =>
     writes.some(
       ({ transaction }) =>
@@ -220,7 +221,8 @@ function spanAround(code: Code, fn: FunctionNode, anchors: readonly ts.Node[]): 
   if (isCallback && isAsync(fn)) return spanAround(code, fn, [...anchors, parent]);
   const span = toSyncSpan(code, found, anchors);
   const canWait = found.fn === fn || isAsync(found.fn) || span.chain !== undefined;
-  const promise = canWait ? null : findWaitingPromise(code, found.fn);
+  if (canWait) return span;
+  const promise = findWaitingPromise(code, found.fn);
   const isWider = promise !== null && isInside(promise, fn) && !anchors.includes(promise);
   return isWider ? spanAround(code, fn, [...anchors, promise]) : span;
 }

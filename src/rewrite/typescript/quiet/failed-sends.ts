@@ -63,13 +63,8 @@ function findCause(state: ScopeState, stops: ReadonlyMap<Send, ts.Node | null>):
     if (watcher !== undefined)
       return `${describeReaction(watcher)} has to see that error, and no statement calls only the publisher.`;
   }
-  if (
-    state.edits.hasFeature(
-      'oneOutcome',
-      sends.map(({ step }) => step.call),
-    )
-  )
-    return null;
+  const calls = sends.map(({ step }) => step.call);
+  if (state.edits.hasFeature('oneOutcome', calls)) return null;
   return "the run time is too old to recover it. Run 'outboxify update --write' before you rewrite.";
 }
 
@@ -94,7 +89,8 @@ function findBuffer(send: Send): ts.Node | undefined {
 function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.Node | undefined {
   if (!isInPlace(send) || send.flow.reader === null) return undefined;
   const { needs, ids, escapes } = findResultUses(code, send.step, false);
-  return needs[0] ?? (stop === null ? (ids[0] ?? escapes[0]) : undefined);
+  if (stop !== null) return needs[0];
+  return needs[0] ?? ids[0] ?? escapes[0];
 }
 
 function isInPlace({ isAnswered, isDeferred }: Send): boolean {
@@ -174,7 +170,8 @@ function isRetryLoop(level: Level, loop: ts.Node): boolean {
 
 /** Whether a function has a `catch`, or goes on after its call as if that had succeeded. */
 function noticesError(send: Send, level: Level): boolean {
-  const last = (level.node === send.step.node ? send.block?.statements.at(-1) : undefined) ?? level.node;
+  const block = level.node === send.step.node ? send.block : null;
+  const last = block?.statements.at(-1) ?? level.node;
   return listCatchesOutsideBlock(send, level).length > 0 || !isTail(last, level.frame.fn);
 }
 
@@ -183,10 +180,9 @@ function findWholeCall({ node }: Level, callee: Level | null): ts.Node | null {
   const use = useOf(node);
   if (use.kind === 'value' || (use.isStarted && !ts.isArrayLiteralExpression(node.parent))) {
     const statement = statementOf(node)?.statement;
-    const awaited = statement !== undefined && ts.isExpressionStatement(statement) ? statement.expression : undefined;
-    if (awaited === undefined) return null;
-    if (!ts.isAwaitExpression(awaited)) return null;
-    return awaited.expression;
+    if (statement === undefined || !ts.isExpressionStatement(statement)) return null;
+    const { expression } = statement;
+    return ts.isAwaitExpression(expression) ? expression.expression : null;
   }
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const isUnused = kind === 'discarded' || (kind === 'returned' && callee !== null && !returnsValue(callee));

@@ -28,8 +28,9 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const [first] = writes;
   if (first === undefined) return [];
   const isSingleWrite = writes.length === 1 && !sharesLoop(first, first);
+  const isAfterHook = (hook: FunctionNode): boolean => hookNames(hook).some((name) => /^\$?after|^post/i.test(name));
   const followsCommit = (hook: FunctionNode): boolean =>
-    !isSingleWrite || (!hasOrmTransaction(first) && hookNames(hook).some((name) => /^\$?after|^post/i.test(name)));
+    !isSingleWrite || (!hasOrmTransaction(first) && isAfterHook(hook));
   const hooks = narrowHooks(state, findHooks(state, first.orm), hookNames).filter(followsCommit);
   const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
   const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');

@@ -1,4 +1,4 @@
-/** Finds the one kind of call that closes a gap by following the commit: a notice whose move no code can tell. */
+/** Finds the only kind of call that is moved after the commit to close a gap: a notice, if no code can tell that it has moved. */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';
@@ -37,11 +37,9 @@ export function findMovableNotice(
       ),
     );
   const isUnshared = node.arguments.every(isPlainData) && !readsChangingVariable(call) && !seesOtherValues(state, call);
+  const isMovable = isPlain && passesError(call) && isFollowedBySends && isUnshared;
+  if (!isMovable) return null;
   // A relay could send the stored message before a failed notice has withdrawn it.
-  if (!isPlain) return null;
-  if (!passesError(call)) return null;
-  if (!isFollowedBySends) return null;
-  if (!isUnshared) return null;
   if (findCompensation(state, sends) !== null) return null;
   return call;
 }

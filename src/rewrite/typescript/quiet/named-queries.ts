@@ -23,7 +23,8 @@ export function withNamedQueriesInPlace(steps: readonly TraceStep[]): readonly T
 
 /** Returns the variables that hold a batch's queries, or its whole list. */
 function listNames(call: ts.Node): readonly ts.Identifier[] {
-  const [first] = ts.isCallExpression(call) ? call.arguments.map(unwrap) : [];
+  if (!ts.isCallExpression(call)) return [];
+  const [first] = call.arguments.map(unwrap);
   if (first === undefined) return [];
   const elements = ts.isArrayLiteralExpression(first) ? [...first.elements] : [first];
   return elements.map((each) => unwrap(ts.isSpreadElement(each) ? each.expression : each)).filter(ts.isIdentifier);

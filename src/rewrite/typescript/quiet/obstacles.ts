@@ -33,8 +33,9 @@ export function findObstacle(
   const leadsToSend = (step: TraceStep): boolean =>
     publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
   const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));
-  const loose = background ?? (writes.some(leadsToSend) ? undefined : all.all.find(leadsToSend));
-  if (loose !== undefined) return `Nothing waits for ${describe(loose.node)}.`;
+  if (background !== undefined) return `Nothing waits for ${describe(background.node)}.`;
+  const unawaited = writes.some(leadsToSend) ? undefined : all.all.find(leadsToSend);
+  if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
   const race = findRace(state);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
   const [hook] = findEffectsOfHooks(withPoolLibrary(state), writes);
@@ -53,8 +54,9 @@ function findRace({ code, steps }: PlanState): ts.Node | undefined {
     calleeFunctions(code, call).some((fn) => hasRace(fn.getText()));
   const isQuery = (node: ts.Node): boolean => {
     const value = ts.isIdentifier(node) ? findVariable(node, node.text)?.initializer : node;
-    const effects = value !== undefined && ts.isCallExpression(value) ? code.resolved(value)?.effects : undefined;
-    const isBuilder = value !== undefined && isInvocation(value) && findChain(code, value) !== null;
+    if (value === undefined) return false;
+    const effects = ts.isCallExpression(value) ? code.resolved(value)?.effects : undefined;
+    const isBuilder = isInvocation(value) && findChain(code, value) !== null;
     return isBuilder || effects?.read === true || effects?.write === true;
   };
   const racesQuery = (node: ts.Node): boolean =>

@@ -40,7 +40,8 @@ export function loopsAround(step: Level): readonly Level[] {
     const { frame } = level;
     const own = ancestorsOf(level).filter((node) => ts.isIterationStatement(node, false));
     const isRepeated = /^(?:map|for-each|retry)$/.test(frame.kind) || frame.isRecursive === true;
-    return [...own, ...(isRepeated ? [frame.fn] : [])].map((node) => ({ frame, node }));
+    const loops: readonly ts.Node[] = isRepeated ? [...own, frame.fn] : own;
+    return loops.map((node) => ({ frame, node }));
   });
 }
 
@@ -93,18 +94,20 @@ export function runsWith(step: Level, other: Level, alternatives: readonly Level
   return guardsOf(step, other).every((guard) => hasTwin(guard, alternatives));
 }
 
+/** True if the other branch always runs one of the alternatives. */
 function hasTwin({ frame, node }: Level, alternatives: readonly Level[]): boolean {
-  const { parent } = node;
-  const branches = ts.isIfStatement(parent)
-    ? [parent.thenStatement, parent.elseStatement]
-    : ts.isConditionalExpression(parent)
-      ? [parent.whenTrue, parent.whenFalse]
-      : [];
-  const twin = branches.find((each) => each !== node);
+  const twin = listBranches(node.parent).find((each) => each !== node);
   if (twin === undefined) return false;
   const branch = { frame, node: twin };
   const inner = alternatives.filter((each) => isUnder(each, branch));
   return inner.some((each) => runsWith(each, branch, inner));
+}
+
+/** Returns both branches of an `if` or a conditional expression. */
+function listBranches(node: ts.Node): readonly (ts.Node | undefined)[] {
+  if (ts.isIfStatement(node)) return [node.thenStatement, node.elseStatement];
+  if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
+  return [];
 }
 
 /**

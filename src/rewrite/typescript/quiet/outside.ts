@@ -45,7 +45,7 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   const levels = [
     ...[...releases, ...marks].flatMap((change) => locate(change, frames)),
     ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
-    ...frames.flatMap((frame) => (isReleasedScope(frame) ? { frame, node: frame.fn.body ?? frame.fn } : [])),
+    ...frames.filter(isReleasedScope).map((frame) => ({ frame, node: frame.fn.body ?? frame.fn })),
   ];
   const needsCommit = (step: TraceStep): boolean => {
     if (!isQuery(step) || step.action !== 'read' || writes.length === 0) return false;
@@ -59,14 +59,15 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
       return { ...step, role: 'broker' };
     return step;
   });
-  for (const level of levels) {
-    const isScope = level.node === level.frame.fn.body;
-    const at = isScope
-      ? all.findIndex((step) => isUnder(step, level))
-      : all.findLastIndex((step) => endsFirst(step, level)) + 1;
-    all.splice(at, 0, toOutsideCall(level));
-  }
+  for (const level of levels) all.splice(findPosition(all, level), 0, toOutsideCall(level));
   return all;
+}
+
+/** Returns where an added step belongs: a scope before its first step, and a change after the steps that end before it. */
+function findPosition(steps: readonly TraceStep[], level: Level): number {
+  const isScope = level.node === level.frame.fn.body;
+  if (isScope) return steps.findIndex((step) => isUnder(step, level));
+  return steps.findLastIndex((step) => endsFirst(step, level)) + 1;
 }
 
 const OWN_TIMEOUT = /\.(?:timeout|maxTimeMS)\(|\b(?:query_timeout|timeout|timeoutMS|maxTimeMS)\s*:/;
@@ -100,14 +101,15 @@ function makesClientOnce(code: Code, steps: readonly TraceStep[], step: External
   if (step.role !== 'other') return false;
   const clients = steps
     .filter(isPublish)
-    .flatMap(({ frame, client }) => (frame === step.frame ? client.getText() : []));
+    .filter(({ frame }) => frame === step.frame)
+    .map(({ client }) => client.getText());
   const tests = (statement: ts.Node | undefined, prefix: string): statement is ts.IfStatement =>
     statement !== undefined &&
     ts.isIfStatement(statement) &&
     clients.some((client) => statement.expression.getText() === `${prefix}${client}`);
   const returnsIfMade = (fn: ts.Node): boolean => {
-    const [first, second] =
-      isFunctionNode(fn) && fn.body !== undefined && ts.isBlock(fn.body) ? fn.body.statements : [];
+    if (!isFunctionNode(fn) || fn.body === undefined || !ts.isBlock(fn.body)) return false;
+    const [first, second] = fn.body.statements;
     if (tests(first, '!')) return first.elseStatement === undefined && second === undefined;
     return tests(first, '') && /^[{\s]*return\b[^(]*$/.test(first.thenStatement.getText());
   };
@@ -118,6 +120,7 @@ function makesClientOnce(code: Code, steps: readonly TraceStep[], step: External
   return ancestorsOf(step).some((node) => tests(node, '!') && isInside(step.node, node.thenStatement) && assigns(node));
 }
 
+/** The steps that `withSharedState` has made. All of them are observable. */
 const added = new WeakSet<TraceStep>();
 
 function toOutsideCall({ frame, node }: Level): ExternalStep {
@@ -146,10 +149,12 @@ function endsFirst(step: TraceStep, level: Level): boolean {
   return one !== undefined && other !== undefined && one.node.end <= other.node.end;
 }
 
+/** True for a scope inside the span that is not quiet. */
 function isReleasedScope({ kind, fn, site, parent }: TraceFrame): boolean {
-  const options =
-    kind === 'scope' && site !== null && ts.isCallExpression(site) ? site.arguments[0] : findDecoratorOptions(fn);
-  return parent !== null && options !== null && options !== undefined && !/\bquiet\b/.test(options.getText());
+  const isScopeCall = kind === 'scope' && site !== null && ts.isCallExpression(site);
+  const options = isScopeCall ? site.arguments[0] : findDecoratorOptions(fn);
+  if (parent === null || options === null || options === undefined) return false;
+  return !/\bquiet\b/.test(options.getText());
 }
 
 /**

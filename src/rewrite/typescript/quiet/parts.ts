@@ -10,6 +10,7 @@ import { splitAtGap } from './split-at-gap.js';
 
 /** Returns one scope if all is quiet from the first write on. Returns null if a write and its publish fit into no scope. */
 export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
+  // A publish that follows no write gets a negative key, by its own position.
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);
   const groups = [...groupBy([...findings], nearestWrite).values()].flatMap(toList);
   const followWrites = findings.every((each) => nearestWrite(each) >= 0);
@@ -21,7 +22,7 @@ export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindi
 }
 
 /**
- * Gives each group a scope, and groups whose scopes would overlap a common one. It begins with the last group, whose span reaches
+ * Gives each group a scope. Groups whose scopes would overlap share one. It begins with the last group, whose span reaches
  * back over the others that it has to take in, so those need no draft of their own.
  */
 function joinOverlapping(code: Code, fn: FunctionNode, groups: readonly HandlerFindings[]): readonly Part[] | null {

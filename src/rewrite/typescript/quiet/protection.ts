@@ -47,9 +47,8 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
     return earlier.findLast((write) => runsWith(write, step, earlier));
   };
   // A message in a `catch` announces a failure. Only if there is no other does it count as the event of the write.
-  const events = sends.every(({ step }) => isInFailurePath(step))
-    ? sends
-    : sends.filter(({ step }) => !isInFailurePath(step));
+  const regular = sends.filter(({ step }) => !isInFailurePath(step));
+  const events = regular.length > 0 ? regular : sends;
   const followsCommit = (send: Send): boolean => {
     const isEarlier = (step: TraceStep): boolean => precedes(steps, step, send.step);
     const isLoose = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
@@ -98,16 +97,15 @@ function findGaps(
   if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
   if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
   if (send.lostWork !== null) return [send.lostWork];
+  // A barrier leaves no gap if another write follows it, since that write commits with the message.
   const isMended = (barrier: TraceStep): boolean => {
     const isSameRound = precedes(steps, barrier, step);
     const loop = loopsAround(step).find((each) => isInLoop(barrier, each));
-    const between = writes.filter(
-      (write) =>
-        precedes(steps, write, step) &&
-        (isSameRound
-          ? write === barrier || precedes(steps, barrier, write)
-          : loop !== undefined && isInLoop(write, loop)),
-    );
+    const followsBarrier = (write: QueryStep): boolean => {
+      if (isSameRound) return write === barrier || precedes(steps, barrier, write);
+      return loop !== undefined && isInLoop(write, loop);
+    };
+    const between = writes.filter((write) => precedes(steps, write, step) && followsBarrier(write));
     // A transaction of the code's own is a barrier only for the writes before it.
     const isOpener = isQuery(barrier) && between.length > 0;
     return (
@@ -145,8 +143,9 @@ function followsOneWrite(state: ScopeState, sends: readonly Send[], { step }: Se
 /** A transaction is begun by a call, or by the decorator of a function around the write. */
 function beginsTransactionIn(steps: readonly TraceStep[], write: TraceStep, loop: Level): boolean {
   const calls = indexOf(steps).controls.all.filter(({ action }) => action === 'transaction');
-  const sites = levelsOf(write).flatMap(({ frame: { kind, parent, site } }) =>
-    kind === 'transaction' && parent !== null && site !== null ? { frame: parent, node: site } : [],
-  );
+  const sites = levelsOf(write).flatMap(({ frame: { kind, parent, site } }) => {
+    if (kind !== 'transaction' || parent === null || site === null) return [];
+    return { frame: parent, node: site };
+  });
   return [...calls, ...sites].some((begin) => isInLoop(begin, loop));
 }

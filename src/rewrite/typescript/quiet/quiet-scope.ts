@@ -28,6 +28,7 @@ import { listLibraryCalls } from './gaps.js';
 import { chooseParts } from './parts.js';
 import type { Part } from './spans.js';
 
+/** Plans the quiet scopes of a handler. `gapId` is the id of the question that it asks if they leave a gap. */
 export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
   const verdict = new Verdict(code.context.answers);
   const edits = new ScopeEdits(code, verdict, true);
@@ -36,10 +37,10 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
   const worst = parts.filter((part) => part.protection === protection);
   const gaps = worst.flatMap((part) => part.gaps);
-  const calls = [...new Set(gaps.flatMap(({ node, cause }) => (cause === null ? describe(node) : [])))];
+  const calls = [...new Set(gaps.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
   const obstacle = worst.find((part) => part.obstacle !== null)?.obstacle ?? null;
-  const cause =
-    gaps.find((each) => each.cause !== null)?.cause ?? (obstacle && `The write has to commit by itself. ${obstacle}`);
+  const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
+  const cause = gaps.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   const libraryCalls = obstacle === null ? listLibraryCalls(gaps) : [];
   if (libraryCalls.length > 0 && verdict.answerTo(gapId) === ONLY_READS)
     return planQuietly(withDeclarations(code, gapId, libraryCalls), fn, findings, gapId);
@@ -56,13 +57,14 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
   });
   refuseUseless(parts, scopes, cause, verdict);
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
-  for (const note of verdict.reasons.length > 0 ? [] : bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
+  if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
   const [start = fn] = worst.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
   const place = protection === 'gap' ? calls[0] : describe(start);
   const stated = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
   const result = finishScopes({ code, findings, verdict, edits }, scopes, stated, protection);
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
-  return hasProtection ? { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) } : result;
+  if (!hasProtection) return result;
+  return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
 }
 
 /** Replaces the handler's answer `only-reads` with one for each function, which serves the whole project. */
@@ -79,11 +81,12 @@ function listProtections({ findings, protection, protections }: Part): readonly 
     const isOnPath = (step: Level): boolean =>
       publish.path.every(({ span }) => levelsOf(step).some(({ node }) => isSameSpan(rangeOf(node), span)));
     const onPath = own.filter(([step]) => isOnPath(step));
-    return [id, weakestOf((onPath.length > 0 ? onPath : own).map(([, each]) => each)) ?? protection];
+    const matches = onPath.length > 0 ? onPath : own;
+    return [id, weakestOf(matches.map(([, each]) => each)) ?? protection];
   });
 }
 
-/** With a gap, a crash loses the event. With `withdraw`, an outage does. */
+/** Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. */
 function refuseUseless(
   parts: readonly Part[],
   scopes: readonly QuietScope[],
@@ -94,14 +97,17 @@ function refuseUseless(
   const protectsAny = parts.some(({ protections }) => [...protections.values()].some((each) => each !== 'gap'));
   const [withdrawal] = withdrawals;
   const [send] = parts.flatMap(({ draft }) => draft.sends);
-  if (withdrawal === undefined || send === undefined || withdrawals.length < scopes.length || protectsAny) return;
+  if (withdrawal === undefined || send === undefined) return;
+  const recoversAny = withdrawals.length < scopes.length;
+  if (recoversAny || protectsAny) return;
   const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null);
   const publish = describe(levelsOf(send.step).at(-1)?.node ?? send.step.call);
-  const gap = call === undefined ? (cause ?? '') : `The write has to commit before ${describe(call.node)}.`;
-  const move =
-    call === undefined
-      ? `Move ${publish} to directly after the commit of its write.`
-      : 'Move that call before the write, or after the publish.';
+  let gap = cause ?? '';
+  let move = `Move ${publish} to directly after the commit of its write.`;
+  if (call !== undefined) {
+    gap = `The write has to commit before ${describe(call.node)}.`;
+    move = 'Move that call before the write, or after the publish.';
+  }
   verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
 }
 

@@ -10,7 +10,9 @@ import { isInSources } from '../shared/trace/sources.js';
 import type { QueryStep } from '../shared/trace/trace.js';
 import { findEffectsOfHook } from './hook-effects.js';
 
+/** Words by which a query loads related models, whose hooks then run too. */
 const LOADS_OTHERS = /relat|join|Graph|include|populate|with/i;
+/** A raw query, such as `db.query('SELECT …')`, runs no hook. */
 const IS_RAW = /^(?:[\w$.]+\.)?(?:query|raw)\(\s*['"`]/;
 
 export function runsOutsideHook(code: Code, read: QueryStep): boolean {
@@ -18,9 +20,10 @@ export function runsOutsideHook(code: Code, read: QueryStep): boolean {
   return hooks.length > 0 && !IS_RAW.test(read.node.getText()) && hooks.some((hook) => mayConcern(code, hook, read));
 }
 
-const findOutsideHooks = oncePerView((code, { readHooks }: OrmRewriter): readonly FunctionNode[] =>
-  readHooks === undefined ? [] : listHooks(code, readHooks).filter((hook) => findEffectsOfHook(code, hook).length > 0),
-);
+const findOutsideHooks = oncePerView((code, { readHooks }: OrmRewriter): readonly FunctionNode[] => {
+  if (readHooks === undefined) return [];
+  return listHooks(code, readHooks).filter((hook) => findEffectsOfHook(code, hook).length > 0);
+});
 
 /** False only if the read names another model than the hook's, and loads nothing with it. */
 function mayConcern(code: Code, { parent }: FunctionNode, { node, root }: QueryStep): boolean {

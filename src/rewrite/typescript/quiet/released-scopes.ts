@@ -29,10 +29,7 @@ export function findReleasedScopes(
     .filter(() => new Code(context, true).isJoined);
 }
 
-function hasOption({ properties }: ts.ObjectLiteralExpression, name: string): boolean {
-  return properties.some((each) => each.name?.getText() === name);
-}
-
+/** Adds `recover: true` or `withdraw: true` to the options of each scope. */
 export function planReleasedScopes(
   scopes: readonly ts.ObjectLiteralExpression[],
   findings: HandlerFindings,
@@ -44,9 +41,8 @@ export function planReleasedScopes(
   const code = new Code(context, true);
   const verdict = new Verdict(context.answers);
   const edits = new ScopeEdits(code, verdict, true);
-  const state = scopes.some((options) => hasOption(options, 'quiet'))
-    ? traceRewritten(findings, edits, code, verdict)
-    : null;
+  const hasQuietScope = scopes.some((options) => hasOption(options, 'quiet'));
+  const state = hasQuietScope ? traceRewritten(findings, edits, code, verdict) : null;
   const sends = state?.steps.filter(isPublish).map((step) => readSend(state, step, false, false)) ?? [];
   const quietOption = state === null ? null : planFailedSends(state, sends).option;
   for (const options of scopes) {
@@ -57,4 +53,8 @@ export function planReleasedScopes(
   }
   const followUps = state === null ? [OUTAGE_FAILS_NO_REQUEST] : [...verdict.notes];
   return { kind: 'edits', edits: edits.finish(), newFiles: [], followUps };
+}
+
+function hasOption({ properties }: ts.ObjectLiteralExpression, name: string): boolean {
+  return properties.some((each) => each.name?.getText() === name);
 }

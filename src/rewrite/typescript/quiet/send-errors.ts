@@ -38,14 +38,16 @@ export function routeError(
   const logged = { mode: send.mode, flushAfter: null };
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
   if (innermost !== undefined && isLogOnly(innermost) && endsTry(step, innermost)) return logged;
-  if (flow.isUnawaited)
-    return catches.some((each) => flow.detached.every((work) => isUnder(each, work))) ? null : logged;
+  if (flow.isUnawaited) {
+    const isCaughtInWork = catches.some((each) => flow.detached.every((work) => isUnder(each, work)));
+    return isCaughtInWork ? null : logged;
+  }
   if (innermost === undefined && flow.swallowers.length > 0)
     return flow.swallowers.every(isIgnoredOutcome) ? logged : null;
-  if (!deferred.includes(send))
-    return innermost === undefined
-      ? (flushBeforeCatch(state, sends, send) ?? logged)
-      : flushAfter(state, innermost, statementOf(nodeIn(step, innermost.frame) ?? step.node)?.statement);
+  if (!deferred.includes(send)) {
+    if (innermost === undefined) return flushBeforeCatch(state, sends, send) ?? logged;
+    return flushAfter(state, innermost, statementOf(nodeIn(step, innermost.frame) ?? step.node)?.statement);
+  }
   if (!failsAlike(state, sends, send, catches, deferred)) return null;
   const isThrownInTime = (other: Send): boolean =>
     other.isAnswered &&
@@ -61,7 +63,10 @@ export function routeError(
   return flushAfter(state, innermost, last);
 }
 
-/** A `finally` with effects counts too: an error that came up only there would end it early. */
+/**
+ * Returns the catches around a step that do not pass its error on. A `finally` with effects counts too: an error that came up
+ * only there would end it early.
+ */
 function catchesOf(state: ScopeState, step: TraceStep): readonly Catch[] {
   const acts = (block: Level): boolean =>
     stepsUnder(state.steps, block).some(
@@ -71,9 +76,10 @@ function catchesOf(state: ScopeState, step: TraceStep): readonly Catch[] {
     const { frame } = level;
     const catches = catchesAt(level).filter((each) => !passesOn(each));
     return ancestorsOf(level).flatMap((node) => {
+      const own = catches.filter((each) => each.node === node);
       const body = ts.isTryStatement(node) ? node.finallyBlock : undefined;
       const isEnding = body !== undefined && !isInside(level.node, body) && acts({ frame, node: body });
-      return [...catches.filter((each) => each.node === node), ...(isEnding ? [{ frame, node, body }] : [])];
+      return isEnding ? [...own, { frame, node, body }] : own;
     });
   });
 }
@@ -90,7 +96,8 @@ function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: S
     const [innermost] = catchesOf(state, other);
     if (innermost === undefined || sends.some(({ parts }) => parts.has(other))) return false;
     const send = sends.find((each) => each.step === other);
-    return send === undefined ? hasEffect(state, other) : !(send.isSynchronous && isLogOnly(innermost));
+    if (send === undefined) return hasEffect(state, other);
+    return !(send.isSynchronous && isLogOnly(innermost));
   };
   const later = state.steps.find((other) => mayPrecede(state.steps, step, other) && catchesIt(other));
   if (later === undefined && !changesOuterState(state, step)) return null;
@@ -98,9 +105,9 @@ function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: S
     .toReversed()
     .flatMap(({ frame, node }) => {
       const statement = statementOf(node)?.statement;
-      return (
-        (statement && !(later && isUnder(later, { frame, node: statement })) && flushAt(state, frame, statement)) || []
-      );
+      if (statement === undefined) return [];
+      if (later !== undefined && isUnder(later, { frame, node: statement })) return [];
+      return flushAt(state, frame, statement) ?? [];
     });
   return route;
 }
@@ -116,7 +123,9 @@ function flushAt(state: ScopeState, frame: TraceFrame, node: ts.Node | undefined
 /** `await Promise.allSettled(sends);` and a listener whose error Nest logs. */
 function isIgnoredOutcome({ node }: Level): boolean {
   const use = useOf(node);
-  return !use.isRead && (use.kind === 'awaited' ? useOf(use.node).kind : use.kind) === 'discarded';
+  if (use.isRead) return false;
+  const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  return kind === 'discarded';
 }
 
 /** True if a failed send skips nothing but log lines on its way to a `catch`. */
@@ -126,10 +135,12 @@ function endsTry(step: PublishStep, { frame, node: host }: Catch): boolean {
     const nodes = [level.node, ...ancestorsOf(level)].filter(
       (node) => level.frame !== frame || (isInside(node, host) && node !== host),
     );
-    const isLast = (node: ts.Node): boolean =>
-      !ts.isIterationStatement(node, false) &&
-      (statementOf(node)?.statement !== node ||
-        (statementOf(node)?.list.statements ?? []).every((each) => each.pos < node.end || isLog(each)));
+    const isLast = (node: ts.Node): boolean => {
+      if (ts.isIterationStatement(node, false)) return false;
+      const own = statementOf(node);
+      if (!own || own.statement !== node) return true;
+      return own.list.statements.every((each) => each.pos < node.end || isLog(each));
+    };
     const isRepeated = level.frame !== frame && level.frame.kind !== 'call';
     return !isRepeated && nodes.every(isLast);
   });

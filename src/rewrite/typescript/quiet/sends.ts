@@ -62,10 +62,11 @@ export function readSend(
   isInOuterTransaction: boolean,
   keepsPhantoms: boolean,
 ): Send {
-  const { code, steps } = state;
+  const { steps } = state;
   const isUncommitted = isInOuterTransaction || isUndoneWith(state, step, step);
   const isInTransaction = isUncommitted && !keepsPhantoms;
-  const block = step.isCaptured || step.bus === callBusRewriter ? null : chooseBlock(state, step, isInTransaction);
+  const needsNoBlock = step.isCaptured || step.bus === callBusRewriter;
+  const block = needsNoBlock ? null : chooseBlock(state, step, isInTransaction);
   const statements = block === null ? [] : [...block.moved, ...block.statements];
   const isPart = (each: TraceStep): boolean =>
     isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
@@ -73,13 +74,7 @@ export function readSend(
   const levels = levelsOf(step);
   const own = flowOfSend(step, block);
   const pauses = (work: Level): boolean => pausesFirst(state, step, work, parts);
-  // The emitter starts such a listener in the next turn of the event loop, for which the run time waits, and drops its promise.
-  const listener = levels.find(({ frame }) => asyncOptionOf(code, frame) !== null)?.frame;
-  const emit = listener?.parent &&
-    listener.site && { frame: listener.parent, node: listener.site, callback: listener.fn.body ?? listener.fn };
-  const flow = emit
-    ? { ...own, isUnawaited: true, detached: [...own.detached.filter(({ node }) => node !== emit.node), emit] }
-    : own;
+  const flow = withAsyncListener(state, levels, own);
   const isBlock = block !== null || step.node !== step.call;
   const isSynchronous = !step.bus.isAsync && !(isBlock && isAsync(step.frame.fn));
   // An `await` of Nest's observable waits for nothing.
@@ -102,9 +97,22 @@ export function readSend(
   };
 }
 
+/**
+ * Marks the flow as unawaited if the send is in an `async` listener. The emitter starts such a listener in the next turn of the
+ * event loop, for which the run time waits, and drops its promise.
+ */
+function withAsyncListener({ code }: ScopeState, levels: readonly Level[], flow: Flow): Flow {
+  const listener = levels.find(({ frame }) => asyncOptionOf(code, frame) !== null)?.frame;
+  if (listener === undefined) return flow;
+  const { parent, site, fn } = listener;
+  if (parent === null || site === null) return flow;
+  const emit = { frame: parent, node: site, callback: fn.body ?? fn };
+  return { ...flow, isUnawaited: true, detached: [...flow.detached.filter(({ node }) => node !== site), emit] };
+}
+
 /** True if the code waits for the commit and the send of a message before it goes on to a later step. */
 export function isAwaitedBy({ isAnswered, flow, step }: Send, later: Level): boolean {
-  const drops = [...flow.detached, ...(flow.lost === null ? [] : [flow.lost])];
+  const drops: readonly Level[] = flow.lost === null ? flow.detached : [...flow.detached, flow.lost];
   if (!isAnswered || (flow.isUnawaited && drops.length === 0)) return false;
   const isAfterAwait = (drop: Level): boolean => drop.node !== step.node && isUnder(later, drop);
   return drops.every(isAfterAwait) && !levelsOf(step).some((level) => runsBeside(level, later));
@@ -122,8 +130,10 @@ function runsBeside({ frame, node }: Level, later: Level): boolean {
 function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
   const block = blockOf(state, step);
   if (block !== null && throwsAtOnce(step, block)) return withGuard(state, step, block);
-  if (block !== null)
-    return state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each)) ? null : block;
+  if (block !== null) {
+    const passesEffect = state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each));
+    return passesEffect ? null : block;
+  }
   // Only an awaited block gives the error of a synchronous client to the `catch` of its wrapper.
   const needsError = catchesAround(step).some(
     (each) => each.frame.parent !== null && !isLogOnly(each) && !passesOn(each),
@@ -158,6 +168,7 @@ function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, bl
   return { ...block, isGuarded: true };
 }
 
+/** True if a step stands between the set-up that a block moves and the client's call. */
 function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: TraceStep): boolean {
   const node = levelsOf(step).find((level) => level.frame === frame)?.node;
   const isBetween = node !== undefined && node.pos >= (moved[0]?.end ?? Infinity) && node.end <= statements[0].pos;

@@ -36,17 +36,41 @@ export const MAX_STARTS = 4;
 /** How much of the handler's writes a scope holds. */
 type Held = 'all' | 'later-ones' | 'none';
 
+/** Returns a scope that holds a write if it can, and else one around the publishes alone. */
+export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const { part, blocked, obstacle } = holdLastWrites(code, fn, findings);
+  if (part !== null) return part;
+  const draft = draftScope(code, fn, withoutWrites(findings));
+  if (draft === null) return null;
+  // A message that precedes all writes has nothing to commit with.
+  const held = followsWrite(code, fn, findings) ? 'none' : 'all';
+  const alone = toPart(findings, draft, held, obstacle);
+  // The calls that would remain without the obstacle tell the owner more than it does.
+  return blocked === null ? alone : { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps) };
+}
+
+/** Like `choosePart`, but returns null in place of a scope with a gap. */
+export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  const hasWrite = followsWrite(code, fn, findings);
+  const part = hasWrite ? holdLastWrites(code, fn, findings).part : choosePart(code, fn, findings);
+  if (part?.protection === 'gap') return null;
+  return part;
+}
+
 export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
   const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
     if (held === 'all') return protection;
-    return held === 'later-ones' && hasLastWrite && protection !== 'gap' ? 'last-write' : 'gap';
+    const holdsLastWrite = held === 'later-ones' && hasLastWrite;
+    return holdsLastWrite && protection !== 'gap' ? 'last-write' : 'gap';
   };
   const { messages, gaps } = draft.coverage;
   const protections = new Map(messages.map((each) => [each.send.step, protectionOf(each)]));
-  const protection = weakestOf([...protections.values()]) ?? (held === 'all' ? 'all-writes' : 'gap');
+  const withoutMessages = held === 'all' ? 'all-writes' : 'gap';
+  const protection = weakestOf([...protections.values()]) ?? withoutMessages;
   return { findings, draft, protection, protections, gaps: explainGaps(draft, gaps), obstacle };
 }
 
+/** Returns the findings as one group, or no group if there are none. */
 export function toList([first, ...rest]: readonly Finding[]): readonly HandlerFindings[] {
   if (first === undefined) return [];
   return [[first, ...rest]];
@@ -56,6 +80,7 @@ export function overlap({ draft: { span: one } }: Part, { draft: { span: other }
   return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
 }
 
+/** Returns one scope around all writes, if it protects them all and needs no commit inside. */
 export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
   const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
@@ -64,32 +89,11 @@ export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings
   return toPart(findings, draft, 'all', null);
 }
 
-/** An earlier write on another pool is no matter for a scope that begins after it. */
+/** Checks only the queries of the span: an earlier write on another pool does not matter to a scope that begins after it. */
 export function isOnOneDatabase({ state }: Draft): boolean {
   const verdict = new Verdict(state.code.context.answers);
   checkDatabase({ ...state, verdict });
   return verdict.reasons.length + verdict.questions.length === 0;
-}
-
-/** Returns a scope that holds a write if it can, and else one around the publishes alone. */
-export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
-  const { part, blocked, obstacle } = holdLastWrites(code, fn, findings);
-  if (part !== null) return part;
-  const draft = draftScope(code, fn, withoutWrites(findings));
-  if (draft === null) return null;
-  // A message that precedes all writes has nothing to commit with.
-  const alone = toPart(findings, draft, followsWrite(code, fn, findings) ? 'none' : 'all', obstacle);
-  // The calls that would remain without the obstacle tell the owner more than it does.
-  return blocked === null ? alone : { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps) };
-}
-
-/** Like `choosePart`, but returns null in place of a scope with a gap. */
-export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
-  const part = followsWrite(code, fn, findings)
-    ? holdLastWrites(code, fn, findings).part
-    : choosePart(code, fn, findings);
-  if (part?.protection === 'gap') return null;
-  return part;
 }
 
 function followsWrite(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {
@@ -138,6 +142,7 @@ function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft |
   ).every((node) => draft !== null && covers(draft.span, node));
 }
 
+/** Drafts a scope that holds the writes from the offset `start` on. */
 function tryFrom(
   code: Code,
   fn: FunctionNode,
@@ -150,10 +155,8 @@ function tryFrom(
       (write, finding) => isEarlier(code, fn, write, finding) && startOf(fn, write, finding) >= start,
     );
     const draft = draftScope(code, fn, held);
-    return {
-      draft,
-      obstacle: draft === null ? 'The write and the publish are not statements of one function.' : draft.obstacle,
-    };
+    if (draft === null) return { draft, obstacle: 'The write and the publish are not statements of one function.' };
+    return { draft, obstacle: draft.obstacle };
   } catch (error) {
     if (!isTooLarge(error)) throw error;
     return { draft: null, obstacle: 'Too much code runs between the write and the publish to follow it.' };
@@ -205,6 +208,7 @@ function placesOf(fn: FunctionNode, write: Write, finding: Finding): readonly ts
   return anchors.map((anchor) => findPassingOf(fn, anchor, anchors));
 }
 
+/** Returns the offset at which the handler's call that leads to a publish ends. */
 export function endOf(fn: FunctionNode, finding: Finding): number {
   return anchorsOf(fn, [{ ...finding, writes: [] }])[0]?.end ?? fn.end;
 }

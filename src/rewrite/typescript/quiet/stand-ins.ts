@@ -1,4 +1,4 @@
-/** At outbox-only the broker no longer answers the handler, so the code of a quiet scope has to do with stand-ins. */
+/** Checks that the code of a quiet scope can work with a substitute for the broker's answer, which is all it gets at outbox-only. */
 import type { ts } from '../../../core/typescript.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
