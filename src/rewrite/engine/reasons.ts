@@ -13,7 +13,8 @@ export const refusalReasons = {
     'A query between the write and the publish cannot run in a transaction: a stream, DDL, a lock or a session setting.',
   'database-unsupported':
     "The service's database is unknown, its ORM or driver is too old, or it cannot give each request a transaction, as with SQLite or one shared connection.",
-  'span-too-large': 'Too much code runs between the first write and the publish to check all of it, or a Node handler has more than 200 publishes.',
+  'span-too-large':
+    'Too much code runs between the first write and the publish to check all of it, or a Node handler has more than 200 publishes.',
   'shared-library':
     'The rewrite needs an edit in a library that it cannot change, or would nest the scopes of packages that share no joined pool. In PHP, the handler does not belong to exactly one service.',
   'client-unknown':

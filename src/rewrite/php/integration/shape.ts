@@ -107,7 +107,9 @@ function objectShape(reader: Reader, type: string, source: Source): Shape {
     const [accessor] = accessorsOf(project, type, member);
     const arrow = source.isNullable ? '?->' : '->';
     const read =
-      accessor === undefined ? `Properties::get(${source.read}, '${member.name}')` : `${source.read}${arrow}${accessor}`;
+      accessor === undefined
+        ? `Properties::get(${source.read}, '${member.name}')`
+        : `${source.read}${arrow}${accessor}`;
     const nested =
       members.length === 1 ? source.name : source.name + member.name.replace(/^./, (letter) => letter.toUpperCase());
     // A message's own `eventId` need not be the id of the row.

@@ -58,7 +58,8 @@ export function withMove(planned: Planned, subscriber: Subscriber, context: Code
   const obstacle = findObstacle(code, method);
   if (obstacle !== null) {
     const note = `'${subscriber.name}' is not moved to ${events}, because ${obstacle}. It gets each one converted to the old class.`;
-    if (base === null) return { ...planned, result: { kind: 'skip', reason: { code: 'already-there', message: note } } };
+    if (base === null)
+      return { ...planned, result: { kind: 'skip', reason: { code: 'already-there', message: note } } };
     return { ...planned, result: { ...base, followUps: [...base.followUps, note] } };
   }
   const imports = new Imports(file, method.node.start);

@@ -75,7 +75,10 @@ function runBefore(statement: ts.Node): readonly ts.Node[] {
 
 /** A step that is its own barrier has ended when the next round of its loop begins. */
 function isInLoopBody(statement: ts.Node): boolean {
-  const host = ts.findAncestor(statement.parent, (node) => isFunctionNode(node) || ts.isIterationStatement(node, false));
+  const host = ts.findAncestor(
+    statement.parent,
+    (node) => isFunctionNode(node) || ts.isIterationStatement(node, false),
+  );
   return host !== undefined && ts.isIterationStatement(host, false);
 }
 

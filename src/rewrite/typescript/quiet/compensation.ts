@@ -59,7 +59,12 @@ function levelAt(node: ts.Node): Level {
  * Follows an error up the calls, and returns the code that reacts to it. With `startsAsPromise`, the error rejects the promise
  * of the innermost call.
  */
-function followError(code: Code, levels: readonly Level[], writesLater: boolean, startsAsPromise: boolean): ts.Node | null {
+function followError(
+  code: Code,
+  levels: readonly Level[],
+  writesLater: boolean,
+  startsAsPromise: boolean,
+): ts.Node | null {
   let isPromise = startsAsPromise;
   for (const level of levels) {
     const { frame } = level;

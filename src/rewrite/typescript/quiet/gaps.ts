@@ -44,7 +44,9 @@ function causeOf({ sends, state: { code, steps } }: Draft, gap: Level): string |
   const send = sends.find(({ step }) => levelsOf(step).some(({ node }) => node === gap.node));
   if (send === undefined || send.lostWork !== null) return null;
   if (send.isPhantom || send.isInTransaction) {
-    const why = send.isPhantom ? "the code goes on with the broker's answer or error" : 'it precedes every query of the scope';
+    const why = send.isPhantom
+      ? "the code goes on with the broker's answer or error"
+      : 'it precedes every query of the scope';
     return `${describe(gap.node)} has to be sent inside your transaction, as today: ${why}.`;
   }
   return `${describe(gap.node)} has to be sent before the next message is stored, because the code can tell its result or its error.`;

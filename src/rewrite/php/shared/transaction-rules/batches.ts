@@ -73,8 +73,7 @@ function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): 
     return !isWrite(step) || !mayPrecede(step, last);
   };
   return (
-    loops.every((loop) => inside.some((step) => isPublish(step) && isInside(step, loop))) &&
-    outside.every(fitsOutside)
+    loops.every((loop) => inside.some((step) => isPublish(step) && isInside(step, loop))) && outside.every(fitsOutside)
   );
 }
 

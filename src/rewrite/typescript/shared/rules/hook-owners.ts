@@ -35,12 +35,10 @@ export function narrowHooks(
   const areWritesKnown = steps
     .filter(isWrite)
     .every(({ node }) => writes.some(({ span }) => isWithin(span, rangeOf(node))));
-  const isNested = steps
-    .filter(isQuery)
-    .some(({ action, node }) => {
-      const sign = action === 'write' ? NESTED : ASSOCIATION_WRITE;
-      return sign.test(node.getText());
-    });
+  const isNested = steps.filter(isQuery).some(({ action, node }) => {
+    const sign = action === 'write' ? NESTED : ASSOCIATION_WRITE;
+    return sign.test(node.getText());
+  });
   const { orm } = code.context.service;
   const isSupportedOrm = /^(?:sequelize|knex|typeorm|mongoose)$/.test(orm ?? '');
   if (hooks.length === 0 || writes.length === 0 || !isSupportedOrm || !areWritesKnown || isNested) return hooks;

@@ -14,7 +14,8 @@ export const clearedObjectOf = oncePerObject((node: ts.Node): string | null => {
   if (ts.isCallExpression(node))
     return findSharedHolder(node, /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]);
   if (ts.isDeleteExpression(node)) return findSharedHolder(node, node.expression.getText());
-  const isReset = ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText());
+  const isReset =
+    ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText());
   if (!isReset) return null;
   return findSharedHolder(node, node.left.getText());
 });
@@ -55,7 +56,8 @@ export const findFillers = oncePerView((code, eviction: ts.Node): readonly Funct
     const fn = fills(node) ? enclosingFunction(node) : null;
     if (fn === null) return;
     const effects = code.context.analysis.callsIn(rangeOf(fn)).map((call) => call.effects);
-    const onlyReads = effects.some(({ read }) => read) && !effects.some(({ write, transaction }) => write || transaction);
+    const onlyReads =
+      effects.some(({ read }) => read) && !effects.some(({ write, transaction }) => write || transaction);
     if (onlyReads) found.push(fn);
   });
   return found;

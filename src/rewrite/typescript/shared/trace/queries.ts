@@ -206,7 +206,8 @@ function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | unde
   if (isOwnTransaction)
     verdict.refuse('query-unsupported', {
       cause: `${describe(node)} is for a transaction of the code's own, and MongoDB cannot nest one.`,
-      advice: "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
+      advice:
+        "Put all writes and the publish into that transaction; for an inbox, call 'isFirstDelivery' in it by hand.",
     });
   else
     verdict.refuse('query-unsupported', {

@@ -40,7 +40,8 @@ export function importsOf(project: Project, { file, text }: Source): readonly st
 const findSources = oncePerService((code, _: null): readonly Source[] => {
   const { root } = code.context.service;
   const { project } = code;
-  const pathInService = (file: string): string => (root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file);
+  const pathInService = (file: string): string =>
+    root !== '.' && isInFolder(file, root) ? file.slice(root.length) : file;
   const isProduction = ({ file }: Source): boolean =>
     !code.isGenerated(file) &&
     !code.context.services.some(({ outbox }) => isInFolder(file, outbox)) &&

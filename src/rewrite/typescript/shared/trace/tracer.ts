@@ -421,7 +421,9 @@ export class Tracer {
     const { deliveries = [] } = call;
     // A command bus awaits the one handler of a command, like a call.
     const isCommand =
-      methodOf(node) === 'execute' && deliveries.length > 0 && deliveries.every(({ listeners }) => listeners.length > 0);
+      methodOf(node) === 'execute' &&
+      deliveries.length > 0 &&
+      deliveries.every(({ listeners }) => listeners.length > 0);
     if (isCommand)
       return this.visitFunctions(
         deliveries.flatMap(({ listeners }) => listeners),

@@ -114,7 +114,9 @@ export function findHazards(
     const end = only === undefined ? changes.length : changes.indexOf(only) + 1;
     for (const [at, first] of changes.slice(0, end).entries()) {
       const candidates = only === undefined ? changes.slice(at) : [only];
-      const second = candidates.find((each) => test(first, each) && newlyShareTransaction(steps, first.step, each.step));
+      const second = candidates.find(
+        (each) => test(first, each) && newlyShareTransaction(steps, first.step, each.step),
+      );
       if (second !== undefined) return [first, second];
     }
     return [];
