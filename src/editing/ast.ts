@@ -169,6 +169,24 @@ export function isAssignment(node: ts.Node): boolean {
   return ts.isPostfixUnaryExpression(node) || ts.isDeleteExpression(node);
 }
 
+/** Whether a variable gets a value here: by an assignment, also one that destructures, by `++` or `--`, or in the head of a loop. */
+export function isAssignedAt(name: ts.Identifier): boolean {
+  let target: ts.Node = name;
+  while (isPatternAround(target)) target = target.parent;
+  const { parent } = target;
+  if (ts.isForOfStatement(parent) || ts.isForInStatement(parent)) return parent.initializer === target;
+  if (ts.isBinaryExpression(parent)) return isAssignment(parent) && parent.left === target;
+  return isAssignment(parent);
+}
+
+function isPatternAround(node: ts.Node): boolean {
+  const { parent } = node;
+  if (ts.isPropertyAssignment(parent)) return parent.initializer === node;
+  if (ts.isObjectLiteralElement(parent) || ts.isSpreadElement(parent)) return true;
+  if (ts.isParenthesizedExpression(parent) || ts.isNonNullExpression(parent)) return true;
+  return ts.isObjectLiteralExpression(parent) || ts.isArrayLiteralExpression(parent);
+}
+
 /** Whether an expression may do more than to look at variables. */
 export function hasEffect(expression: ts.Expression): boolean {
   return (

@@ -5,7 +5,6 @@ import { runInNewContext } from 'node:vm';
 import { expect, test, vi } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
-import { readTree } from './harness.js';
 
 // What the rewritten code does is the oracle's matter. These tests are about who is a subscriber, verdicts and answers.
 
@@ -60,17 +59,29 @@ ${entries.map(([name]) => `  subscribe('${name}-queue', ${name});`).join('\n')}
 
 const plain = `(order) {\n  ${save}\n}`;
 
+test.each(['tries++', 'tries <<= 1', '[tries] = [tries + 1]', 'for (tries of [2]);'])(
+  'a part of the message that %s changes stays a variable',
+  async (change) => {
+    const { cwd, run } = await service({
+      paid: `({ tries }) {\n  ${change}\n  await db('bills').insert({ tries });\n}`,
+    });
+    expect(await run('inbox', 'paid', '--write')).toMatchObject({ outcome: 'written' });
+    const [declaration] = /\w+ \{ tries \} = message;/.exec(readFileSync(path.join(cwd, 'src/bills.js'), 'utf8'));
+    expect(runInNewContext(`${declaration}\n${change}\ntries`, { message: { tries: 1 } })).toBe(2);
+  },
+);
+
 test('the functions behind a wrapper are subscribers, and each gets its own inbox', async () => {
   const { cwd, run, guarded } = await service({
     placed: plain,
     paid: `({ id }) {\n  await db('bills').insert({ id });\n}`,
   });
-  const before = readTree(path.join(cwd, 'src'))['bills.js'];
+  const before = readFileSync(path.join(cwd, 'src/bills.js'), 'utf8');
   expect(await guarded()).toEqual({ placed: false, paid: false });
   await run('inbox', 'placed-queue', '--write');
   expect(await guarded()).toEqual({ placed: true, paid: false });
   await run('inbox', 'placed', '--undo', '--write');
-  expect(readTree(path.join(cwd, 'src'))['bills.js']).toBe(before);
+  expect(readFileSync(path.join(cwd, 'src/bills.js'), 'utf8')).toBe(before);
   await run('inbox', 'paid', '--write');
   expect(await guarded()).toEqual({ placed: false, paid: true });
 

@@ -2,8 +2,15 @@
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
-import { decoratorNames, decoratorsOf, enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
-import { freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
+import {
+  decoratorNames,
+  decoratorsOf,
+  enclosingFunction,
+  findIn,
+  isAssignedAt,
+  type FunctionNode,
+} from '../../../editing/ast.js';
+import { bindingNames, freeName, identifiersIn, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
@@ -294,10 +301,9 @@ function nameParameter({ edits, verdict }: Tools, fn: FunctionNode, index: numbe
     return null;
   }
   const { text, style } = edits.set.open(file);
+  const parts = bindingNames(pattern);
   const assignsPart = (node: ts.Node): boolean =>
-    ts.isBinaryExpression(node) &&
-    /[^=!<>]=$|^=$/.test(node.operatorToken.getText()) &&
-    pattern.getText().split(/\W+/).includes(node.left.getText());
+    ts.isIdentifier(node) && parts.includes(node.text) && isAssignedAt(node);
   const keyword = findIn(fn.body, assignsPart) === undefined ? 'const' : 'let';
   const indent = indentAt(text, fn.body.statements[0]?.getStart() ?? fn.getStart());
   edits.set.replace(file, { start: pattern.getStart(), end: pattern.end }, fresh);
