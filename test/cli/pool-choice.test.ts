@@ -60,6 +60,13 @@ const withPools = (source: string, orders = handler("import { east } from './db'
   });
 
 describe('of several pools', () => {
+  it('those of the two branches of a condition are one, whichever is looked at first', async () => {
+    const source =
+      "export const east = process.env.URL ? new Pool({ connectionString: 'a' }) : new Pool({ host: 'b' });";
+    const { questions } = withPools(source);
+    expect(await questions()).toBeNull();
+  });
+
   it.each([
     ['another database', `${west}\n${east}`],
     [

@@ -55,6 +55,7 @@ export function createdValue(state: InterpreterState, frame: Frame, receiver: Ex
 function nearestClass(state: InterpreterState, file: string, name: string): ClassRef | null {
   const sharedDepth = (other: string): number => {
     const [a, b] = [file.split('/'), other.split('/')];
+    if (other === file) return a.length;
     return a.findIndex((part, index) => part !== b[index]);
   };
   const [best] = state.program.classesNamed(name).toSorted((a, b) => sharedDepth(b.file) - sharedDepth(a.file));

@@ -18,6 +18,7 @@ const WRITE_LISTENER = 32;
 /** The priority of the listener that sets the response. A listener with a lower priority runs only for other controllers. */
 const RESPOND_LISTENER = 8;
 
+const API_PRIORITY = /^\\?ApiPlatform\\.*EventPriorities::(\w+)$/;
 const VIEW = /^kernel\.view$|\\KernelEvents::VIEW$|\\ViewEvent$/;
 const RESPONSE =
   /^kernel\.(?:response|terminate)$|\\KernelEvents::(?:RESPONSE|TERMINATE)$|\\(?:Response|Terminate)Event$/;
@@ -35,10 +36,15 @@ export function priorityText(state: InterpreterState, file: string, e: Expressio
   return text === null ? null : `${text} ${e.operator}${offset.value}`;
 }
 
+/** Returns the value of one of API Platform's constants, if it is known. */
+export function findApiPriority(constant: string): number | undefined {
+  return VIEW_PRIORITIES[API_PRIORITY.exec(constant)?.[1] ?? ''];
+}
+
 /** Returns whether API Platform calls a listener before or after it flushes the resource. Null if neither. `subject` is the event. */
 export function orderToApiWrite(state: InterpreterState, { subject, attributes }: Listener): 'before' | 'after' | null {
   const [base = '', offset = '0'] = (attributes['priority'] ?? '').split(' ');
-  const constant = /^\\?ApiPlatform\\.*EventPriorities::(\w+)$/.exec(base)?.[1];
+  const constant = API_PRIORITY.exec(base)?.[1];
   if (constant !== undefined && RESPONSE.test(subject)) return 'after';
   if (!VIEW.test(subject) || (constant === undefined && !usesApiPlatform(state))) return null;
   const priority = (constant === undefined ? Number(base) : (VIEW_PRIORITIES[constant] ?? 0)) + Number(offset);

@@ -10,7 +10,7 @@ import { methodOf } from '../../interpreter/members.js';
 import type { InterpreterState } from '../../interpreter/state.js';
 import type { ClassRef } from '../../symbols/program.js';
 import { concreteClassesOf, constantText, constantValue } from '../php/classes.js';
-import { priorityText } from './api-platform.js';
+import { findApiPriority, priorityText } from './api-platform.js';
 import { projectOf } from './application.js';
 import { EVENT_LISTENER, EVENT_SUBSCRIBER, MESSAGE_HANDLER, tagsOf } from './tags.js';
 
@@ -51,9 +51,10 @@ function findListeners(
   );
 }
 
-/** Returns the numeric priority. The text may be a constant with an offset, as in `…::POST_WRITE -1`; the constant counts as 0. */
+/** Returns the numeric priority. The text may be a constant with an offset, as in `…::POST_WRITE -1`; a constant of an unknown package counts as 0. */
 function priorityOf({ attributes }: Listener): number {
-  return (attributes['priority'] ?? '').split(' ').reduce((sum, term) => sum + (Number(term) || 0), 0);
+  const terms = (attributes['priority'] ?? '').split(' ');
+  return terms.reduce((sum, term) => sum + (findApiPriority(term) ?? (Number(term) || 0)), 0);
 }
 
 /** Message handlers, by the type that they handle. */

@@ -114,7 +114,9 @@ export function areAlternatives(one: ts.Node, other: ts.Node): boolean {
     if (!ts.isConditionalExpression(node)) return [];
     return [node.whenTrue, node.whenFalse];
   };
-  const separates = (node: ts.Node): boolean =>
-    isInside(one, branchesOf(node)[0]) && isInside(other, branchesOf(node)[1]);
+  const separates = (node: ts.Node): boolean => {
+    const [first, second] = [one, other].map((place) => branchesOf(node).findIndex((each) => isInside(place, each)));
+    return first !== -1 && second !== -1 && first !== second;
+  };
   return ts.findAncestor(one, separates) !== undefined || (mine !== null && mine === theirs);
 }
