@@ -81,12 +81,10 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   ];
 }
 
-/** Returns the last write, the crash and the publish of the first message, as they are without the scope. */
+/** Returns the last write and the publish of the first message, as they are without the scope. */
 function listSteps([first]: readonly Finding[]): readonly string[] {
   const witness = first?.witness ?? [];
-  const shown = (['write', 'crash', 'publish'] as const).map((wanted) =>
-    witness.findLast(({ role }) => role === wanted),
-  );
+  const shown = (['write', 'publish'] as const).map((wanted) => witness.findLast(({ role }) => role === wanted));
   return witness.filter((step) => shown.includes(step)).map(({ file, line, text }) => `${file}:${line}  ${text}`);
 }
 

@@ -80,11 +80,8 @@ function classifyAll(text: string, values: unknown, dialect: Dialect): Statement
   return settings === null ? { kind: 'apart', reason: 'setting' } : { ...statement, ...settings };
 }
 
-/** A write that only stores the time is not marked: a column's default does the same unseen. */
 function withClock(statement: Statement, sql: string, dialect: Dialect): Statement {
-  if (dialect !== 'postgresql' || !clock.test(sql)) return statement;
-  const compared = sql.startsWith('select') ? sql : (/\bwhere\b.*/.exec(sql)?.[0] ?? '');
-  return clock.test(compared) ? { ...statement, readsClock: true } : statement;
+  return dialect === 'postgresql' && clock.test(sql) ? { ...statement, readsClock: true } : statement;
 }
 
 const script: Statement = { kind: 'apart', reason: 'statement', isScript: true };

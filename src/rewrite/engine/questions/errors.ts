@@ -94,7 +94,7 @@ export function compensationQuestion({
     choices: [
       {
         value: 'go-on',
-        text: `The message waits in the outbox until recovery or a relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens. ${isSubscriber ? 'The error is logged, and the delivery counts as processed.' : 'If the catch throws the error on, the caller still gets it.'}`,
+        text: `The message waits in the outbox until recovery or a relay sends it. What the catch does today, such as undoing the write or recording a failure, no longer happens.${isSubscriber ? ' The error is logged, and the delivery counts as processed.' : ''}`,
       },
     ],
   };

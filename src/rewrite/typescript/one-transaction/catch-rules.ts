@@ -22,7 +22,8 @@ export function checkCatches(state: PlanState): string | null {
   for (const step of steps.filter(isPublish))
     for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
       const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
-      if (frame.parent !== null) verdict.notes.add(`${text}. The message waits in the outbox for the relay.`);
+      if (frame.parent !== null)
+        verdict.notes.add(`${text}. The message waits in the outbox until recovery or a relay sends it.`);
       else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
     }
   for (const step of steps.filter(isPublish)) {
@@ -61,7 +62,7 @@ function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
   );
   if (thrown !== undefined)
     verdict.notes.add(
-      `A failed send may no longer reach ${describe(thrown)}. The caller then gets the client's own error after the commit, and a retry repeats the writes.`,
+      `A failed send may no longer reach ${describe(thrown)}. Where recovery does not take it over, the caller gets the client's own error after the commit.`,
     );
 }
 

@@ -211,7 +211,7 @@ function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | unde
     });
   else
     verdict.refuse('query-unsupported', {
-      cause: `${describe(node)} cannot run inside the transaction.`,
+      cause: `A scope cannot hold ${describe(node)} in its transaction.`,
       advice: 'Move it before the write or after the publish.',
     });
 }

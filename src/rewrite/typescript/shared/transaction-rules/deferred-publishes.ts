@@ -118,7 +118,7 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
     );
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry'))
     verdict.notes.add(
-      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox for the relay.`,
+      `The retry around ${describe(call)} no longer sees a failed send. The message waits in the outbox until recovery or a relay sends it.`,
     );
 }
 
