@@ -69,7 +69,7 @@ export function describeProtection(protection: Protection, place: string): Note 
   const meanings = {
     'all-writes': 'A crash leaves all writes with their event, or none.',
     'last-write': `The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`,
-    gap: `A crash during ${place} loses the event, as today.`,
+    gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);
 }

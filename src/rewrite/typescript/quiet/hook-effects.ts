@@ -1,5 +1,5 @@
 /** Finds what the hooks of an ORM do that others can observe, or that writes. */
-import { ts } from '../../../core/typescript.js';
+import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
 import { findCacheChangesIn } from '../shared/rules/cache-changes.js';

@@ -12,7 +12,7 @@ import { renderClientRoutes } from '../../../../scaffold/symfony/client-route.js
 import { symfonyRuntimeChanges } from '../../../../scaffold/symfony/whitelist.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
 import { describeProtection } from '../../../engine/questions/protection.js';
-import { Injector } from '../edits/injection.js';
+import type { Injector } from '../edits/injection.js';
 import { renderDoubles } from '../project-tests/doubles.js';
 import { checkConsumer, checkMessage, noteCallSecrets } from '../rules/messages.js';
 import { needsOnlyTransaction, sendsInTransaction } from '../rules/own-database.js';

@@ -6,7 +6,6 @@ import {
   functionLabel,
   isAsync,
   isInTry,
-  isInside,
   unwrap,
   type FunctionNode,
   walk,

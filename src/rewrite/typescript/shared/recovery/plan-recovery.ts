@@ -134,7 +134,7 @@ function offerClients(
       verdict.notes.add(
         note(
           'unrecovered',
-          `Recovery gets its client from a ${home.name?.text ?? ''}, which the code makes only when it needs one. After a restart, events wait until then, unless you make one at start-up.`,
+          `Recovery gets its client from a ${home.name?.text ?? ''}. After a restart, events wait until the service has made one, so check that it does at start-up.`,
         ),
       );
   }
