@@ -48,6 +48,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const { file } = handler;
   const scopes = findOutboxCalls(handler, /^dualPublish$/).filter((node) => storesOnly(plan, { file, node }, findings));
   const dispatches = new Map<PhpNode, readonly Edit[]>();
+  // The findings that neither a scope of this handler nor an explicit `store` covers.
   const others = findings.filter((finding) => {
     const anchor = anchorOf(plan.code, handler, finding.publish);
     if (anchor === undefined) return true;
@@ -107,6 +108,7 @@ function removeDispatch(plan: Plan, dispatch: Located, finding: Finding): readon
     refuse('publish-options', `${describe(dispatch)} adds stamps that the stored message lacks. Give them to 'store'.`);
   guardBus(plan, dispatch, finding);
   const flags = findAll([value], isStore).flatMap((store) => dropAlsoSends({ file, node: store }));
+  // `dispatch($outbox->store(…))` keeps its argument.
   if (value === argument)
     return [
       ...flags,
@@ -158,6 +160,7 @@ function dropEnvelope(
     fn === undefined ? [] : [fn],
     (each) => each.type === 'variable_name' && sourceOf(file, each) === sourceOf(file, variable),
   );
+  // The two mentions are the assignment and the dispatch.
   if (assignment?.parent?.type !== 'expression_statement' || mentions.length !== 2) return [];
   const unassigned = replace(file, { start: assignment.start, end: value.start }, '');
   const [closure] = argumentValues(value);

@@ -1,4 +1,8 @@
-/** Chooses the form and the kind of scope of a rewrite or an inbox in PHP. */
+/**
+ * Chooses the form and the kind of scope of a rewrite or an inbox in PHP.
+ * A quiet scope, the default, holds only the last write until its message is stored. `planScoped` holds all writes in
+ * one transaction. The explicit form spells the transaction out in the handler.
+ */
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
@@ -82,7 +86,7 @@ function planReleasedPhp(findings: HandlerFindings, context: CodemodContext): Pl
   return { codemod: SCOPED, result: guarded(() => planReleased(planFor(findings[0].handler, context), findings)) };
 }
 
-/** The answer `close`, or one to a question that only follows it. */
+/** Whether the owner has answered `close` to the question `gap`, or answered a question that only follows `close`. */
 function wantsOneTransaction({ file, name }: Plan['subject'], { answers }: CodemodContext): boolean {
   const answerTo = (kind: string): string | undefined => answers[questionId(kind, file, name)];
   if (answerTo('gap') !== undefined) return answerTo('gap') === 'close';

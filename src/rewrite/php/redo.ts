@@ -46,6 +46,7 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
     });
 }
 
+/** Returns why a call of the outbox has to be rewritten again, or null. */
 function findReason(code: PhpCode, call: Located): string | null {
   if (nameOf(call.file, call.node) === 'afterCommit')
     return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes';
@@ -56,6 +57,7 @@ function findReason(code: PhpCode, call: Located): string | null {
     if (reaction === undefined) return null;
     return `The scope rolls its writes back after an error, and ${describe(reaction)} may undo them a second time`;
   } catch (error) {
+    // A refusal means that there was too much code to trace. Only a scope that rolls back is reported unchecked.
     if (!(error instanceof Refusal)) throw error;
     if (isQuietScope(call)) return null;
     if (nameOf(call.file, call.node) === 'store') return null;
@@ -90,6 +92,7 @@ function findLostNotice(code: PhpCode, scope: Located): string | null {
   return reason ?? null;
 }
 
+/** Whether the owner has chosen to move an outside call of this method after the commit. */
 function isAnswered({ context }: PhpCode, call: Located): boolean {
   const method = methodAround(call);
   const methodName = method === undefined ? '' : nameOf(call.file, method.node);

@@ -31,6 +31,7 @@ function reason(code: RefusalCode, message: string): Reason {
 }
 
 function findLostCall(changes: readonly Change[], promised: Promised): Reason | null {
+  // That stage removes the dispatch on purpose.
   if (promised.kind === 'handler' && promised.stage === 'outbox-only') return null;
   for (const { file, before, after } of changes) {
     if (before === null || after === null || !isPhp(file)) continue;

@@ -41,6 +41,7 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   if (handler === null) return blocked(plan, renderSnippet(findings));
   guardFinding(plan, findings);
   checkTests(plan, handler);
+  // The statements from the write to the publish, without the `persist` calls before them.
   const [narrow] = findRegions(code, handler, findings) ?? [];
   const shape = narrow === undefined ? null : readShape(plan, narrow, finding);
   if (narrow === undefined || shape === null)
@@ -120,7 +121,10 @@ interface Shape {
   readonly bus: string | null;
 }
 
-/** `wrapInTransaction` ends with a flush, so nothing after the handler's own may change an entity. */
+/**
+ * Returns null unless the statements end in a flush, local assignments and a plain dispatch. `wrapInTransaction` ends
+ * with a flush, so nothing after the handler's own may change an entity.
+ */
 function readShape(plan: Plan, { file, statements, returns, continues }: Region, finding: Finding): Shape | null {
   const calls = statements.map((statement) => callIn(statement));
   const dispatch = calls.at(-1);

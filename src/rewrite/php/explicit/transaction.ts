@@ -106,10 +106,14 @@ function guardSteps(plan: ScopePlan): void {
     refuse('catch-in-span', `The code may go on after ${describe(caught)}, which takes savepoints.`);
 }
 
-/** `wrapInTransaction` ends with a flush, and closes the entity manager after any error, also one before the first write. */
+/**
+ * Whether `wrapInTransaction` keeps the behaviour; if not, the connection's `transactional` is used. It ends with a
+ * flush, and closes the entity manager after any error, also one before the first write.
+ */
 function mayWrap(plan: ScopePlan): boolean {
   const { code, steps, region } = plan;
   const first = steps.find(({ kind }) => kind === 'flush');
+  // The steps of the whole function, up to the end of the wrapped statements.
   const survey = surveyOf(code, { file: region.file, node: region.fn }).filter(
     (step) => rootOf(step).node.end <= region.end,
   );

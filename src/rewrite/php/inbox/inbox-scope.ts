@@ -1,3 +1,7 @@
+/**
+ * Gives a message handler an inbox: `handleOnce` records the message in the transaction of the work, and skips a
+ * duplicate. What the handler publishes is stored by an outbox scope inside it.
+ */
 import type { Edit } from '../../../core/edit.js';
 import { isStorable, type Finding, type Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -56,8 +60,10 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const steps = region === null ? [] : traceRegion(code, region);
   const writes = subscriber.writes || steps.some(isWrite);
   const publishes = steps.some(({ kind }) => kind === 'publish');
+  // Whether Messenger's middleware has a transaction open around the handler already.
   const isJoined = isUnderMiddleware(plan, handler);
   const lateFlush = isJoined ? null : findFlushAfterInbox(plan, steps);
+  // Without a write, no transaction ties the work to the inbox's record, so the owner decides.
   const isAsked = !writes && (lateFlush === null || answerTo(plan, 'effect') === 'idempotent');
   if (isAsked && askAboutEffect(plan, region !== null && !publishes) === 'idempotent')
     return isBlocked(plan) ? blocked(plan, SNIPPET) : markIdempotent(plan, handler, 'a second delivery does no harm');

@@ -1,3 +1,7 @@
+/**
+ * The publisher's side of `--integration-event`. An integration event is a generated class of primitive fields that the
+ * relay sends in place of a message. Its mapping is the generated class that converts between the two.
+ */
 import type { Edit } from '../../../core/edit.js';
 import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';

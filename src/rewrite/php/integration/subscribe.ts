@@ -1,4 +1,8 @@
-/** Changes a subscriber's parameter from the class of a message to its integration event, or to a union of both. */
+/**
+ * Changes a subscriber's parameter from the class of a message to its integration event, or to a union of both. An
+ * integration event is a generated class of primitive fields that the relay sends in place of the message; a mapping
+ * converts between the two.
+ */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import type { Subscriber } from '../../../core/finding.js';
 import { classNameOf } from '../../../frontends/php/names.js';
@@ -132,6 +136,7 @@ function replaceType(
   if (mapping === undefined) return null;
   if (classNameOf(file, type) !== mapping.message) return null;
   if (project.descendants(mapping.message).length > 0) return null;
+  // Other code may depend on the parameter's type, or on the order of the handlers.
   const isBound =
     project.filesMentioning(shortName(owner.name)).length > 1 ||
     project

@@ -25,7 +25,10 @@ export function isAfterFlush({ writes }: Finding): boolean {
   );
 }
 
-/** The scope starts after the guards, which every flush passes. Its first step is the flush itself. */
+/**
+ * The scope starts at the first statement with an effect, so that a flush which the listener ignores opens none. Its
+ * first step stands for the flush that fired the listener.
+ */
 export function planListenerScope(plan: Plan, handler: Located, findings: readonly Finding[]): ScopePlan | null {
   const { file, node: fn } = handler;
   const effects = surveyOf(plan.code, handler).filter(({ kind }) => kind !== 'library' && kind !== 'change');
@@ -44,10 +47,12 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   const write = steps.find((step) => isWrite(step) || isLockingRead(step));
   if (write !== undefined) {
     const cause = `${describe(write)} would lock rows while those of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
+    // `false`: this is no subscriber.
     const { kind, text, choice } = toDeadlockQuestion(cause, false);
     ask(plan, [kind], { text, choices: [choice] });
   }
   askAboutOwnTransactions(plan);
+  // No early commits and no deferred statements. `keeps`: the flush commits even if the listener throws, as today.
   const partial = { points: [], deferrals: [], keeps: true };
   return {
     ...plan,

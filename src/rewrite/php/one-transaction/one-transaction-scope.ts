@@ -1,3 +1,9 @@
+/**
+ * The rewrite that holds all writes of a handler and their messages in one transaction.
+ * Each scope wraps a region of statements. Its rules record in `partial` where it departs from all-or-nothing: `points`
+ * get a `commitSoFar()`, `deferrals` move into `afterCommit()`, and `keeps` commits the work despite an error.
+ * `isJoined` means that a transaction is always open around the code already.
+ */
 import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
@@ -71,6 +77,7 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
     };
   });
   const scopes = planned.map(({ scope }) => scope);
+  // A client's call may be in another class, which then gets an injection and imports of its own.
   const home = { name: classAround(handler)?.name, injector, imports };
   const edits = [
     ...injector.edits(imports),
@@ -87,6 +94,7 @@ export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeM
   let result: CodemodResult;
   if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
   else result = toResult(plan, [...imports.edits(), ...edits], scopes, describeChange(plans, findings));
+  // A commit before an outside call leaves the earlier writes without their message if the process dies.
   const cut = plans.flatMap(({ partial }) => partial?.points ?? []).findLast(({ side }) => side === 'before');
   if (cut === undefined) return withProtection(result, 'all-writes');
   return withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
@@ -99,6 +107,7 @@ function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): r
   }
   const plans = findRegions(plan.code, handler, findings)?.map((region) => ({
     ...toScopePlan(plan, handler, region, findings),
+    // Older generated code can only commit or roll back as a whole.
     partial: hasCurrentScopes(plan) ? { points: [], deferrals: [], keeps: false } : undefined,
   }));
   if (plans === undefined) return null;
@@ -107,6 +116,7 @@ function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): r
   return plans;
 }
 
+/** Wraps each deferred statement in `afterCommit()`: an expression in an arrow function, others in a closure. */
 function deferStatements({ region: { file, start }, partial }: ScopePlan, injector: Injector): readonly Edit[] {
   return (partial?.deferrals ?? []).flatMap(({ statement, uses }) => {
     const call = `${injector.use('Outbox')}->afterCommit(`;

@@ -1,4 +1,8 @@
-/** Finds the steps before which a quiet scope has to commit, because others could notice its open transaction. */
+/**
+ * Finds the barriers of a handler. A quiet scope holds its last write uncommitted until the message is stored. A
+ * barrier is a step before which it has to commit, because others could notice the open transaction: the request in
+ * `$em->flush(); $http->request(…); $bus->dispatch(…);`. The run time is the generated PHP that runs the scope.
+ */
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findBlindReads } from '../shared/rules/blind-reads.js';
 import { needsOwnTransaction } from '../shared/rules/connection.js';
@@ -108,18 +112,21 @@ function changesRows(step: TraceStep): boolean {
   return isWrite(step) && !isSetting(step) && !(step.kind === 'statement' && needsOwnTransaction(step));
 }
 
+/** Whether a step is a barrier by its kind. One that the owner has declared to only read is not. */
 function isBarrier(plan: ScopePlan, step: TraceStep): boolean {
   switch (step.kind) {
     case 'external':
       return outsideEffectOf(plan.code, step) !== 'none' && !isDeclaredRead(plan, step);
     case 'publish':
     case 'mail':
+      // A message for a table of the same database is an insert in the open transaction.
       return !isToOwnDatabase(plan, step);
     case 'library':
       return isUnknownCall(plan.code, step) && !isDeclaredRead(plan, step);
     case 'connection':
       return !/^(?:is|get)/.test(nameOf(step.file, step.node));
     case 'statement':
+      // What is left is a setting, or SQL such as `TRUNCATE` that needs a transaction of its own.
       return !changesRows(step);
     case 'read':
       return (
@@ -170,6 +177,7 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
 /** The bus runs its middleware between the write and the store. */
 function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
   const { code } = plan;
+  // A middleware that looks for these stamps is taken to act only in a worker.
   const leavesProcess = ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
     .flatMap((handle) => surveyOf(code, handle))

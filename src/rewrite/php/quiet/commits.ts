@@ -1,4 +1,9 @@
-/** Decides where one quiet scope commits: before its barriers, and at which of its publishes. */
+/**
+ * Decides where one quiet scope commits: before its barriers, and at which of its publishes.
+ * The scope wraps a region of statements, and holds its last write uncommitted until the message is stored. A barrier
+ * is a step, such as an HTTP call, before which the held write has to commit. A span is one publish with the writes
+ * that it may be about.
+ */
 import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../shared/rules/flushes.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
@@ -40,10 +45,11 @@ export function planCommits(
   all: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[]; readonly captures: Captures },
 ): Commits {
   const spans = all.spans.filter(({ publish }) => isIn(region, publish));
+  // In a transaction that is always open already, the writes are uncommitted at a barrier today, too.
   const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
   const writes = plan.steps.filter((step) => isIn(region, step) && (isWrite(step) || isUnresolved(plan, step)));
   const senders = spans.filter((span) => sendsInPlace(plan, span));
-  // The run time would delay another publish of a listed class too.
+  // The run time would delay another publish too, if its class is among those that the scope stores.
   const isTogether =
     !barriers.some(({ kind }) => kind === 'publish') &&
     senders.some((span) => repeats(span) || spans.some((next) => leadsTo(span.publish, next.publish))) &&
@@ -60,15 +66,18 @@ export function planCommits(
         !triesAround(publish).some((each) => isIn(region, each)),
     );
   const needed = barriers.flatMap((barrier) => {
+    // `held` are the writes before the barrier, and `open` those of them that no publish has committed by then.
     const held = writes.filter((write) => barrier.transactions.length === 0 && isBefore(region, write, barrier));
     const open = held.filter((write) => !isCommitted(write, barrier));
     const statement = statementOf(barrier, region.fn);
+    // Whether a `commitSoFar()` before the barrier's statement would commit all of them.
     const fits = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
     if (open.length === 0) return [];
     return { barrier, statement: fits ? statement : undefined };
   });
   const obstacle = needed.find(({ statement }) => statement === undefined)?.barrier;
   const statements = obstacle === undefined ? [...new Set(needed.flatMap(({ statement }) => statement ?? []))] : [];
+  // An earlier commit in the same block is enough if nothing is written in between.
   const isCovered = (statement: PhpNode): boolean =>
     statements.some(
       (other) =>
@@ -118,6 +127,7 @@ function canWait(
   const changesState =
     steps.some((step) => step.kind === 'change' && isIn(region, step) && leadsTo(publish, step)) ||
     findAll(region.statements, (node) => node.start > root.start && assignedProperty(node) !== undefined).length > 0;
+  // After an error, a `catch` or `finally` around the scope could see variables that were set after the publish.
   const showsVariables =
     captures.uses.some((name) => name.startsWith('&')) &&
     ancestorsOf(region.statements[0] ?? region.fn).some(({ type }) => type === 'try_statement');

@@ -1,4 +1,7 @@
-/** The owner's declarations that a method of a library only reads. */
+/**
+ * The owner's declarations that a method of a library only reads. A quiet scope commits before a call of an unknown
+ * library, which may have outside effects. After such a declaration it need not.
+ */
 import { libraryReadId, ONLY_READS, type LibraryCall } from '../../engine/questions/protection.js';
 import type { Plan } from '../shared/rules/plan-state.js';
 import { nameOf } from '../shared/source/nodes.js';

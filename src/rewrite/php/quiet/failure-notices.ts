@@ -1,4 +1,7 @@
-/** Finds the messages that tell of a failure. They announce no write, so a write that fails must not drop them. */
+/**
+ * Finds the notices: messages that tell of a failure, as in `catch (…) { $bus->dispatch(new PaymentFailed()); }`. They
+ * announce no write, so a write that fails must not drop them.
+ */
 import { fieldOf } from '../../../frontends/php/syntax.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
@@ -36,6 +39,7 @@ export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, has
   const isInTransaction = hasOuter || publish.transactions.length > 0;
   const clause = catchAround(publish);
   const later = steps.filter((step) => leadsTo(publish, step));
+  // The step that decides the fate of the stored message: a rollback, a `throw` or a commit.
   const end = later.find((step) => {
     const undoes = step.kind === 'rollback' || (step.kind === 'throw' && isInTransaction);
     if (!undoes) return step.kind === 'commit' && !hasOuter && mustFollow(publish, step);

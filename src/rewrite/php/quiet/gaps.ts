@@ -1,4 +1,9 @@
-/** What the owner hears of a gap: a question, or a refusal if no scope would save an event. */
+/**
+ * What the owner hears of a gap: a question, or a refusal if no scope would save an event.
+ * A handler has a gap if its write has to commit before its message is stored, as in `$em->flush(); $http->request(…);
+ * $bus->dispatch(…);`. A crash in between loses the event. The answer `as-is` accepts that, and `close` puts all of it
+ * into one transaction. A span is one publish with the writes that it may be about.
+ */
 import { describeUseless, gapQuestion, type LibraryCall } from '../../engine/questions/protection.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type ScopePlan } from '../shared/rules/plan-state.js';
@@ -28,6 +33,7 @@ export function askAboutGap(
   libraryCalls: readonly LibraryCall[],
 ): void {
   const question = gapQuestion(idOf(plan, 'gap'), [...new Set(places.map(describeWithWay))], null, libraryCalls);
+  // Such a publish stands before a write that it may or may not be about.
   const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
   const [flush] = between?.later ?? [];
   let text = question.text;
@@ -61,6 +67,7 @@ export function refuseUseless(
 ): void {
   const [first] = messages;
   if (first === undefined || messages.some(({ protection }) => protection !== 'gap')) return;
+  // Only `withdraw`, which drops the stored message when its send fails, has a cause.
   const causes = scopes.map(({ outcome, isInTransaction }) => (isInTransaction ? undefined : outcome?.cause));
   const [cause] = causes;
   if (cause === undefined || causes.includes(undefined)) return;

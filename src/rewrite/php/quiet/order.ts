@@ -1,4 +1,7 @@
-/** The order of the steps within one round of a handler. */
+/**
+ * The order of the steps (the traced queries, publishes and calls) within one run of a handler. A step's levels are the
+ * calls from the handler down to it, each in the frame of its function; its root is the first of them.
+ */
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isJump, leavesFunction } from '../shared/source/flow.js';
 import { ancestorsOf, contains, findOwn, isClosure, isLoop } from '../shared/source/nodes.js';
@@ -24,6 +27,7 @@ function leavesBefore(first: TraceStep, second: TraceStep): boolean {
   if (clause === undefined || isInside(second, clause)) return false;
   const mayRunAfterError = (catchAround(second) ?? finallyAround(second)) !== undefined;
   if (mayRunAfterError) return false;
+  // In the handler itself, a `return` ends the run too. In a callee, only a `throw` skips what the caller does next.
   if (clause.frame.caller === null) return leavesFunction(fieldOf(clause.node, 'body') ?? clause.node);
   return rethrows(clause.node);
 }

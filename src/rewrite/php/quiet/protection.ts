@@ -1,4 +1,10 @@
-/** Works out what a crash leaves of a handler's work, given where its quiet scopes commit. */
+/**
+ * Works out what a crash leaves of a handler's work, given where its quiet scopes commit.
+ * `all-writes`: the writes with their message, or neither. `last-write`: that holds only from the last write on. `gap`:
+ * the write commits before the message is stored, so a crash in between loses the message.
+ * A barrier is a step, such as an HTTP call, before which the held write has to commit. A span is one publish with the
+ * writes that it may be about.
+ */
 import type { Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
@@ -30,6 +36,7 @@ export function findProtections(
       .flatMap(({ spans }) => spans.filter((span) => sendsInPlace(plan, span)).map(({ publish }) => publish));
     const early = barriers.filter((step) => isIn(scope.region, step) && precedesItsFlush(plan, step));
     return scope.spans.map((span): MessageProtection => {
+      // A transaction that is always open around the handler holds all writes and the message.
       if (plan.isJoined) return { span, protection: 'all-writes', places: [] };
       const own = protectionOf(plan, scope, span, { barriers, sends });
       if (early.length === 0) return { span, ...own };
@@ -52,6 +59,7 @@ function precedesItsFlush({ steps }: ScopePlan, step: TraceStep): boolean {
   return last?.kind === 'change' && steps.some((each) => each.kind === 'flush' && leadsTo(step, each));
 }
 
+/** `sends` are the publishes that commit the held write. `obstacle` is a barrier that lets the scope hold no write. */
 function protectionOf(
   plan: ScopePlan,
   { region, obstacle }: Commits,
@@ -59,8 +67,10 @@ function protectionOf(
   { barriers, sends }: { readonly barriers: readonly TraceStep[]; readonly sends: readonly TraceStep[] },
 ): Protected {
   const { publish, position, earlier } = span;
+  // The message may be about a later write, and is sent before it.
   if (position === 'between') return { protection: 'gap', places: [publish] };
   const writes = listAnnouncedWrites(region, span);
+  // The steps that force a commit between a write and the publish. Each is a gap unless a held write follows it.
   const breaks = [...barriers, ...sends].filter(
     (step) =>
       step.kind !== 'exit' &&
@@ -86,6 +96,7 @@ function protectionOf(
     ...(sends.includes(publish) && repeats(span) ? [publish] : []),
   ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };
+  // The writes before which the scope commits, since it holds only one at a time.
   const cuts = writes.filter((write) => beginsTransaction(span, writes, write));
   const from = Math.max(...[...breaks, ...cuts].map(({ index }) => index));
   const first = writes.find((write) => write.index >= from && isIn(region, write));

@@ -1,4 +1,11 @@
-/** The default rewrite to dual-publish in PHP. Unless the process dies, the handler does what it did before. */
+/**
+ * The default rewrite to dual-publish in PHP. Unless the process dies, the handler does what it did before.
+ * A quiet scope, `$this->outbox->quiet()->dualPublish([Placed::class], function () { … })`, holds the last write
+ * uncommitted until the message is stored beside it. It stores the messages of the listed classes.
+ * A span is one publish with the writes that it may be about, and a region is the statements that one scope wraps. A
+ * barrier is a step, such as an HTTP call, before which the held write has to commit. One between the last write and
+ * the publish leaves a gap. `isJoined` means that a transaction is always open around the code already.
+ */
 import type { Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import type { CodemodResult, Protection, Protections } from '../../../core/outcome.js';
@@ -59,6 +66,7 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   const whole = toHandlerPlan(plan, handler, findings);
   if (whole === null) return refuseAsScattered(plan, findings);
   const calls = findStoredCalls(whole);
+  // The plan of the whole handler, in which each stored call of a publisher counts as one publish.
   const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
   const found = findSpans(survey, handler);
   const publishes = found.map(({ publish }) => publish);
@@ -82,6 +90,7 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   const libraryCalls = asks ? listLibraryCalls(code, places) : [];
   const answer = verdict.answerTo(idOf(plan, 'gap'));
   const undeclared = libraryCalls.map(libraryReadId).filter((id) => verdict.answered[id] === undefined);
+  // This answer declares that the library calls in the gap only read. They are then no barriers, so plan again.
   if (answer === ONLY_READS && undeclared.length > 0) {
     for (const id of undeclared) verdict.answered[id] = ONLY_READS;
     return planQuiet(plan, findings, method);
@@ -107,6 +116,7 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
     ...rewriteClientCalls(plan, calls.clientCalls, home),
   ];
   if (asks) askAboutGap(survey, commits, places, libraryCalls);
+  // The owner may still remove the gap with that answer, so it is too early to refuse.
   const mayBeDeclared = libraryCalls.length > 0 && answer === undefined;
   if (asks && !mayBeDeclared) refuseUseless(survey, scopes, reached);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
@@ -151,6 +161,7 @@ function refuseAsScattered(plan: Plan, findings: HandlerFindings): CodemodResult
   return blocked(plan, renderSnippet(findings));
 }
 
+/** Traces the whole handler. Returns null if its body cannot be wrapped, or a publish is not reached from it. */
 function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings): ScopePlan | null {
   const { code } = plan;
   const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
@@ -187,11 +198,15 @@ function withUntracedWrites(
 
 interface QuietScope extends StoredCalls {
   readonly messages: readonly string[];
+  /** Whether the messages are stored together, and sent when the scope ends. */
   readonly isTogether: boolean;
+  /** The classes of the messages that precede their write, and wait for it. */
   readonly afterFlush: readonly string[];
+  /** Whether a transaction may be open when the scope begins. */
   readonly isInTransaction: boolean;
   /** Undefined if the scope sends nothing that it stores. */
   readonly outcome: SendOutcome | undefined;
+  /** False if no commit can go before some barrier, so that the scope holds no write. */
   readonly holds: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Gives one outcome to the quiet scopes of release 0.5, in which a failed send both throws and is recovered. */
+/**
+ * Gives one outcome to the quiet scopes of release 0.5, in which a failed send both throws and is recovered. It adds
+ * `recover: true` (recovery sends the event) or `withdraw: true` (the code gets the error, and no event follows).
+ */
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -42,6 +45,7 @@ export function planReleased(plan: Plan, findings: HandlerFindings): CodemodResu
   };
 }
 
+/** Returns the calls from the handler down to the send. */
 function findWay({ project }: PhpCode, { publish }: Finding): readonly Located[] {
   return [...publish.path, publish].flatMap(({ span }) => project.locate(span) ?? []);
 }

@@ -1,4 +1,7 @@
-/** Finds the queries that the run time keeps out of a held transaction. It mirrors `StatementKind.php`. */
+/**
+ * Finds the queries that the generated PHP keeps out of the transaction in which a quiet scope holds a write. It
+ * mirrors `StatementKind.php`.
+ */
 import { nameOf } from '../shared/source/nodes.js';
 import type { PhpCode } from '../shared/trace/code.js';
 import { expand } from '../shared/trace/row-changes.js';

@@ -1,4 +1,9 @@
-/** Finds for each publish the writes that it announces, and the statements that its quiet scope goes around. */
+/**
+ * Finds for each publish the writes that it announces, and the statements that its quiet scope goes around.
+ * A span is one publish with the writes that it may be about; a region is the statements that one scope wraps. The
+ * scope holds its last write uncommitted until the message is stored. A barrier is a step, such as an HTTP call, before
+ * which the held write has to commit. `isJoined` means that a transaction is always open around the code already.
+ */
 import type { Finding } from '../../../core/finding.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../shared/rules/flushes.js';
@@ -60,6 +65,7 @@ export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
     const before = writes.filter((write) => leadsTo(write, publish));
     const mayBeAbout = (other: Span, write: TraceStep): boolean =>
       other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write);
+    // An earlier publish accounts for a write only if this one always has a newer write of its own.
     const announces = (other: Span, write: TraceStep): boolean =>
       mayBeAbout(other, write) &&
       before.some((next) => leadsTo(write, next) && leadsTo(other.publish, next) && alwaysPrecedes(next, publish));
@@ -122,6 +128,7 @@ function mayShareClass({ code }: ScopePlan, one: Span, other: Span): boolean {
   return classesOf(one).some((a) => classesOf(other).some((b) => isKindOf(a, b) || isKindOf(b, a)));
 }
 
+/** Decides whether a publish is about the writes before it or those after it; `between` if that cannot be told. */
 function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
   const { steps, isJoined } = plan;
   const { publish, findings, earlier, later } = span;
@@ -136,12 +143,14 @@ function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
   // A notice is sent in its place, and would overtake an earlier message that waits.
   const isNotice = (step: TraceStep): boolean =>
     (step === publish || leadsTo(publish, step)) && isNoticeBefore(steps, step, next);
+  // It is unclear which later write the message should wait for, or whether it should wait at all.
   const isMixed =
     (next.kind === 'statement' && later.some(({ kind }) => kind === 'flush')) ||
     steps.some(mayWriteFirst) ||
     publishesAmong(steps).some(isNotice);
   if (earlier.length === 0 && !followsWrite) return isMixed ? 'between' : 'ahead';
   const lastFlush = earlier.findLast(({ kind }) => kind === 'flush')?.index ?? -1;
+  // A change that is still unflushed at the publish may be what the message is about.
   const isPersisted = steps.some(
     (step) =>
       step.kind === 'change' &&
@@ -209,7 +218,10 @@ function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish
   return findAll([fn], (node) => node.start >= from && node.end <= to && isRead(node));
 }
 
-/** A scope begins after a barrier, unless that runs only now and then and a commit can go before it. */
+/**
+ * Returns the writes that the scope of a span has to include. A scope begins after a barrier, unless that runs only now
+ * and then and a commit can go before it.
+ */
 function findHeldWrites(
   plan: ScopePlan,
   handler: Located,
@@ -219,12 +231,14 @@ function findHeldWrites(
   const { code } = plan;
   const { publish, findings, position, earlier, later } = span;
   const anchors = findings.flatMap(({ writes }) => writes.map((write) => anchorOf(code, handler, write)));
+  // The scan reports the write and this publish as one dual write.
   const isPaired = (write: TraceStep): boolean => anchors.includes(rootOf(write).node);
   if (position === 'ahead')
     return later.filter(
       (write) => write === later[0] || (isPaired(write) && (catchAround(write) ?? finallyAround(write)) === undefined),
     );
   const fn = enclosingFunction(rootOf(publish).node);
+  // A barrier commits the write before the publish in any case.
   const isCutOff = (write: TraceStep): boolean =>
     barriers.some(
       (barrier) =>

@@ -30,6 +30,7 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
   const body = bodyOf(rewritten);
   const hunks = findHunks(body, bodyOf(old));
   const methods = new Set(methodsOf(old).map(({ name }) => name));
+  // The hunks in the bodies of methods that were there before, except the constructor. The others are the injection.
   const own = hunks.filter((hunk) => isInMethod(body, hunk, methods));
   const locate = locator(body, bodyOf(parseFile(file, now)));
   const apply = (chosen: readonly Hunk[]): string | null => {

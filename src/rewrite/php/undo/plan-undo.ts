@@ -1,3 +1,7 @@
+/**
+ * Plans the undo of a PHP rewrite from its record, which has each file's old text and patch. A remainder is the part of
+ * a rewrite that has to stay for now. `texts` collects the new text of each file; null deletes it.
+ */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config, ServiceConfig } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
@@ -33,6 +37,7 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
   const current = (): Workspace => overlay(workspace, new Map(texts));
   const records = undoRecords(workspace).filter(({ path, file }) => path !== record.path && isPhp(file));
   const events = switchOffEvents(workspace, record.files, texts);
+  // By record: the files that are not yet taken back.
   const open = new Map([[record, takeEdits(current(), events.rest, texts)]]);
   for (const other of records.filter(({ stage }) => stage === keptStage)) open.set(other, other.files);
   // One remainder can be the last user of another.
@@ -72,6 +77,7 @@ function takeEdits(
   files: readonly UndoFile[],
   texts: Map<string, string | null>,
 ): readonly UndoFile[] {
+  // An edited test or configuration file, whose edit follows from those of the sources.
   const isFollower = ({ file, before }: UndoFile): boolean => before !== null && (isTestFile(file) || !isPhp(file));
   const [sources, followers] = [files.filter((each) => !isFollower(each)), files.filter(isFollower)];
   const injects = ({ file, before, patch }: UndoFile): boolean =>

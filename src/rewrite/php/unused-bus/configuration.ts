@@ -1,3 +1,4 @@
+/** Removes the bus from a class's service definitions. A slot is the name and position of its constructor parameter. */
 import { isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml';
 import type { Edit } from '../../../core/edit.js';
 import { shortName } from '../../../ir/php.js';
@@ -78,6 +79,7 @@ function binds(definition: YAMLMap, { name }: Slot): boolean {
   );
 }
 
+/** Returns null if the argument may be bound, inherited, or shared with another definition by a YAML anchor. */
 function removeFromDefinition({ file, text }: Source, definition: YAMLMap, slot: Slot): readonly Edit[] | null {
   if (binds(definition, slot)) return null;
   if (definition.anchor !== undefined) return null;

@@ -1,3 +1,7 @@
+/**
+ * Removes a class's message bus once outbox-only has removed its last dispatch. The bus is a property, or, where
+ * `property` is null, a parameter of the method.
+ */
 import type { Edit } from '../../../core/edit.js';
 import { classNameOf } from '../../../frontends/php/names.js';
 import { childrenOfType, docCommentOf, fieldOf, sourceOf, type PhpNode } from '../../../frontends/php/syntax.js';

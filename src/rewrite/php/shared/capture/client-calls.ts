@@ -1,4 +1,7 @@
-/** Calls of a broker's own client, or of a publisher that takes plain values. The outbox stores their arguments. */
+/**
+ * Calls of a broker's own client, or of a publisher that takes plain values. The outbox stores their arguments. The
+ * relay then repeats the call. A route names the class, the property and the method that it needs for that.
+ */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import type { ClientRoute } from '../../../../scaffold/symfony/client-route.js';
@@ -49,6 +52,7 @@ function toClientCall(plan: ScopePlan, call: Level, publish: TraceStep): ClientC
   if (!isOnOwnProperty || !/^\w+$/.test(method))
     return `${describe(call)} is not a call on a property of its own class`;
   if (useOf(call) !== 'discarded') return `${describe(call)} has a result that is used`;
+  // `call === publish`: this is the call of the broker's client itself, and not of a publisher around it.
   const obstacle =
     findOwnerObstacle(plan, owner) ??
     findStateObstacle(call, { owner, property, isClient: call === publish }) ??

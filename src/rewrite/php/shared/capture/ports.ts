@@ -57,6 +57,7 @@ export function findStoredCalls(plan: ScopePlan): StoredCalls {
   const [portCalls, clientCalls]: [PortCall[], ClientCall[]] = [[], []];
   for (const group of groupBy(steps, (step) => rootOf(step).node).values()) {
     const root = rootOf(group[0] as TraceStep);
+    // Try the call as a port on a scratch verdict, so that its refusals count only if the port is chosen.
     const trial = new Verdict({});
     const port = toPortCall({ ...plan, verdict: trial }, root);
     const found = group.map((step) => findClientCall(plan, step));
@@ -99,6 +100,7 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
   if (parameter === undefined) return null;
   const message = declaredClass({ file: method.file, node: parameter });
   const given = argumentsOf(node);
+  // The call passes nothing but messages: one, or any number to a variadic parameter.
   const fits = parameter.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
   const isPlain = node.type === 'member_call_expression' && given.every((each) => fieldOf(each, 'name') === undefined);
   if (message === null || !fits || !isPlain || given.length === 0) return null;

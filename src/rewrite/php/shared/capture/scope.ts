@@ -33,10 +33,14 @@ export interface Scope extends StoredCalls {
   readonly messages: readonly string[];
   readonly logsSendErrors: boolean;
   readonly isReadCommitted: boolean;
+  /** Whether the work commits despite an error. */
   readonly keeps: boolean;
 }
 
-/** A port runs after the commit, so it counts as one publish. */
+/**
+ * Replaces the steps inside each stored call by one publish. Such a call is of a port (the project's own publisher) or
+ * of a broker's client, and runs after the commit.
+ */
 export function withoutPortSteps(
   steps: readonly TraceStep[],
   { portCalls, clientCalls }: StoredCalls,

@@ -190,6 +190,7 @@ function needsSetter(code: PhpCode, family: readonly PhpClass[], constructor: Ph
   };
   if ([owner, ...parents].some(isFixed)) return true;
   if (constructor === undefined) return mayInheritConstructor(code, owner);
+  // An argument that the configuration passes by position would shift when the new parameter goes before it.
   const positions = [...code.settings.services.values()]
     .filter(({ className }) => family.some(({ name }) => name === className))
     .flatMap((definition) => [...definition.arguments.keys()]);

@@ -90,6 +90,7 @@ function parentCalls(child: PhpClass, constructor: PhpNode, method: string): rea
     (node) => node.type === 'scoped_call_expression' && nameOf(file, node) === '__construct',
     isClass,
   );
+  // A subclass that overrides the rewritten method may skip the parent's constructor. Any other is reported for it.
   const isFake = findMethod(child, method) !== undefined;
   const sites = calls.length > 0 || isFake ? calls : [constructor];
   return sites.map((node) => ({

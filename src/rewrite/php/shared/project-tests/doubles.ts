@@ -87,9 +87,11 @@ export function askAboutTests(plan: Plan, sites: readonly Located[], why: string
   ask(plan, ['tests'], testsQuestion(sites.slice(0, 3).map(describe).join(', '), why));
 }
 
+/** Passes the doubles after the required arguments. Returns null if the construction cannot be edited. */
 function addArguments(site: Construction, values: Values, constructor: PhpNode | undefined): readonly Edit[] | null {
   const { file, node, given } = site;
   const plain = values.map(([, value]) => value);
+  // A subclass passes the arguments, and is edited by itself.
   if (given === 'indirect') return [];
   if (given === 'unknown') return null;
   if (given === 'none') {
@@ -121,6 +123,9 @@ function addArguments(site: Construction, values: Values, constructor: PhpNode |
 /** Code below these nodes runs later, or not always. */
 const CONDITIONAL = /^(?:arrow_function|(?:conditional|binary|match|augmented_assignment)_expression)$/;
 
+/**
+ * Returns null if the construction cannot be edited. `rank` counts the earlier ones in its file, to name a variable.
+ */
 function callSetters(site: Construction, values: Values, rank: number): readonly Edit[] | null {
   const { file, node } = site;
   // The setter is called where the subclass is created.

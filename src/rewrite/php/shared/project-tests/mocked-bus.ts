@@ -1,4 +1,7 @@
-/** Keeps the tests working that expect a dispatch on a mocked bus, by writing `new InMemoryOutbox($bus)`. */
+/**
+ * Keeps the tests working that expect a dispatch on a mocked bus, by writing `new InMemoryOutbox($bus)`. A site is
+ * where a test builds the class, and the slot is the name and position of the constructor's bus parameter.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { insert } from '../source/layout.js';

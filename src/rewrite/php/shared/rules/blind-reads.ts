@@ -1,4 +1,7 @@
-/** Finds the reads that would miss what other transactions commit meanwhile. */
+/**
+ * Finds the blind reads: those that count or search a table after an uncommitted write to it. Two concurrent requests
+ * that each insert a booking and then count the bookings would miss each other's row.
+ */
 import { shortName } from '../../../../ir/php.js';
 import { toTableKey } from '../../../engine/shared-transaction.js';
 import { reachOf, tablesReadBy } from '../trace/reads.js';
@@ -23,6 +26,7 @@ export function findHiddenChange(
   const earlier = changes.filter(({ step }) => step.index < read.index);
   if (earlier.length === 0) return undefined;
   const reach = reachOf(read);
+  // A read of one row neither counts nor searches.
   if (reach === 'row') return undefined;
   const tables = tablesReadBy(plan.code, read);
   return earlier.find(

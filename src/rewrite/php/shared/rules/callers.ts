@@ -70,6 +70,7 @@ function findPlainFlush(
   seen.add(`${key} ${flush === null}`);
   const calls = callsOf(code, fn);
   const isConsumer = code.context.analysis.result.subscribers.some(({ span }) => `${span.file}:${span.end}` === key);
+  // Nothing calls it, so this is an entry point.
   if (calls.length === 0) return isConsumer ? null : flush;
   for (const call of calls) {
     const site = code.project.locate(call.span);

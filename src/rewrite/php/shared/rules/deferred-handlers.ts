@@ -32,6 +32,7 @@ function isOfMessenger({ callee }: ResolvedCall): boolean {
   return callee.kind === 'external' && callee.module.includes('\\Messenger\\');
 }
 
+/** Whether a method may run while Messenger handles a message: it is a handler, or one may call it. */
 function mayRunInBus(code: PhpCode, method: Located, seen: Set<PhpNode>): boolean {
   if (seen.has(method.node)) return false;
   seen.add(method.node);

@@ -59,6 +59,7 @@ const branchesAndReturns = oncePerObject((statements: readonly PhpNode[]) =>
   ),
 );
 
+/** Whether a publish may be about unflushed changes: no write precedes it, or a `persist` follows the last one. */
 function mayReportUnflushed(steps: readonly TraceStep[], publish: TraceStep): boolean {
   const write = writesAmong(steps).findLast((step) => step.index < publish.index);
   return write === undefined || persistsBetween(write, publish);

@@ -52,6 +52,7 @@ export function isAlwaysFlushed(steps: readonly TraceStep[], change: TraceStep):
 
 /** Returns why the inbox's record would commit before the handler's changes are flushed, or null. */
 export function findFlushAfterInbox(plan: Plan, steps: readonly TraceStep[]): string | null {
+  // The changes to entities that the handler may leave unflushed.
   const open = steps.filter((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step));
   const flushes = open.length === 0 ? [] : findLateFlushes(plan.code, ['message']);
   const late = flushes[0]?.flush;
@@ -59,6 +60,7 @@ export function findFlushAfterInbox(plan: Plan, steps: readonly TraceStep[]): st
   const isLeft = (change: TraceStep): boolean =>
     /^(?:persist|remove)$/.test(nameOf(change.file, change.node)) &&
     !flushesAmong(steps).some((step) => mayPrecede(change, step));
+  // Made by the handler or its callees, and not by a listener that it fires.
   const isOwn = (change: TraceStep): boolean =>
     levelsOf(change).every((level) => plan.code.resolved(level)?.deliveries === undefined);
   const isSavedLate = (change: TraceStep): boolean => flushes.some(({ isForOthers }) => isForOthers || isOwn(change));

@@ -13,6 +13,7 @@ export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | u
   const isDispatchedWrite = (step: TraceStep): boolean =>
     isWrite(step) && step.transactions.every(isDispatch) && levelsOf(step).some(isDispatch);
   if (!steps.some(isDispatchedWrite)) return undefined;
+  // A middleware that looks for these stamps is taken to act only in a worker.
   return ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
     .flatMap((handle) => surveyOf(code, handle))

@@ -91,6 +91,7 @@ export function checkEventId({ code, verdict }: Plan, message: string): void {
   const isGenerated = /eventId\b[^;{]*(?:=|\?\?|\?:)[^;]*(?:U[ul]id\w*::|new \S*U[ul]id|uuid_create)/i.test(
     owner.file.text,
   );
+  // A generated UUID, or an `occurredOn` beside it, shows that it is the id of a domain event.
   if (isGenerated || /\boccurred(?:On|At)\b/.test(owner.file.text)) return;
   verdict.decide({
     id: questionId('event-id', owner.name),

@@ -43,6 +43,7 @@ export function isToOwnDatabase(plan: ScopePlan, step: TraceStep): boolean {
   const { messenger, connections } = code.settings;
   const isOwn = (each: MessengerTransport): boolean =>
     each.kind === 'sync' || (each.kind === 'doctrine' && each.connection === connections[0]);
+  // The findings whose publish is this step. The scan knows their transport; for other steps the routing decides.
   const paired = findings.filter(({ publish }) =>
     [publish.path[0] ?? publish, publish].every(({ span }) =>
       levelsOf(step).some((each) => isSameSpan(spanOf(each), span)),

@@ -1,4 +1,8 @@
-/** Where a scope commits before its end, and whether it keeps its work after an error. */
+/**
+ * Where a scope commits before its end, and whether it keeps its work after an error. `commitSoFar()` commits early,
+ * `afterCommit()` moves a statement after the last commit, and `keep: true` commits despite an error. A block is a list
+ * of statements, such as the body of an `if`.
+ */
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { isBlock, isJump } from '../source/flow.js';
 import { ancestorsOf, contains, enclosingFunction, findOwn } from '../source/nodes.js';
@@ -25,6 +29,7 @@ export interface Deferral {
 export interface PartialCommits {
   readonly points: CommitPoint[];
   readonly deferrals: Deferral[];
+  /** Whether the scope gets `keep: true`. */
   keeps: boolean;
 }
 

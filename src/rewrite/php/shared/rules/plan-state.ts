@@ -11,20 +11,26 @@ export interface Plan {
   readonly code: PhpCode;
   /** The handler or subscriber. */
   readonly subject: { readonly file: string; readonly name: string; readonly line: number };
+  /** Collects the refusals, questions and notes. */
   readonly verdict: Verdict;
 }
 
 /** What the rules of one transaction work on. */
 export interface ScopePlan extends Plan {
+  /** The statements that the scope wraps. */
   readonly region: Region;
   /** The dual writes in the region. */
   readonly findings: readonly Finding[];
+  /** The queries, publishes and other calls that the region runs, in order, also those in its callees. */
   readonly steps: readonly TraceStep[];
   /** Whether the region always runs in a transaction already, so that the scope changes nothing about its writes. */
   readonly isJoined: boolean;
   /** Whether the transaction is that of an inbox. */
   readonly isSubscriber: boolean;
-  /** Absent where the transaction can only commit or roll back as a whole. */
+  /**
+   * The early commits and deferred statements that the rules have chosen. Absent where the transaction can only commit
+   * or roll back as a whole.
+   */
   readonly partial?: PartialCommits | undefined;
   /** Whether the region is a `postFlush` listener that is to run before the flush commits. */
   readonly isInFlush?: boolean;

@@ -46,6 +46,7 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
       const clauses = seen === 'error-stops' ? catches : [...catches, ...last];
       const found = clauses.find((clause) => reacts(code, { file, node: clause }));
       if (found !== undefined) return { file, node: found };
+      // The error ends here if a `catch` takes everything, and none passes it on by a `throw` or a returned value.
       const takesAll = (clause: PhpNode): boolean =>
         caughtTypes({ file, node: clause }).some((type) => /^(?:Throwable|Exception)$/.test(type));
       const throws = (clause: PhpNode): boolean =>

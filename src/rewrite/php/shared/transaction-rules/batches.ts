@@ -1,4 +1,7 @@
-/** The rule for a loop that commits in each round, such as `foreach ($rows as $row) { …; $em->flush(); }`. */
+/**
+ * The rule for a loop that commits in each round, such as `foreach ($rows as $row) { …; $em->flush(); }`. A batch is
+ * what one such commit saves. A commit point is a statement after which the scope calls `commitSoFar()`.
+ */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { PHP_EACH_BATCH, PHP_ONE_TRANSACTION, batchText } from '../../../engine/questions/errors.js';
 import { statementsAround, type CommitPoint } from '../rules/partial-commits.js';
@@ -12,6 +15,7 @@ import { parameterOf } from '../trace/types.js';
 export function checkBatches(plan: ScopePlan): void {
   const loops = findBatchLoops(plan);
   const points = loops.map((loop) => findCommitPoints(plan, loop));
+  // A loop in which no commit can go.
   const stuck = loops.find((_, at) => points[at]?.length === 0);
   const loop = stuck ?? loops[0];
   if (loop === undefined) return;
@@ -58,6 +62,7 @@ const isPublish = ({ kind }: TraceStep): boolean => kind === 'publish';
 function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): boolean {
   const isInLoop = (step: TraceStep): boolean => loops.some((loop) => isInside(step, loop));
   const [inside, outside] = [steps.filter(isInLoop), steps.filter((step) => !isInLoop(step))];
+  // The call without its variable names, so that the same dispatch in and after the loop compares equal.
   const shapeOf = (step: TraceStep): string =>
     sourceOf(region.file, rootOf(step).node).replace(/\$(?!this\b)\w+|\s/g, '');
   const shapes = new Set(inside.filter(isPublish).map(shapeOf));
@@ -79,6 +84,7 @@ function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): 
 
 /** Returns the ends of the batches of a loop of the handler itself; none if a commit there would tie no message to its write. */
 function findCommitPoints(plan: ScopePlan, loop: Level): readonly CommitPoint[] {
+  // The scope cannot commit early, runs inside a flush, or the loop is in a callee.
   if (plan.partial === undefined || plan.isInFlush === true || loop.frame.caller !== null) return [];
   const round = plan.steps.filter((step) => isInside(step, loop));
   const writesLater = plan.steps.some((step) => isWrite(step) && rootOf(step).node.start >= loop.node.end);

@@ -27,8 +27,9 @@ import { surveyOf } from '../trace/traces.js';
 import { assumeKeep } from './throws.js';
 
 /**
- * A scope that fails after a flush closes the entity manager, which still takes the rolled-back changes for saved.
- * Asks if code goes on after such a failure.
+ * A scope that fails after a flush closes the entity manager, which still takes the rolled-back changes for saved. Asks
+ * if code goes on after such a failure. With `partial.keeps` the scope commits despite an error, so only one that
+ * aborts the transaction counts.
  */
 export function checkClosedManager(plan: ScopePlan): void {
   const { code, region, steps, partial } = plan;
@@ -53,10 +54,12 @@ export function checkClosedManager(plan: ScopePlan): void {
     choices: canKeep ? [PHP_CLOSE, PHP_KEEP] : [PHP_CLOSE],
   };
   if (!canKeep) plan.verdict.decide(question);
+  // In a transaction that is open already, the owner is asked. Otherwise `keep` is assumed.
   else if (plan.isJoined) partial.keeps = plan.verdict.decide(question) === PHP_KEEP.value;
   else partial.keeps = assumeKeep(plan, question, cause);
 }
 
+/** On PostgreSQL a failed statement aborts the transaction, unless one of the code's own is around it. */
 function abortsTransaction({ code }: ScopePlan, { kind, transactions }: TraceStep): boolean {
   return kind === 'statement' && transactions.length === 0 && !code.isOnMysql;
 }
@@ -65,6 +68,7 @@ const flushesAndPublishes = picking('flush', 'publish');
 
 /** A flush that fails closes the entity manager today, too. */
 function mayFailAfterFlush({ code, steps, partial }: ScopePlan, step: TraceStep): boolean {
+  // A middleware of the project may throw during the dispatch.
   const isChecked =
     step.kind === 'publish' && [...code.settings.messenger.buses.keys()].some((bus) => hasOwnMiddleware(code, bus));
   return (

@@ -1,4 +1,7 @@
-/** Finds the statements that can move into `afterCommit()`: those that send a notification or clear a cache. */
+/**
+ * Finds the statements that can move into `afterCommit()`: those that send a notification or clear a cache. A deferral
+ * is such a statement with its traced steps. The effect `notice` is a notification.
+ */
 import { childrenOfType, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { methodAround } from '../rules/callers.js';
 import { followsOpenWrite, statementsAround, type Deferral } from '../rules/partial-commits.js';
@@ -15,6 +18,7 @@ import { isWrite, mayPrecede, rootOf, swallowersOf, type TraceStep } from '../tr
 
 /** Returns the statements around these calls that can wait. A call that is not given stays, and so does all that precedes it. */
 export function findDeferrals(plan: ScopePlan, calls: readonly TraceStep[]): readonly Deferral[] {
+  // The scope can only commit as a whole, or runs inside a flush.
   if (plan.partial === undefined || plan.isInFlush === true) return [];
   const wanted = calls.filter((call) => /^(?:notice|cache-clear)$/.test(outsideEffectOf(plan.code, call)));
   if (wanted.length === 0 || !hasAfterCommit(plan)) return [];
@@ -25,6 +29,7 @@ export function findDeferrals(plan: ScopePlan, calls: readonly TraceStep[]): rea
   let deferrals = distinct.filter(
     (each) => !distinct.some((outer) => outer !== each && contains(outer.statement, each.statement)),
   );
+  // A statement that has to stay may hold back others, so repeat until none drops out.
   for (;;) {
     const waiting = new Set(deferrals.flatMap(({ steps }) => steps));
     const staying = plan.steps.filter((step) => !waiting.has(step));

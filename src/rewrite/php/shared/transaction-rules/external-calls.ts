@@ -27,6 +27,7 @@ export function checkExternalCalls(plan: ScopePlan): void {
     (each) => (each.kind === 'external' || each.kind === 'lock') && catchAround(each) === undefined,
   );
   const groups = groupBy(calls, (step) => callName(rootOf(step)));
+  // The calls after an uncommitted write before which no commit can go.
   const rest = new Map<string, readonly TraceStep[]>();
   for (const [name, group] of groups) {
     const late = group.filter((step) => followsOpenWrite(plan, step));
@@ -38,6 +39,7 @@ export function checkExternalCalls(plan: ScopePlan): void {
   }
   // The id tells which calls an answer was given for. An answer for all of them covers each.
   const isAnswered = answerTo(plan, 'external', joinNames([...rest.keys()])) === PHP_INSIDE.value;
+  // Those that are left for the one common question.
   const open = isAnswered ? rest : placeEach(plan, rest);
   if (open.size > 0) plan.verdict.decide(toQuestion(plan, joinNames([...open.keys()]), [...open.values()]));
   const early = calls.filter((step) => step.transactions.length === 0 && !followsOpenWrite(plan, step));
@@ -61,6 +63,7 @@ function placeEach(plan: ScopePlan, calls: CallsByName): CallsByName {
       plan.verdict.decide(toQuestion(plan, name, [waiting], after));
     }
     if (!staying.every((step) => isHarmlessRead(plan, step))) open.set(name, staying);
+    // `false`: no commit can go before them.
     else if (staying.length > 0) decideAlone(plan, name, staying, false);
   }
   return open;
@@ -101,6 +104,7 @@ const writesAndPublishes = picking('flush', 'statement', 'publish');
 /** Returns the commits that leave nothing uncommitted during these calls; none unless writes and then publishes follow each. */
 function findCommitPoints(plan: ScopePlan, calls: readonly TraceStep[]): readonly CommitPoint[] {
   const { steps, partial } = plan;
+  // The scope cannot commit early, or runs inside a flush.
   if (partial === undefined || plan.isInFlush === true) return [];
   const points: CommitPoint[] = [];
   const planned = { steps, partial: { ...partial, points } };

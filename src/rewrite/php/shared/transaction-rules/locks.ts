@@ -57,6 +57,7 @@ const SETS_FLAG = /->set\((?:true|\d+|'\w*'|time\(\))\)/i;
 /** A flag that is set before a write and removed after it is a lock, whatever its name. */
 function removesMarker({ code, region }: ScopePlan, step: TraceStep): boolean {
   if (!/^(?:del|delete|deleteItem|unlink|decr)$/i.test(nameOf(step.file, step.node)) || !isStore(step)) return false;
+  // The steps of the whole function, since the flag may be set before the scope.
   const survey = surveyOf(code, { file: region.file, node: region.fn });
   const removal = survey.find(({ node }) => node === step.node);
   const keyOf = ({ file, node }: Located): string => sourceOf(file, argumentValues(node)[0]);
@@ -110,6 +111,7 @@ function endsBeforeCommit({ steps, region }: ScopePlan, lock: TraceStep): boolea
     node.start >= region.end &&
     node.field !== 'left' &&
     sourceOf(region.file, node) === sourceOf(variable.file, variable.node);
+  // A variable that is assigned outside the scope, or used after it, outlives the scope's closure.
   if (isOfRegion && !assignedValues(variable).some((value) => contains(region, value))) return false;
   if (isOfRegion && findAll([fn], isUsedLater).length > 0) return false;
   const isReleased = (write: TraceStep): boolean =>
@@ -155,6 +157,7 @@ function findHolder(level: Level, value: PhpNode): Level | null {
   }
   const name = sourceOf(file, value);
   const values = assignedValues({ file, node: value }).map((each) => sourceOf(file, each));
+  // Never assigned here, so it may be a parameter.
   if (values.length === 0) {
     const position = (fieldOf(frame.fn, 'parameters')?.children ?? []).findIndex((each) => nameOf(file, each) === name);
     if (frame.caller === null) return null;

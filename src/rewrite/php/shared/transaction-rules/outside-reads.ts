@@ -13,6 +13,7 @@ export function isHarmlessRead(plan: ScopePlan, step: TraceStep): boolean {
   const effect = outsideEffectOf(plan.code, step);
   if (effect === 'http-get') return usesBody(step) && !mayAskForWrite(plan, step);
   if (effect !== 'http-response') return effect === 'cache-read' || effect === 'search' || effect === 'none';
+  // Reading a response is as harmless as the requests that it may come from.
   const response = fieldOf(step.node, 'object') ?? step.node;
   const requests = response.type === 'variable_name' ? assignedValues({ ...step, node: response }) : [response];
   return (

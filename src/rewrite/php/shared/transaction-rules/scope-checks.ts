@@ -25,6 +25,7 @@ export const READ_COMMITTED_ARGUMENT = ', readCommitted: true';
 /** Applies every rule to a region that gets a transaction, and returns what its scope stores. */
 export function checkScope(plan: ScopePlan, otherMessages: readonly string[] = []): Scope {
   const { portCalls, clientCalls } = findStoredCalls(plan);
+  // In this plan, each stored call of a publisher counts as one publish, without the steps inside it.
   const outer = { ...plan, steps: withoutPortSteps(plan.steps, { portCalls, clientCalls }) };
   const messages = checkMessages(plan, { portCalls, clientCalls }, otherMessages);
   checkDeferredHandlers(plan);
@@ -54,6 +55,7 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
   const isRepeated = ({ publish: { span } }: Finding): boolean =>
     steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
   const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
+  // Whether a transaction is always open around the region already.
   const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
   return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
 }

@@ -29,6 +29,7 @@ import { surveyOf } from '../trace/traces.js';
 /** Asks about the hazards of a region. Returns whether its transaction has to be READ COMMITTED. */
 export function checkSharedTransaction(plan: ScopePlan): boolean {
   const { code, steps, isJoined } = plan;
+  // A transaction is always open around the region already, so they share one today.
   if (isJoined) return false;
   const changes = findRowChanges(code, steps, findPendingChanges(plan));
   const points = plan.partial?.points ?? [];
@@ -39,6 +40,7 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
   if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, plan.isSubscriber));
   checkVisibility(plan, changes);
   if (code.isOnMysql) return checkSnapshot(plan);
+  // PostgreSQL's `now()` stands still in a transaction, so two inserts would get the same time.
   const timed = changes.filter((change) => change.kind === 'insert' && takesTime(code, change));
   const tied = findPair(timed, points, (one, other) => one.table === other.table);
   const isOrdered = timed.some((change) => isOrderedByItsTime(code, change));

@@ -1,4 +1,7 @@
-/** The rule for an error after a write that is committed today. The scope rolls it back, or gets `keep: true`. */
+/**
+ * The rule for an error after a write that is committed today. The scope rolls it back, or gets `keep: true`. That
+ * option, `partial.keeps` here, commits the work despite the error. Without `partial`, the scope can only roll back.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { PHP_KEEP, PHP_ROLL_BACK, phpThrowText } from '../../../engine/questions/errors.js';
 import type { Decision } from '../../../engine/verdict.js';
@@ -32,6 +35,7 @@ const CONVERSIONS =
 export function checkThrows(plan: ScopePlan): void {
   const { steps, partial } = plan;
   if (partial?.keeps === true) return;
+  // The publishes that tell of a failure, in a `finally` or in a `catch` that throws.
   const announcing = steps.filter((step) => step.kind === 'publish' && failureAround(step) !== undefined);
   const undoes = (step: TraceStep): boolean => step.kind === 'throw' && undoesWork(plan, step);
   const recording = steps.find(recordsFailure);
@@ -44,6 +48,7 @@ export function checkThrows(plan: ScopePlan): void {
     steps.every((step) => !undoes(step) || followsAllWork(plan, step));
   if (partial !== undefined && (isAnnounced || (isLate && answerTo(plan, 'throw') === undefined)))
     return keepWork(plan, announcing[0] ?? first);
+  // `checkSends` refuses such a publish.
   if (first.kind === 'publish') return;
   const text = phpThrowText({
     statement: describe(first),
@@ -120,6 +125,7 @@ const writingFrames = oncePerObject(
     ),
 );
 
+/** Whether a `throw` would roll back a write, or drop a message, that stands today. */
 function undoesWork({ steps, partial }: ScopePlan, step: TraceStep): boolean {
   const [thrown] = step.node.children;
   const type = thrown === undefined ? null : createdClass({ file: step.file, node: unwrap(thrown) });

@@ -25,6 +25,7 @@ import { checkThrows } from './throws.js';
 export function checkTransaction(plan: ScopePlan): void {
   checkBalance(plan);
   checkExits(plan);
+  // A transaction is always open around the region already, so its writes commit when they did before.
   if (plan.isJoined) return checkClosedManager(plan);
   checkLocks(plan);
   checkStatements(plan);
@@ -38,6 +39,7 @@ export function checkTransaction(plan: ScopePlan): void {
   checkClosedManager(rest);
 }
 
+/** Refuses a region whose `beginTransaction` and `commit` do not pair up, or that acts on the scope's transaction. */
 function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
   const first = (...kinds: readonly string[]): TraceStep | undefined => steps.find(({ kind }) => kinds.includes(kind));
   const [opening, control] = [first('begin'), first('begin', 'commit', 'rollback')];
@@ -45,6 +47,7 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
     opening !== undefined &&
     steps.findLast(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')?.kind === 'begin';
   const unclosed = isOpenAtEnd || first('commit') === undefined ? opening : undefined;
+  // If a commit or a rollback comes first, its transaction began elsewhere.
   const unbalanced = control === opening ? unclosed : control;
   if (unbalanced !== undefined)
     verdict.refuse(
