@@ -1,4 +1,8 @@
-/** Checks how a subscriber answers its broker, as in `channel.ack(message)`. A duplicate has to be acknowledged, too. */
+/**
+ * Checks how a subscriber answers its broker, as in `channel.ack(message)`. A duplicate has to be acknowledged, too.
+ *
+ * The span is the statements that `withInbox` wraps, and that a duplicate skips.
+ */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
@@ -26,6 +30,8 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
   const { steps, span, verdict, code } = state;
   const answers = steps.filter(isAnswer);
   const [first] = answers;
+  // Whether `onDuplicate` can make the same call: a positive answer in the subscriber's own body, which uses no
+  // variable of the span.
   const isRepeatable = (step: TraceStep): boolean =>
     step.frame.parent === null &&
     !isBeforeThrow(step) &&

@@ -1,6 +1,9 @@
 /**
- * Finds and writes the option `database: () => this.db` of `withInbox`.
- * In the text of a source, `find(Token)` stands for a look-up in Nest's container.
+ * Finds and writes the option `database: () => this.db` of `withInbox`. In the text of a source, `find(Token)` stands
+ * for a look-up in Nest's container.
+ *
+ * A source is an expression with the imports that it needs. The root of a query is what its chain starts from, such as
+ * `this.db`. The host is the function that gets the inbox, and the span is the statements that the inbox wraps.
  */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
@@ -33,9 +36,11 @@ export interface DatabaseSource extends ClientSource {
  */
 export function findDatabase(state: ScopeState): DatabaseSource | null {
   const queries = state.steps.filter(isQuery);
+  // The queries with a root of their own, as opposed to those on a transaction or a dedicated connection.
   const direct = queries.filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
   const found = findBehind(state, direct);
   if (found !== null) return found;
+  // Only with `joinPool` do the other queries join the inbox's transaction, so only then does their pool count.
   if (!state.code.isJoined) return null;
   const fromPools = queries.flatMap((step) => toPoolSteps(state.code, step));
   return findBehind(state, fromPools);
@@ -173,6 +178,7 @@ function findPrivateConstant(state: ScopeState, root: ts.Expression): DatabaseSo
   const source = { text: root.getText(), imports: [{ name: root.getText(), file }], unexported: statement };
   const isPlain = declarations.length === 1 && (flags & ts.NodeFlags.Const) !== 0 && statement.modifiers === undefined;
   if (!isPlain) return null;
+  // After `module.exports = value`, a further export would become a property of that value.
   if (exportsSingleValue) return null;
   if (!isInFolder(file, state.code.context.service.root)) return null;
   if (!fits(state, source)) return null;

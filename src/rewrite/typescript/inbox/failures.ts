@@ -1,4 +1,10 @@
-/** Checks what an inbox means for a subscriber's error handling, such as `catch { await markFailed(); channel.nack(message); }`. */
+/**
+ * Checks what an inbox means for a subscriber's error handling, such as
+ * `catch { await markFailed(); channel.nack(message); }`.
+ *
+ * The work is the steps that a duplicate skips. To keep it (`keep: true`) is to commit its writes even after an error.
+ * A subscriber has `via` if a wrapper of the project calls it, and not the broker's client.
+ */
 import type { Subscriber } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';

@@ -1,3 +1,7 @@
+/**
+ * Plans `withInbox` for a subscriber. The work is the statements that a duplicate has to skip, and becomes the span
+ * that the inbox wraps. The record is the row by which the inbox knows that a message was handled.
+ */
 import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -109,6 +113,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
   const { steps: all, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
   const around = findAnsweringCatch(code, all);
+  // A first trace of the whole body, from which the span is chosen. A `catch` that answers the broker stays outside.
   const survey = all.filter((step) => !standsIn(step, around));
   const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
   const span = work ?? whole;
@@ -131,6 +136,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const database = findDatabase(state);
 
   const canRecord = delivery !== null && database !== null && steps.some(isWork) && scratch.reasons.length === 0;
+  // Whether it writes to the inbox's database. `otherWrites` go to another one.
   const writesOwn = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
   const lack = database === null ? NO_DATABASE : NO_WORK;
   const obstacle = canRecord ? null : (scratch.reasons[0]?.message ?? lack);
@@ -201,6 +207,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
 
   const { style } = edits.set.open(fileOf(span.fn));
   const type = findMessageType(subscriber, host, context);
+  // The work commits in several parts, and the record goes with the last one.
   const hasParts = steps.some((step) => followsCommit(state, step));
   const options = [
     `consumer: ${quoted(style, consumer ?? '')}`,

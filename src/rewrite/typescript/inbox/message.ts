@@ -1,4 +1,9 @@
-/** Finds the expression for the option `message` of `withInbox`, and edits the subscriber's parameters where it has none. */
+/**
+ * Finds the expression for the option `message` of `withInbox`, and edits the subscriber's parameters where it has
+ * none.
+ *
+ * A subscriber has `via` if a wrapper of the project calls it, and not the broker's client.
+ */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
@@ -277,7 +282,10 @@ function addParameter(edits: ScopeEdits, fn: FunctionNode, text: string): void {
   else edits.set.insert(fileOf(fn), last.end, `, ${text}`);
 }
 
-/** Returns the name of a parameter. One that is missing is added; one that is taken apart is given a name. */
+/**
+ * Returns the name of a parameter. One that is missing is added; one that is taken apart is given a name.
+ * `isEnvelope`: the broker's client passes the argument itself, so a field `message` in it is the whole message.
+ */
 function nameParameter({ edits, verdict }: Tools, fn: FunctionNode, index: number, isEnvelope: boolean): string | null {
   const file = fileOf(fn);
   const parameter = fn.parameters[index];

@@ -1,3 +1,6 @@
+/**
+ * Finds the pool behind a query's root, the expression that its chain starts from, such as `trx` in `trx.insert(…)`.
+ */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';

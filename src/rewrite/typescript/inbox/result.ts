@@ -1,3 +1,7 @@
+/**
+ * Checks a subscriber that returns a value from inside its inbox. The span is the statements that the inbox wraps, and
+ * `via` is the call by which a wrapper of the project runs the subscriber.
+ */
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../editing/ast.js';

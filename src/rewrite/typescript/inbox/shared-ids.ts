@@ -1,4 +1,9 @@
-/** Asks where two different messages of a subscriber may have the same id, so that its inbox would drop the second. */
+/**
+ * Asks where two different messages of a subscriber may have the same id, so that its inbox would drop the second.
+ *
+ * That happens if `eventId` is a field of the project's own, or in a fan-out: a worker copies one message into several,
+ * as in `publish({ ...message, item })`, and each copy keeps the id.
+ */
 import { isForOutbox, otherPublishes, type Subscriber } from '../../../core/finding.js';
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';

@@ -1,3 +1,7 @@
+/**
+ * Chooses the statements that `withInbox` wraps, the span. It grows until it covers all anchors: the subscriber's calls
+ * that query, publish or reach outside, and the later uses of their results.
+ */
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isInside, type FunctionNode } from '../../../editing/ast.js';

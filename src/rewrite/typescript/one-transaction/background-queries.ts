@@ -26,8 +26,10 @@ import { WAIT, sharesNoTable, tablesOf } from '../shared/transaction-rules/unawa
 export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
   const { code, verdict } = state;
   let { steps } = state;
+  // `code.isJoined`: the service passes its pool to `joinPool`, so queries join the open transaction without an edit.
   if (!code.isJoined || state.kind !== 'handler') return steps;
   for (const query of steps.filter(isQuery)) {
+    // The outermost call whose promise is dropped.
     const start = flowOf(query, true).detached.at(-1);
     if (start === undefined || start.callback !== undefined || !steps.includes(query)) continue;
     const { node } = useOf(start.node);

@@ -1,3 +1,8 @@
+/**
+ * Plans the scope that holds all writes of a handler. The span is the statements that `withOutbox` wraps. Its anchors
+ * are the handler's calls that lead to a write or a publish, which it has to cover. `code.isJoined`: the service passes
+ * its pool to `joinPool`, so queries join the open transaction without an edit.
+ */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
@@ -120,6 +125,7 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
       `The transactions in which '${handler.name}' is called overlap. Give each a function of its own.`,
     );
   const isTogether = inner !== null || scopes.some(({ needs, commitsRounds }) => needs.keeps || commitsRounds);
+  // The scope commits before an outside call, so not all writes commit with the event.
   const isSplit = scopes.some(({ state }) =>
     state.steps.some((step) => step.kind === 'external' && followsCommit(state, step)),
   );

@@ -20,6 +20,7 @@ export function divideAtLoops(
   const rounds = findRounds(fn, findings);
   if (rounds === null) return [findings];
   const { bodies, parts } = rounds;
+  // A part can have its own scope if that would wrap neither a whole loop body nor a call of another part.
   const fits = (part: readonly Finding[]): boolean => {
     const span = findSpan(code, fn, anchorsOf(fn, part));
     const others = anchorsOf(fn, parts.filter((each) => each !== part).flat());

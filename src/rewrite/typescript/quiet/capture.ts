@@ -1,4 +1,10 @@
-/** Writes the captures of a quiet scope, and returns its options. */
+/**
+ * Writes the captures of a quiet scope, and returns its options.
+ *
+ * A quiet scope is the default `withOutbox`, which holds one write until its message is stored. A capture wraps a
+ * publish so that the message is stored before it is sent. `commits.stuck` are the outside calls that need a commit
+ * before them, where none fits. A phantom is a message that is still sent inside the code's own transaction.
+ */
 import { weakestOf } from '../../../core/protection.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
@@ -50,6 +56,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
     for (const step of commits.stuck.filter(countsOnSend)) placeAfterSend(state, step);
   for (const send of sends) checkSend(state, send);
   if (sendsInTransaction) checkExpectations(state);
+  // The sends that this scope lists in `events`. A helper's own scope stores the others.
   const named = sends.filter(({ isScoped }) => !isScoped);
   // A send in its place needs no mode: the code gets the real error.
   const usual = named.find(getsStandIn)?.mode ?? 'awaited';

@@ -50,6 +50,7 @@ function statementsOf({ body }: Catch): readonly ts.Node[] {
 export function isLogOnly(each: Catch): boolean {
   if (/^(?:console|\w*[lL]ogger)\.\w+$|^noop$/.test(each.body.getText())) return true;
   const isBareReturn = (node: ts.Node): boolean => ts.isReturnStatement(node) && node.expression === undefined;
+  // A `return` counts only in a helper: in the handler's own frame it would skip the rest of the handler.
   return statementsOf(each).every((node) => isLog(node) || (each.frame.parent !== null && isBareReturn(node)));
 }
 

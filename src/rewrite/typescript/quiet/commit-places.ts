@@ -1,4 +1,10 @@
-/** Finds the statements at which a quiet scope can commit. */
+/**
+ * Finds the statements at which a quiet scope can commit.
+ *
+ * A barrier is a step that others can observe, such as an HTTP call, so `await commitSoFar()` has to precede it. The
+ * open work is the earlier writes and sends that this commit has to complete. The span is the statements that
+ * `withOutbox` wraps.
+ */
 import { ts } from '../../../core/typescript.js';
 import {
   enclosingFunction,
@@ -31,6 +37,7 @@ export function findPlace(state: PlanState, barrier: TraceStep, open: readonly T
   const publishes = indexOf(state.steps).publishes.all;
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
+    // Whether a commit can stand before this statement, and all the open work has ended by then.
     const fits = (each: ts.Node): boolean => {
       const place = { frame, node: each };
       if (!canCommitAt(state, place) && !precedesOwnWrite(state, barrier, place)) return false;

@@ -1,4 +1,10 @@
-/** Decides where a quiet scope commits, so that no outside call runs while its transaction is open. */
+/**
+ * Decides where a quiet scope commits, so that no outside call runs while its transaction is open.
+ *
+ * A barrier is a step that must find the earlier writes committed: a call that others can observe, or the start of a
+ * transaction of the code's own. A write or a send is open at a barrier unless every run passes a commit between the
+ * two. An unseen write is an awaited call that the analysis could not resolve, and that may write.
+ */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
@@ -158,7 +164,9 @@ function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryS
     (send) => send.mode === 'awaited' && !send.isInTransaction && send.flushAfter === null && isPending(send),
   );
   if (last === undefined) return undefined;
+  // The code has waited for the send, so it is over.
   if (isAwaitedBy(last, write)) return undefined;
+  // The write is inside a transaction of the code's own.
   if (isUndoneWith(state, write, write)) return undefined;
   return last.step;
 }

@@ -1,4 +1,10 @@
-/** Finds code of a handler or its publisher that undoes or replaces the work when a send fails. No event may follow then. */
+/**
+ * Finds code of a handler or its publisher that undoes or replaces the work when a send fails. No event may follow
+ * then.
+ *
+ * An example is `catch { await orders.delete(id); }` around a publish. A level is a node in one call frame; `levelsOf`
+ * lists a step and the calls that lead to it, innermost first.
+ */
 import { ts } from '../../../core/typescript.js';
 import {
   enclosingFunction,

@@ -1,4 +1,9 @@
-/** Applies the owner's declarations that a function of a library only reads. */
+/**
+ * Applies the owner's declarations that a function of a library only reads.
+ *
+ * A call of an unknown library counts as an outside call, before which the scope has to commit. The answer `only-reads`
+ * lifts that. A step's `parts` are the outside calls that a helper of the project makes.
+ */
 import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';

@@ -1,4 +1,10 @@
-/** Decides which sends wait for the next commit, so that the messages of one write are stored together. */
+/**
+ * Decides which sends wait for the next commit, so that the messages of one write are stored together.
+ *
+ * In `await save(); await publish(a); await publish(b);`, sending `a` would commit the write before `b` is stored, so
+ * `a` is deferred. A phantom is a message that is sent inside the code's own transaction; it is cured by sending it
+ * after the commit. `flushAfter` is a statement after which the scope commits, so that a `catch` gets a send's error.
+ */
 import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { eventsOf } from '../shared/capture/event-types.js';
@@ -93,6 +99,7 @@ export function findCommitBetween(
   const ownWrite = findOwnWrite(steps, second);
   if (ownWrite !== null && isBetween(ownWrite)) return null;
   const between = indexOf(steps).writes.all.filter(isBetween);
+  // The later message has a write of its own to commit with.
   if (between.some((write) => runsWith(write, second, between))) return null;
   const isFlushedLater = (flush: Level): boolean => {
     if (isSameRound) return flush.node === later.flushAfter?.node;
@@ -166,6 +173,7 @@ function dropsListenersResult(call: ts.Node): boolean {
 /** True if no code needs the broker's answer, or counts on the message being there. */
 function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTransaction, lostWork }: Send): boolean {
   if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
+  // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;
   if (flow.reader !== null || step.bus.transport === 'nest') {
     const { ids, escapes, needs, isReturned, observesError } = findResultUses(code, step, block !== null);

@@ -1,4 +1,10 @@
-/** Works out what a quiet scope around one span would do, without editing anything. */
+/**
+ * Works out what a quiet scope around one span would do, without editing anything.
+ *
+ * The span is the statements that `withOutbox` wraps. A draft is the plan for one candidate span; the caller tries
+ * several, which begin at different writes. A scope holds a write if it keeps it uncommitted until the message is
+ * stored.
+ */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
 import { getOrMake, oncePerPair } from '../../../core/memo.js';
 import { isWithin } from '../../../core/place.js';
@@ -194,7 +200,10 @@ function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
   return { state: own, span, traced, declaredReads, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }
 
-/** Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the publish. */
+/**
+ * Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the
+ * publish. A write's `order` is `pending` if it is uncommitted at the publish, and `after` if it follows the publish.
+ */
 function spanOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {
   const isOpen = ({ order }: Write): boolean => order === 'pending' || order === 'after';
   const isInTransaction = findings.every(

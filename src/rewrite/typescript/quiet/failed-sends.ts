@@ -1,4 +1,12 @@
-/** Gives the failed sends of a scope one outcome: recovery takes them over, or the code gets the error and no event follows. */
+/**
+ * Gives the failed sends of a scope one outcome: recovery takes them over, or the code gets the error and no event
+ * follows.
+ *
+ * For recovery to take over, the error has to stop somewhere. A stop is a call of the project's publisher that gets
+ * `sendAs('recovered', …)`, so that the code inside it still sees the error. Without one, the client's call returns a
+ * stand-in for the broker's answer. A level is a node in one call frame; `levelsOf` lists a step and the calls that
+ * lead to it, innermost first.
+ */
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, lineOf, statementOf } from '../../../editing/ast.js';
@@ -93,6 +101,7 @@ function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.
   return needs[0] ?? ids[0] ?? escapes[0];
 }
 
+/** Whether the message is sent where the code sends it, and the code waits for the broker's answer. */
 function isInPlace({ isAnswered, isDeferred }: Send): boolean {
   return isAnswered && !isDeferred;
 }

@@ -1,4 +1,9 @@
-/** Says what stands between a write and its publish, and lets the owner declare that a library's function only reads. */
+/**
+ * Says what stands between a write and its publish, and lets the owner declare that a library's function only reads.
+ *
+ * A gap is a point between the last write and its publish at which the write has committed already, so that a crash
+ * loses the event.
+ */
 import { ts } from '../../../core/typescript.js';
 import { libraryReadId, type LibraryCall } from '../../engine/questions/protection.js';
 import { findChain, isInvocation } from '../shared/trace/queries.js';

@@ -1,4 +1,10 @@
-/** Finds the only kind of call that is moved after the commit to close a gap: a notice, if no code can tell that it has moved. */
+/**
+ * Finds the only kind of call that is moved after the commit to close a gap: a notice, if no code can tell that it has
+ * moved.
+ *
+ * A notice is mail, SMS, push, chat, analytics or a broadcast to browsers. A gap is a point between the last write and
+ * its publish at which the write has committed already, so that a crash loses the event.
+ */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';

@@ -1,4 +1,9 @@
-/** Finds why a quiet scope cannot hold the writes of a span. It then begins later, and those writes commit as they did. */
+/**
+ * Finds why a quiet scope cannot hold the writes of a span. It then begins later, and those writes commit as they did.
+ *
+ * The span is the statements that `withOutbox` wraps. To hold a write is to keep it uncommitted until its message is
+ * stored.
+ */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -40,6 +45,7 @@ export function findObstacle(
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
   const [hook] = findEffectsOfHooks(withPoolLibrary(state), writes);
   if (hook !== undefined) return `The write may run a hook, and others can observe ${describe(hook)}.`;
+  // An outside call that needs a commit before it, where none fits.
   const [barrier] = stuck;
   if (barrier === undefined) return null;
   return `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;

@@ -1,4 +1,9 @@
-/** Order and dominance between the steps of a trace. */
+/**
+ * Order and dominance between the steps of a trace.
+ *
+ * A trace lists the queries, publishes and outside calls of some statements in the order in which they run. A level is
+ * a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost first.
+ */
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';

@@ -1,4 +1,9 @@
-/** Finds what others can observe of a span. None of it may run while the scope's transaction is open. */
+/**
+ * Finds what others can observe of a span. None of it may run while the scope's transaction is open.
+ *
+ * The span is the statements that `withOutbox` wraps. Its trace lists its steps; an `external` one has the role
+ * `broker` if it connects or disconnects, and `other` if it has no special role.
+ */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';

@@ -1,4 +1,9 @@
-/** Divides a handler into quiet scopes: one for each write that publishes follow, and one for each publish behind a gap. */
+/**
+ * Divides a handler into quiet scopes: one for each write that publishes follow, and one for each publish behind a gap.
+ *
+ * A part is one such scope with its findings, the pairs of writes and a publish that it covers. A gap is a point
+ * between the last write and its publish at which the write has committed already, so that a crash loses the event.
+ */
 import type { Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';

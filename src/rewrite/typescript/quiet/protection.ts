@@ -1,4 +1,10 @@
-/** States what a crash can leave of a span's work. */
+/**
+ * States what a crash can leave of a span's work.
+ *
+ * The span is the statements that `withOutbox` wraps. A barrier is a step, such as an HTTP call, before which the scope
+ * commits. One between the last write and its publish is a `gap`: a crash there loses the event. Otherwise the message
+ * commits with `all-writes`, or only with the `last-write`.
+ */
 import type { Protection } from '../../../core/outcome.js';
 import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
@@ -51,6 +57,7 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
   const events = regular.length > 0 ? regular : sends;
   const followsCommit = (send: Send): boolean => {
     const isEarlier = (step: TraceStep): boolean => precedes(steps, step, send.step);
+    // A write that the scope does not hold, and that commits by itself.
     const isLoose = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
     return (
       indexOf(steps).writes.all.some((write) => isLoose(write) && isEarlier(write)) ||

@@ -1,4 +1,10 @@
-/** The default rewrite to dual-publish. Unless the process dies, the handler does what it did before. */
+/**
+ * The default rewrite to dual-publish. Unless the process dies, the handler does what it did before.
+ *
+ * A handler gets one or more scopes (`withOutbox`), each planned as a part. A gap is a point between the last write and
+ * its publish at which the write has committed already, so that a crash loses the event. An obstacle is a reason why a
+ * scope cannot hold a write at all.
+ */
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';

@@ -26,6 +26,7 @@ export function findReleasedScopes(
     .map((stage) => stage.parent.parent)
     .filter(ts.isObjectLiteralExpression)
     .filter((options) => !hasOption(options, 'recover') && !hasOption(options, 'withdraw'))
+    // Only a service that passes its pool to `joinPool` gets these options.
     .filter(() => new Code(context, true).isJoined);
 }
 
@@ -43,6 +44,7 @@ export function planReleasedScopes(
   const edits = new ScopeEdits(code, verdict, true);
   const hasQuietScope = scopes.some((options) => hasOption(options, 'quiet'));
   const state = hasQuietScope ? traceRewritten(findings, edits, code, verdict) : null;
+  // The flags say: no transaction is open around the scope, and no message has to be sent inside one.
   const sends = state?.steps.filter(isPublish).map((step) => readSend(state, step, false, false)) ?? [];
   const quietOption = state === null ? null : planFailedSends(state, sends).option;
   for (const options of scopes) {

@@ -1,4 +1,10 @@
-/** Finds a way for the error of a send to reach the same code as before, although the send is made later. */
+/**
+ * Finds a way for the error of a send to reach the same code as before, although the send is made later.
+ *
+ * The `Route` of an error is its `mode` (whether the run time throws or logs it) and, if needed, a flush: a commit
+ * after a statement, which makes the waiting sends and throws their errors there. A deferred send waits for the next
+ * commit. `flow.swallowers` are the `try` statements and calls that swallow the error.
+ */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../../editing/ast.js';

@@ -1,4 +1,11 @@
-/** Reads how the code sends each message of a span, and what it waits for. */
+/**
+ * Reads how the code sends each message of a span, and what it waits for.
+ *
+ * The span is the statements that `withOutbox` wraps. A block is a publish with its set-up, such as
+ * `await producer.connect()`, which run together after the commit. A stand-in is what the code gets in place of the
+ * broker's answer. A flow lists the calls whose promise is dropped (`detached`), and where one cannot be followed
+ * (`lost`).
+ */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
 import { blockOfCall, type SendBlock } from '../shared/capture/send-block.js';
@@ -65,6 +72,7 @@ export function readSend(
   const { steps } = state;
   const isUncommitted = isInOuterTransaction || isUndoneWith(state, step, step);
   const isInTransaction = isUncommitted && !keepsPhantoms;
+  // An earlier rewrite has captured it, or the relay repeats the call as a whole.
   const needsNoBlock = step.isCaptured || step.bus === callBusRewriter;
   const block = needsNoBlock ? null : chooseBlock(state, step, isInTransaction);
   const statements = block === null ? [] : [...block.moved, ...block.statements];
@@ -75,6 +83,7 @@ export function readSend(
   const own = flowOfSend(step, block);
   const pauses = (work: Level): boolean => pausesFirst(state, step, work, parts);
   const flow = withAsyncListener(state, levels, own);
+  // `node` differs from `call` if an earlier rewrite has put the block into `captureCall`.
   const isBlock = block !== null || step.node !== step.call;
   const isSynchronous = !step.bus.isAsync && !(isBlock && isAsync(step.frame.fn));
   // An `await` of Nest's observable waits for nothing.

@@ -1,4 +1,11 @@
-/** Chooses the span of one quiet scope. It begins as late as its protection allows. */
+/**
+ * Chooses the span of one quiet scope. It begins as late as its protection allows.
+ *
+ * The span is the statements that `withOutbox` wraps. A scope holds a write if it keeps it uncommitted until the
+ * message is stored. A draft is the plan for one candidate span, and a start is the offset of the write at which it
+ * begins. A gap is a point between the last write and its publish at which the write has committed already, so that a
+ * crash loses the event.
+ */
 import { transactionsOf, type Finding, type TransactionSite, type Write } from '../../../core/finding.js';
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
@@ -82,6 +89,7 @@ export function overlap({ draft: { span: one } }: Part, { draft: { span: other }
 
 /** Returns one scope around all writes, if it protects them all and needs no commit inside. */
 export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
+  // The offset -1 precedes every write.
   const { draft } = tryFrom(code, fn, findings, -1);
   const isQuiet =
     draft?.obstacle === null && draft.coverage.protection === 'all-writes' && draft.commits.places.length === 0;

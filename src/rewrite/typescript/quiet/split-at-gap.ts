@@ -1,4 +1,9 @@
-/** Splits a scope that has a gap, so that no scope holds a write to no purpose. */
+/**
+ * Splits a scope that has a gap, so that no scope holds a write to no purpose.
+ *
+ * A gap is a point between the last write and its publish at which the write has committed already, so that a crash
+ * loses the event. A part is one planned scope, and the head is the part for the publishes before the gap.
+ */
 import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';

@@ -23,6 +23,7 @@ export function askForConnection(
   client: ts.Expression,
 ): string | undefined {
   const [one, other] = findConnections(code, bus.transport);
+  // With a single address, the usual connection is the right one.
   if (one === undefined || other === undefined) return undefined;
   const name = nameConnection(code, client);
   const { workspace, service } = code.context;
@@ -186,6 +187,7 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
   if (values.length > 0) return ofAll(values);
   const passed = passedAs(code, node);
   if (passed.length > 0) return passed.flatMap((each) => addressesOf(code, each, depth + 1)).slice(0, MAX_ADDRESSES);
+  // The element of a loop may differ in each round, so it counts as two addresses.
   return isElement(node) ? [[text], [text, 'next']] : [[text]];
 }
 

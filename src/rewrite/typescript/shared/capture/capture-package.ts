@@ -1,4 +1,9 @@
-/** Captures a publish that has no bus of its own in the run time. The relay repeats the call, through `callBus`. */
+/**
+ * Captures a publish that has no bus of its own in the run time. The relay repeats the call, through `callBus`.
+ *
+ * `step.repeated` says which call that is: one on a known `client`, or the `entry`, a function of the project that is
+ * captured as a whole. It is missing for a package that no adapter knows.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import { quoted, type TextStyle } from '../../../../editing/style.js';
@@ -21,6 +26,7 @@ const OPTIONS = /^[\w.]*(?:options|opts|headers|attributes|delay|priority)$/i;
 export function capturePackagePublish(state: ScopeState, step: PublishStep): void {
   const { code, verdict, edits } = state;
   const { call, client, method, repeated } = step;
+  // An earlier rewrite has wrapped this call.
   if (step.isCaptured) return;
   const bodyAt = repeated?.at === 'client' ? repeated.client.bodyAt : findBodyIndex(code, step);
   const body = call.arguments[bodyAt];

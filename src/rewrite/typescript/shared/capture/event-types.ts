@@ -29,11 +29,13 @@ export function eventsOf({ code, findings, subject, steps }: PlanState, step: Pu
   const isOnPath = ({ publish }: Finding): boolean =>
     publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
   const finding = own.find(isOnPath) ?? own[0];
+  // The name from `--event` applies only if there is one publish that it can mean.
   if (code.context.event !== null && findings.length === 1 && finding !== undefined)
     return [{ step, type: code.context.event, destinations }];
   const isFixed = (names: readonly string[]): boolean => names.every((name) => name !== '' && !name.includes('*'));
   const keys = routingKeysOf(code, step);
   const found = finding === undefined ? null : findEventName(finding.publish);
+  // The finding is about another call path to this publish, so the name that it has may not apply here.
   const isBorrowed = finding !== undefined && !isOnPath(finding);
   const isOneOf = (names: readonly string[]): boolean =>
     isFixed(names) && (found === null || isBorrowed || names.includes(found));

@@ -1,4 +1,9 @@
-/** Checks that each publish of a scope can be captured, and writes the capture: `capture(bus, client).publish(…)`. */
+/**
+ * Checks that each publish of a scope can be captured, and writes the capture: `capture(bus, client).publish(…)`.
+ *
+ * A publish with a block, the statements that connect or close its client, gets `captureCall` around those instead.
+ * `step.node` differs from `step.call` where an earlier rewrite has done that.
+ */
 import { busLabel } from '../../../../core/finding.js';
 import { note } from '../../../../core/note.js';
 import { isSameSpan } from '../../../../core/place.js';

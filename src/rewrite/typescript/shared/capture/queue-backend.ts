@@ -15,6 +15,7 @@ export function checkQueueBackend(
   const choices = findOtherBackends(code, null);
   if (choices.length === 0) return;
   const values = ts.isNewExpression(client) ? [client] : valuesOf(code, client).map(bare);
+  // If the client cannot be traced to its `new Queue(…)`, any choice of a backend in the service may concern it.
   const isFollowed =
     values.length > 0 &&
     values.every((each) => ts.isNewExpression(each) && exportOf(code, each.expression) === 'Queue');

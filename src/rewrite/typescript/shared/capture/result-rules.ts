@@ -1,6 +1,11 @@
 /**
- * Checks code that uses the result of a publish, as in `const job = await queue.add(…)`. A captured publish returns a stand-in,
- * because the broker answers only after the commit.
+ * Checks code that uses the result of a publish, as in `const job = await queue.add(…)`. A captured publish returns a
+ * stand-in, because the broker answers only after the commit.
+ *
+ * The stand-in is a substitute for that answer. A use that `needs` the real one is refused, one that `escapes` the
+ * analysis leads to a question, and `ids` are reads of a job's id. `isInBlock`: the publish runs in the callback of
+ * `captureCall`, with the statements that connect or close its client. `step.node !== step.call`: an earlier rewrite
+ * has put it there.
  */
 import { ts } from '../../../../core/typescript.js';
 import { statementOf } from '../../../../editing/ast.js';
@@ -47,10 +52,12 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isI
   const { code, verdict } = state;
   // `captureCall` returns a promise, also where its block returns an observable.
   const mayBeSubscribed = step.node !== step.call && step.bus.transport === 'nest';
+  // No code reads the result.
   if (flow.reader === null && !mayBeSubscribed) return null;
   const uses = findResultUses(code, step, isInBlock);
   const call = describe(step.call);
   const { text, kind } = standInFor(step, isInBlock);
+  // The queue chooses the id of a repeated job, so the stand-in cannot have it.
   const repeats = step.call.arguments.slice(1).some((each) => /\brepeat: \{/.test(each.getText()));
   const need = uses.needs[0] ?? (repeats ? uses.ids[0] : undefined);
   if (need !== undefined) {
@@ -58,6 +65,7 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isI
     return null;
   }
   const isIdUnsure = kind === 'job' && uses.ids.length + uses.escapes.length > 0 && mayChooseId(code, step);
+  // The result is read at the place where its promise can no longer be followed.
   const lost = flow.lost?.node === flow.reader?.node ? flow.lost?.node : undefined;
   const otherDoubt = isIdUnsure ? uses.ids[0] : lost;
   const doubt = uses.escapes[0] ?? otherDoubt;

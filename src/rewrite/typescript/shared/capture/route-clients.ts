@@ -1,4 +1,10 @@
-/** Decides what a route says about its client, so that the relay sends through the same one as the publish. */
+/**
+ * Decides what a route says about its client, so that the relay sends through the same one as the publish.
+ *
+ * A route is the generated file that says where events of one type go. It has a Nest token (`client`), code that
+ * returns the client (`findClient`), the name of a client that only recovery can reach (`heldClient`), or the name of
+ * one of the relay's own connections (`connection`).
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
@@ -26,9 +32,11 @@ export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'heldClient' 
 /** Returns how the relay finds a client that it cannot make itself, or which of its own it has to use. */
 export function clientOf(state: PlanState, step: PublishStep): RouteClient {
   const { code, verdict, span } = state;
+  // The run time has no bus for this publish, so the relay repeats the call on the same object.
   const isCall = step.bus === callBusRewriter;
   const given = unwrapCapture(code, { node: step.client, frame: step.frame });
   const { node } = follow(code, given);
+  // The relay makes such a client itself.
   if (!isCall && step.bus.needsToken !== true) {
     askAboutPro(state, step);
     checkQueueBackend(state, step, node);

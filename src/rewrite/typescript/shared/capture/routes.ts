@@ -1,4 +1,9 @@
-/** Groups the publishes of a scope into routes, and gives each route a type and a file, or reuses one of an earlier rewrite. */
+/**
+ * Groups the publishes of a scope into routes, and gives each route a type and a file, or reuses one of an earlier
+ * rewrite.
+ *
+ * A route is a generated file that gives an event type its transport, its client and the destinations that it allows.
+ */
 import { groupBy } from '../../../../core/group.js';
 import { findSpecifiers } from '../../../../core/import-specifiers.js';
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
@@ -80,6 +85,7 @@ function placeRoute(
   taken: ReadonlySet<string>,
 ): Pick<ScopeEvent, 'route' | 'file'> {
   const { workspace, service, event } = code.context;
+  // The routes in the table of `routes.ts`, whose types are taken too.
   const listed = readRoutes(readCodeFile(workspace, service, 'routes') ?? '') ?? [];
   for (let attempt = 0; ; attempt += 1) {
     const route = toRoute(address, renderSuffix(address, attempt));

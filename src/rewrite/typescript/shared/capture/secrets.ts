@@ -36,6 +36,7 @@ function findNames(code: Code, { node: host, call, frame: start }: PublishStep):
     if (seen.has(node) || seen.size > MAX_NODES || ts.isTypeNode(node)) return;
     seen.add(node);
     if (ts.isPropertyAssignment(node)) {
+      // The option `client` of `captureCall` is no part of the message.
       if (host !== call && node.name.getText() === 'client') return;
       if (isIdName(node.name.getText())) return;
       names.push({ name: node.name.getText().replace(/['"]/g, ''), frame });

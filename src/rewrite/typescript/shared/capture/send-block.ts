@@ -1,6 +1,10 @@
 /**
  * Finds the statements that belong to one send, and moves them into `captureCall`, so that they run after the commit:
  * `await producer.connect(); await producer.send(…); await producer.disconnect();`.
+ *
+ * These statements are the block. Upkeep is a statement that checks the client or talks to the broker without
+ * publishing, and set-up is the upkeep before the publish. The client and the arguments are hoisted: they become
+ * options of `captureCall`, and so are evaluated before the block.
  */
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -39,7 +43,9 @@ export interface SendBlock {
   readonly moved: readonly ts.Statement[];
   /** The statement of the publish, and those after it that belong to it. */
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
+  /** The block returns from its function, so the `captureCall` is returned in its place. */
   readonly isReturned: boolean;
+  /** The client can be evaluated before the block runs. */
   readonly hasClient: boolean;
   /** Its function is not async, and it throws at once if the client is missing. */
   readonly isGuarded?: boolean;
@@ -51,6 +57,7 @@ export function findSendBlock(state: ScopeState, step: PublishStep): SendBlock |
   let found: SendBlock | null = null;
   while (place !== null) {
     found = blockAt(state, step, place) ?? found;
+    // A block cannot reach beyond the statements that the scope wraps.
     const isTop = step.frame.statements?.includes(place.statement) === true;
     if (isTop || !canLift(state, step, place)) break;
     place = statementOf(place.list.parent);
@@ -149,6 +156,7 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
       (ts.isTryStatement(statement) &&
         statement.finallyBlock !== undefined &&
         isUpkeep(state, step, statement.finallyBlock)));
+  // Without upkeep, wrapping the client is enough.
   if (moved.length + tail.length === 0 && !hasOwnUpkeep) return null;
   if (moved.length === 0 && !hasOwnUpkeep && last === index) return null;
   const firstIndex = moved[0] === undefined ? index : siblings.indexOf(moved[0]);
@@ -173,6 +181,7 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   if (ts.isOptionalChain(step.client)) return null;
   if (!isUnconditional(step, statementOf(step.call)?.statement ?? statement)) return null;
   const lastStatement = all.at(-1) ?? statement;
+  // Only a `return` at the end of a helper can move into the callback.
   if (isReturned && (step.frame.parent === null || !isTail(lastStatement, step.frame.fn))) return null;
   const isOtherEffect = (inner: TraceStep): boolean => inner !== step && (isQuery(inner) || isPublish(inner));
   if (all.some((each) => stepsIn(state, step, each).some(isOtherEffect))) return null;

@@ -1,4 +1,8 @@
-/** Checks a publish that takes a callback, such as `channel.publish(…, (error) => …)`. */
+/**
+ * Checks a publish that takes a callback, such as `channel.publish(…, (error) => …)`.
+ *
+ * Once the publish is captured, the callback is told of success at once, with a stand-in for the broker's answer.
+ */
 import { isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { identifiersIn } from '../../../../editing/scope.js';
 import { confirmQuestion } from '../../../engine/questions/sends.js';
@@ -34,6 +38,7 @@ export function checkCallback(state: PlanState, step: PublishStep): void {
   const standIn = /^(?:aws|pubsub|redis)$/.test(bus.file) ? standInOf(bus) : NO_STAND_IN;
   const walk = new ResultWalk(code, standIn);
   for (const answer of callback.parameters.slice(1)) walk.bind(answer, frame, ANSWER);
+  // A use for which only the real answer will do.
   const [need] = walk.uses.needs;
   if (need !== undefined) return refuseResult(state, step, need);
   const change = `is told at once that the send has succeeded, with ${standIn.text} as the answer. A failed send is logged, and the message waits in the outbox until recovery or a relay sends it.`;

@@ -1,4 +1,10 @@
-/** Decides how much of the code around a client's call belongs to its send. */
+/**
+ * Decides how much of the code around a client's call belongs to its send.
+ *
+ * That code is the block: the call and its set-up or upkeep, such as `connect()` and `disconnect()`, which
+ * `captureCall` runs after the commit. Without a block only the call is captured, and returns a stand-in for the
+ * broker's answer. A flow says who awaits and catches a send; its `reader` is where the result is read, if anywhere.
+ */
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, isInside, statementOf } from '../../../../editing/ast.js';
@@ -30,6 +36,7 @@ export function blockOf(state: ScopeState, step: PublishStep): SendBlock | null 
     node.getSourceFile() === step.call.getSourceFile() && block.statements.some((each) => isInside(node, each));
   if (step.bus.answer === 'job' && [...own.ids, ...own.escapes, ...own.needs].some(isInBlock)) return null;
   if (needsOwnResult(code, step, block)) return null;
+  // Inside the block, the code still gets the real answer that it needs.
   if (own.needs.length > 0) return block;
   // The edit serves every handler that reaches it, whichever is rewritten first.
   if (otherPaths(code, step).some((other) => needsOwnResult(code, other, block))) return null;
@@ -42,6 +49,7 @@ export function blockOf(state: ScopeState, step: PublishStep): SendBlock | null 
   return null;
 }
 
+/** Whether the callers of the block's function depend on what it returns, which they would no longer get. */
 function needsOwnResult(code: Code, step: PublishStep, block: SendBlock): boolean {
   if (flowOfSend(step, block).reader === null) return false;
   const { needs, escapes } = findResultUses(code, step, true);
@@ -80,6 +88,7 @@ export function isPartOfSend(step: TraceStep, publish: PublishStep): boolean {
 /** A block is awaited or returned in place of its statements. What happens inside it does not change. */
 export function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   if (block === null) {
+    // The two differ if an earlier rewrite has put `captureCall` around the call.
     const returnsPromise = step.node === step.call ? step.bus.isAsync : isAsync(step.frame.fn);
     return flowOf(step, returnsPromise);
   }

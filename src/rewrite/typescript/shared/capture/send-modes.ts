@@ -1,4 +1,10 @@
-/** Gives all publishes of a route one send mode (`awaited`, `caught` or `unawaited`), and wraps those that differ in `sendAs`. */
+/**
+ * Gives all publishes of a route one send mode (`awaited`, `caught` or `unawaited`), and wraps those that differ in
+ * `sendAs`.
+ *
+ * The mode is how the original code treats a send: it awaits it, catches its error, or does not wait. Two routes are
+ * rivals if one message could take either, although their clients differ.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
@@ -75,6 +81,7 @@ function joinOverlapping<T>(lists: readonly (readonly T[])[]): readonly (readonl
   }, []);
 }
 
+/** Returns the handler's own call that leads to a publish. */
 function topOf(step: PublishStep): Level {
   return levelsOf(step).at(-1) ?? step;
 }

@@ -1,4 +1,9 @@
-/** A scope and a captured send return native promises. Code that goes on with one of Bluebird's methods must still find it. */
+/**
+ * A scope and a captured send return native promises. Code that goes on with one of Bluebird's methods must still find
+ * it.
+ *
+ * A link is a method call in a chain of promises, such as `.tap(…)` in `save().tap(log)`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
@@ -28,6 +33,7 @@ export function keepBluebird(
       'publish-result-used',
       `${describe(link)} needs a promise of Bluebird, and a captured send returns a native one. Pass the send to Bluebird's 'resolve' first.`,
     );
+  // Only a function that is not async, and returns the scope's promise, hands its callers another kind than before.
   if (isAsync(span.fn) || !span.isReturned || span.callbacks !== undefined) return null;
   const name = findBluebirdName(code, span.fn.getSourceFile());
   const link = name === null ? findLinkOfCallers(code, span.fn, 0) : undefined;

@@ -1,4 +1,8 @@
-/** Writes a scope as `@WithOutbox(…)` on a method of Nest, where the scope would hold the method's whole body. */
+/**
+ * Writes a scope as `@WithOutbox(…)` on a method of Nest, where the scope would hold the method's whole body.
+ *
+ * The span is the statements that the scope has to hold.
+ */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, decoratorsOf, findIn, hasEffect, isAsync } from '../../../../editing/ast.js';

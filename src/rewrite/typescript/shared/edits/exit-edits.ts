@@ -1,6 +1,8 @@
 /**
  * Rewrites a `return`, `break` or `continue` of a span that moves into a callback:
  * `const exit = await withOutbox(…, async () => { … return 'break'; … }); if (exit === 'break') break;`.
+ *
+ * The span is the statements that move into the callback of a scope (`withOutbox` or `withInbox`).
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, hasEffect, isStatementList, unwrap } from '../../../../editing/ast.js';

@@ -1,4 +1,10 @@
-/** Turns the planned scopes of a handler into the result of its rewrite, and has the notes about an id in a message's body. */
+/**
+ * Turns the planned scopes of a handler into the result of its rewrite, and has the notes about an id in a message's
+ * body.
+ *
+ * A scope is a call of `withOutbox`, and its span is the code that it wraps: statements (`'list' in span`), or the body
+ * of an arrow function without braces.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { note, type GivenNote, type Note } from '../../../../core/note.js';
 import type { CodemodResult, NewFile, Protection } from '../../../../core/outcome.js';

@@ -64,6 +64,7 @@ function findList(
     if (isList(node) && itemsOf(node).pos > line.start && node.end <= line.end && canBreak(node)) lists.push(node);
     return true;
   });
+  // Whether the list opens within the width, so that breaking it makes the first line short enough.
   const fits = (list: List): boolean => itemsOf(list).pos - line.start <= width;
   const sizeOf = (list: List): number => list.end - itemsOf(list).pos;
   const options = lists.find(

@@ -1,4 +1,12 @@
-/** Collects the edits inside a scope, such as `capture(…)` and `afterCommit(…)`, with the imports and generated files that they need. */
+/**
+ * Collects the edits inside a scope, such as `capture(…)` and `afterCommit(…)`, with the imports and generated files
+ * that they need.
+ *
+ * A stem is the path of a generated file in the outbox folder, without extension. The owner of such a folder is the
+ * service or a shared library, whose functions forward to those of the service. The entry is the generated file that
+ * re-exports the others. `code.isJoined`: the service passes its pool to `joinPool`, so queries join the open
+ * transaction without an edit.
+ */
 import path from 'node:path';
 import type { ServiceConfig } from '../../../../core/config.js';
 import type { Edit } from '../../../../core/edit.js';
@@ -259,6 +267,7 @@ export class ScopeEdits implements SpanEdits {
       !ts.findAncestor(declared, ts.isParameter);
     if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
+    // A library's folder can provide all names but the scopes, `sendAs` and the routes.
     const isForwarded = !/^(?:[wW]ith(?:Out|In)box|sendAs)$/.test(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');

@@ -1,4 +1,8 @@
-/** Moves a `return order;` that follows a span into its scope, so that the code reads `return withOutbox(…)`. */
+/**
+ * Moves a `return order;` that follows a span into its scope, so that the code reads `return withOutbox(…)`.
+ *
+ * The span is the statements that move into the callback of a scope (`withOutbox` or `withInbox`).
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, unwrap } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';

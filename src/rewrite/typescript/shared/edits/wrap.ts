@@ -1,4 +1,10 @@
-/** Checks that the statements of a span can move into the callback of a scope, and moves them there. */
+/**
+ * Checks that the statements of a span can move into the callback of a scope, and moves them there.
+ *
+ * A scope is a call of `withOutbox` or `withInbox`, and the span is the code that it wraps. In a function that is not
+ * async, a span may be part of a promise chain (`span.chain`), or report to a callback parameter (`span.callbacks`).
+ * `span.exits` are its `return`, `break` and `continue` statements that have to be repeated after the scope.
+ */
 import { ts } from '../../../../core/typescript.js';
 import {
   enclosingFunction,

@@ -1,4 +1,10 @@
-/** Writes the call of `recoverWith` where the service has its client from the start: in a module, a factory or a constructor. */
+/**
+ * Writes the call of `recoverWith` where the service has its client from the start: in a module, a factory or a
+ * constructor.
+ *
+ * That call is an offer: `recoverWith('amqp', (send) => send(this.channel))` lends recovery a client for the events
+ * that were not sent. The recipe is the code that gets the client, and the home is where the call goes.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, decoratorsOf, enclosingFunction, isFunctionNode, isInside } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -39,6 +45,7 @@ function containerOf(home: Home): ts.Node {
 export function findHome({ fn, nodes, before, client, after }: Recipe): Home | null {
   const text = [...before, client, ...after].join('\n');
   const own = nodes.filter((node) => fileOf(node) === fileOf(fn) && isInside(node, fn));
+  // A `#private` member of another function's class cannot be reached from here.
   if (/\.#|\['#/.test(text) && own.length < nodes.length) return null;
   const method = own.some(usesThis) ? ts.findAncestor(fn, bindsThis) : undefined;
   const owner = method?.parent;
@@ -61,6 +68,7 @@ export function findHome({ fn, nodes, before, client, after }: Recipe): Home | n
     .flatMap(identifiersIn)
     .flatMap((name) => findVariable(name, name.text) ?? [])
     .filter((variable) => !isInside(variable, fn));
+  // The innermost list of statements that declares something that the recipe uses, or else the file.
   const holds = (node: ts.Node): boolean =>
     ts.isSourceFile(node) ||
     (ts.isBlock(node) &&

@@ -1,4 +1,10 @@
-/** Hands the routes of a rewrite to recovery, and offers it their clients. */
+/**
+ * Hands the routes of a rewrite to recovery, and offers it their clients.
+ *
+ * Recovery runs in the service, and sends the stored events that were not sent. An offer is a call of `recoverWith`,
+ * which lends it the service's own client. If these edits fail the verification, the rewrite is planned again with
+ * `context.recovery` set to `no-client` (no offers), and then to `none`.
+ */
 import { note } from '../../../../core/note.js';
 import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
@@ -31,6 +37,7 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   const { code, verdict, edits } = state;
   const [first] = publishes;
   if (first === undefined) return file.content;
+  // A send that reports no outcome: recovery could not tell whether it has to repeat it.
   const mute = publishes.find((step) => !reportsSend(step));
   if (mute !== undefined)
     verdict.notes.addAbout(describe(mute.call), (calls) =>

@@ -1,4 +1,9 @@
-/** Finds the statements by which a publish gets its client, so that recovery can run them without a request. */
+/**
+ * Finds the statements by which a publish gets its client, so that recovery can run them without a request.
+ *
+ * These statements are the recipe. A slice is the part of it that comes from one function on the way to the publish.
+ * Upkeep connects, declares or closes, and set-up is the upkeep before the publish.
+ */
 import { applyEdits } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction, findIn, isInside, statementOf, unwrap, walk } from '../../../../editing/ast.js';
@@ -150,6 +155,7 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   const kept = new Set<ts.Statement>();
   for (const statement of earlier.toReversed()) {
     if (![...declaredNames(statement), ...assignedNames(statement)].some(isNeeded)) continue;
+    // Recovery must not repeat a query or a publish, and cannot take over an early exit.
     if (hasExit(statement)) return null;
     if (stepsIn(search, frame, statement).some((each) => isQuery(each) || isPublish(each))) return null;
     kept.add(statement);
@@ -191,6 +197,7 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
     if (!ts.isParameter(local) || local.parent !== frame.fn || !ts.isIdentifier(local.name)) return null;
     const value = toPattern(search.code, { node: local.name, frame });
     const style = styleOf(local.getSourceFile().text, 80);
+    // A `*` stands for a part that is known only at run time.
     if (value.includes('*')) parameters.push(local);
     else constants.push(`const ${local.name.text} = ${quoted(style, value)}${style.semicolon}`);
   }

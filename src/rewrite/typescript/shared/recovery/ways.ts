@@ -1,4 +1,10 @@
-/** Chooses how recovery reaches the broker of a route. */
+/**
+ * Chooses how recovery reaches the broker of a route.
+ *
+ * Recovery sends the stored events that were not sent: through a client that the service lends it with `recoverWith`,
+ * or through one of the relay's publishers, which opens its own connection. A way is the fields and imports that the
+ * route's file gets for that.
+ */
 import { readTemplate } from '../../../../scaffold/common/files.js';
 import { findBrokerVariables, withBrokerVariables } from '../../../../scaffold/node/broker-variables.js';
 import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../../scaffold/node/publishers.js';
