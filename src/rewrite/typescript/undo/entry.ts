@@ -1,4 +1,7 @@
-/** Takes back the exports that a rewrite added to the entry file of the generated code. */
+/**
+ * Takes back the exports that a rewrite added to the entry file of the generated code. That file re-exports names such
+ * as `withOutbox` for the service's own code.
+ */
 import { findSpecifiers } from '../../../core/import-specifiers.js';
 import { projectOf } from '../../../editing/project.js';
 import { withoutExports } from '../../../scaffold/node/entry.js';
@@ -20,6 +23,7 @@ export function undoEntry(
 ): { readonly text: string; readonly isWhole: boolean } {
   const namesIn = (text: string | null): readonly string[] => exportsIn(text ?? '').flatMap(({ names }) => names);
   const added = namesIn(textAfter(before ?? '', patch)).filter((name) => !namesIn(before).includes(name));
+  // At the stage dual-publish a handler stores and sends its event; at outbox-only it only stores it.
   // A handler that returns from outbox-only imports again what it did at dual-publish.
   const earlier = undoRecords(workspace)
     .filter(({ stage }) => stage === 'outbox-only')

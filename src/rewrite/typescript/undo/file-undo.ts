@@ -1,6 +1,8 @@
 /**
  * Takes a rewrite back in one file. Code is reverted hunk by hunk; imports and routes are reverted by name, because
- * other code may still need them.
+ * other code may still need them. A hunk turns lines of the rewritten text (`from`) back into the original ones (`to`).
+ * A `Body` is a file's lines without its imports and routes. A route is an entry in the generated `routes.ts`, which
+ * says where events of one type go.
  */
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
@@ -89,6 +91,7 @@ export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], need
   if (located.length < hunks.length) throw changedSince(undo.file, 'the lines of the rewrite have been edited');
   const code = withoutRoutes(undo, applyHunks(bodyOf(undo.file, now), located), needs);
   const hasScope = /\b[wW]ith(?:Out|In)box\(/.test(code);
+  // Some generated files are imported only for their side effect, which a remaining scope still needs.
   const isLoader = (text: string): boolean =>
     /^(?:import |require\()['"].*\/(?:capture|enlist|join-shared)\b/m.test(text);
   const loadsOutbox = hasScope && (needs.hasLibrary || isLoader(code));

@@ -1,4 +1,8 @@
-/** Finds the functions that other scopes and handlers still run. An undo has to leave its edits in these. */
+/**
+ * Finds the functions that other scopes and handlers still run. An undo has to leave its edits in these. A scope is a
+ * `withOutbox(…)`, a `withInbox(…)` or a method under `@WithOutbox`. A place is a function, named by its file and the
+ * names around it.
+ */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { isWithin, type Span } from '../../../core/place.js';
@@ -40,7 +44,10 @@ export function runsInScope(span: Span, context: CodemodContext): boolean {
     .some((reached) => isWithin(reached, span) || isWithin(span, reached));
 }
 
-/** Returns the publishers, as `placeOf` names them, whose `noteSend` a handler other than the undone one relies on. */
+/**
+ * Returns the publishers, as `placeOf` names them, whose `noteSend` a handler other than the undone one relies on.
+ * `noteSend(client)` records each successful send on its outbox row.
+ */
 export function placesOfNotedSends(
   workspace: Workspace,
   config: Config,

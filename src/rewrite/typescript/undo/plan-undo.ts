@@ -1,6 +1,8 @@
 /**
  * Plans the undo of a rewrite from its undo record: which hunks, exports and new files go, and which stay for other
- * rewrites.
+ * rewrites. A part is one hunk with its place, the function around it. A scope is a `withOutbox(…)` or `withInbox(…)`,
+ * and wraps are calls such as `enlist(repo)` and `capture(bus, client)` in the code that it runs. A remainder is what
+ * an undo had to leave, in a record of stage `keptStage`.
  */
 import type { Config } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
@@ -44,7 +46,9 @@ interface Outcome {
 
 const SCOPE = /\b[wW]ith(?:Out|In)box\(/g;
 const CAPTURE = /\bcapture(?:Call)?\(/g;
+/** The call that tells recovery, which resends stored events, how to reach a broker's client. */
 const OFFER = /\brecoverWith\(/g;
+/** The calls that mark a function as the rewritten handler or subscriber itself, and not a helper of it. */
 const CORE = /\b(?:[wW]ithOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
 
 /**
@@ -61,9 +65,11 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
   const others = undoRecords(workspace).filter(({ path, file }) => path !== record.path && !isPhp(file));
   const remains = others.filter(({ stage }) => stage === keptStage);
   const undos = editedFiles(record);
+  // The places of the undone handler or subscriber itself.
   const own = new Set(
     undos.flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, CORE)).map(({ place }) => place)),
   );
+  // True if only a later stage is taken back. The scope then stays, and every hunk of the record must go.
   const isFinal = keepsScope(record);
   const inScopes = isFinal ? new Set<string>() : findNeededPlaces(workspace, config, { record, others, undos });
   // A capture that stays for another scope still needs its client offered to recovery.
@@ -76,6 +82,7 @@ export function planUndo(workspace: Workspace, config: Config, record: UndoRecor
     if (!own.has(part.place)) return null;
     return keepingWraps(part.hunk) ?? refuseWraps(file);
   };
+  // For each remainder, its files that are still to be taken back.
   const open = new Map(remains.map((each) => [each, each.files]));
   // What stayed of a later rewrite, for this one's sake, may have moved this one's lines.
   if (!isFinal && undos.some((undo) => hasLostHunk(workspace, undo, choose)))
@@ -281,6 +288,7 @@ function takeRemainder(workspace: Workspace, record: UndoRecord, inScopes: Reado
     return hunk;
   };
   try {
+    // No part of a remainder is required to go.
     return takeBack(workspace, record, choose, () => false);
   } catch (error) {
     if (error instanceof ToolError && error.code === 'changed-since') return { texts: new Map(), rest: record.files };

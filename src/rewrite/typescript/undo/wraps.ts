@@ -1,3 +1,8 @@
+/**
+ * Removes a scope, `withOutbox(…)`, from code that another scope still runs. That one needs the wraps to stay:
+ * `enlist(…)`, which joins a query to its transaction, and `capture(…)`, which diverts a publish to the outbox. A hunk
+ * turns the rewritten lines (`from`) back into the original ones (`to`).
+ */
 import type { Hunk } from '../../engine/hunks.js';
 
 /** `enlist(this.orders)` or `capture(kafkaBus, producer)`, with the member or the bracket that follows it. */

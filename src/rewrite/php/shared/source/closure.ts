@@ -1,6 +1,6 @@
 /**
  * Moves a region into a closure, `function () use ($order) { … }`: checks that it can move, works out which variables
- * cross its border, and writes the edits.
+ * cross its border, and writes the edits. A region is consecutive statements of one block.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { groupBy } from '../../../../core/group.js';
@@ -36,6 +36,7 @@ export function checkMovable({ file, fn, statements, returns }: Region, verdict:
   const isOwnScope = ({ type }: PhpNode): boolean => type === 'anonymous_function' || type === 'declaration_list';
   for (const node of findAll(bodyOf(fn), isOpaque, isOwnScope))
     refuse(node, 'hides which variables or statements the function uses, so no closure can be cut from it.');
+  // Code whose meaning depends on the function that it is in.
   const isTied = (node: PhpNode): boolean =>
     /^(?:function_static_declaration|text_interpolation)$/.test(node.type) ||
     (node.type === 'name' && /^__(?:FUNCTION|METHOD)__$/i.test(sourceOf(file, node))) ||
@@ -91,6 +92,7 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
   const inside = mentions.filter(({ node }) => contains(region, node));
   const outside = mentions.filter((each) => !inside.includes(each));
   const isAliased = variable.isAliasedOutside(region);
+  // The region may use the value that the variable had before it.
   const needsOldValue = inside.some(({ access, node }) => access !== 'assign' && !variable.isSetAt(node, region));
   const mayExist =
     variable.declaration !== undefined ||

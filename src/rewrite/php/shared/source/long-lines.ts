@@ -34,7 +34,7 @@ function findLongLines(text: string): readonly Range[] {
     .map(({ 0: line, index }) => ({ start: index, end: index + line.length }));
 }
 
-/** Returns the list that takes up most of the line. The options of a quiet scope stay together if they can. */
+/** Returns the list that takes up most of the line. The arguments of `$outbox->quiet(…)` stay together if they can. */
 function chooseList(file: PhpFile, line: Range): PhpNode | undefined {
   const width = ({ start, end, parent }: PhpNode): number => {
     if (parent !== null && nameOf(file, parent) === 'quiet') return 0;

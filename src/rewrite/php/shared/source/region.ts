@@ -1,4 +1,8 @@
-/** Finds the run of statements that a scope can wrap without changing where `return`, `break` or `continue` lead. */
+/**
+ * Finds the run of statements that a scope can wrap without changing where `return`, `break` or `continue` lead. A
+ * scope is the outbox's call that runs them as a closure, in a transaction. Anchors are the code that it must hold,
+ * such as a flush and a dispatch.
+ */
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import { isBlock, isJump, isTail, jumpTarget, leavesFunction, statementsOf } from './flow.js';
@@ -44,6 +48,8 @@ export function toRegion(file: PhpFile, fn: PhpNode, statements: readonly PhpNod
   const range = { start: first.start, end: last.end };
   const returns = findOwn(statements, ({ type }) => type === 'return_statement').length > 0;
   const continues = findOwn(statements, isJump).filter((jump) => !contains(range, jumpTarget(file, jump) ?? fn));
+  // A `return` would leave only the closure, so the function must end with the region. It must also not be confused
+  // with a `continue`, which becomes a `return` too.
   if (returns && (continues.length > 0 || !(leavesFunction(last) || isTail(last, fn)))) return null;
   const endsRound = (jump: PhpNode): boolean => {
     const loop = jumpTarget(file, jump);

@@ -1,3 +1,4 @@
+/** Checks rewritten PHP with the parser, and with `php -l` where PHP is installed. */
 import type { Reason } from '../../../../core/outcome.js';
 import { lineOf } from '../../../../frontends/php/syntax.js';
 import { lintPhp } from '../../../../workspace/php-lint.js';

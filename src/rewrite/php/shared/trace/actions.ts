@@ -1,4 +1,8 @@
-/** What each call, throw and assignment does by itself. That is the same in every trace, so it is worked out once. */
+/**
+ * What each call, throw and assignment does by itself. That is the same in every trace, so it is worked out once. A
+ * trace lists the steps, such as flushes and publishes, that some statements run. A scope is the outbox's call around
+ * them, such as `$outbox->dualPublish(function () { … })`; a quiet one is called on `$outbox->quiet(…)`.
+ */
 import { findBundleWrite, QUERY_SETTER } from '../../../../adapters/symfony-bundles.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { getOrMake } from '../../../../core/memo.js';
@@ -81,6 +85,7 @@ export function actionsIn(
 const isGuard = ofType('try_statement', 'catch_clause', 'finally_clause');
 const isThrowOrExit = ofType('throw_expression', 'exit_statement');
 
+/** Whether a node may add a step. A drop is `unset($x)` or `$x = null`, and a bare name may be `die;`. */
 function isEvent(node: PhpNode): boolean {
   return (
     isCall(node) ||

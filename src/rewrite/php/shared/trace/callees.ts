@@ -1,4 +1,7 @@
-/** Which functions of the project a call, a dispatch or a flush runs. */
+/**
+ * Which functions of the project a call, a dispatch or a flush runs. A `Level` is a node in one run (frame) of a
+ * function, and `frame.self` is the class of `$this` there.
+ */
 import type { FunctionRef, ResolvedCall } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -67,6 +70,7 @@ export function listenersOf(code: PhpCode, level: Level, resolved: ResolvedCall 
   const { project } = code;
   const type = messageClass(code, level, 0);
   const isKnown = type !== null && project.findClass(type) !== null && argumentValues(level.node).length === 1;
+  // If the message's class is not certain, every listener may run.
   if (!isKnown) return deliveries.flatMap(({ listeners }) => listeners);
   const names = [...project.lineage(type), ...project.descendants(type).map(({ name }) => name)].map(shortName);
   return deliveries

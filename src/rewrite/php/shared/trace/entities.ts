@@ -1,3 +1,4 @@
+/** Tells Doctrine's entities from other classes. */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';

@@ -46,7 +46,10 @@ const CONVERTS = /^(?:(?:release|pull|pop)\w*Events|modify|diff|\w*Id|uuid|name|
 /** Methods that configure or inspect a client, and send nothing. */
 const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
 
-/** Whether a call outside the project may wait for, or act on, something that no rollback reaches. */
+/**
+ * Whether a call outside the project may wait for, or act on, something that no rollback reaches. `resolved` is what
+ * the analysis knows of the call; without it, the receiver's class comes from the source alone.
+ */
 export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): boolean {
   const { file, node } = call;
   const name = nameOf(file, node);
@@ -68,6 +71,7 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
   if (LOCAL_PACKAGES.test(type)) return false;
   if (LOCAL_SERVICES.test(type)) return false;
   if (COMPUTES.test(name)) return false;
+  // A class without a namespace is taken for one of PHP's own, whose clients were matched above.
   if (!type.includes('\\')) return false;
   const own = code.project.findClass(type);
   // An interface whose implementation was not found.

@@ -1,3 +1,7 @@
+/**
+ * Infers which message a call such as `$bus->dispatch($message)` sends. A `Level` is a node in one run (frame) of a
+ * function.
+ */
 import { getOrMake } from '../../../../core/memo.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { argumentValues, parameterNames, type Located } from '../source/nodes.js';

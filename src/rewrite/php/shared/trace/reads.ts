@@ -1,4 +1,7 @@
-/** Which rows the reads of a trace depend on, as far as their text tells. */
+/**
+ * Which rows the reads of a trace depend on, as far as their text tells. A trace lists the steps, such as reads and
+ * flushes, that a handler runs. `frame.caller` is null for a step in the handler itself.
+ */
 import { oncePerText } from '../../../../core/memo.js';
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';

@@ -1,4 +1,9 @@
-/** Chooses the statements of a handler that each scope wraps, from the writes and publishes of its findings. */
+/**
+ * Chooses the statements of a handler that each scope wraps, from the writes and publishes of its findings. A scope is
+ * the outbox's transaction, and a region is the statements in it. A finding is one publish with its writes, and an
+ * anchor is the handler's call that leads to one of them. The survey is the trace of the whole handler: every step that
+ * it runs.
+ */
 import {
   transactionsOf,
   type Finding,
@@ -24,7 +29,10 @@ export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publis
   return node;
 }
 
-/** Whether a transaction is always open before a handler starts: that of the middleware, or of each caller. */
+/**
+ * Whether a transaction is always open before a handler starts: that of the middleware, or of each caller. An 'ambient'
+ * transaction is opened around the code, as by `doctrine_transaction`. A write's `order` is its state at the publish.
+ */
 export function hasOuterTransaction(
   handler: Located,
   findings: readonly Finding[],
@@ -33,6 +41,7 @@ export function hasOuterTransaction(
   const body = bodyOf(handler.node).map((node) => spanOf({ file: handler.file, node }));
   const isInBody = ({ span }: TransactionSite): boolean => body.some((each) => isWithin(span, each));
   let places: readonly Span[] | undefined;
+  // True for a transaction that the handler opens itself, in a function that it calls.
   const isBelow = ({ span }: TransactionSite): boolean =>
     (places ??= placesOf(survey)).some((each) => isSameSpan(each, span));
   return findings.every(({ publish, writes }) => {
@@ -130,6 +139,7 @@ export function withOwnTransactions(
   const controls = survey
     .filter(({ kind }) => kind === 'begin' || kind === 'commit' || kind === 'rollback')
     .map((step) => ({ kind: step.kind, node: rootOf(step).node, isNested: step.transactions.length > 0 }));
+  // The commits and rollbacks of each `beginTransaction()`, up to the next outermost one.
   const ends = openings.flatMap((opening) => {
     const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
     const next = later.findIndex(({ kind, isNested }) => kind === 'begin' && !isNested);

@@ -1,4 +1,8 @@
-/** Which rows the flushes and statements of a trace add or lock, as far as their text tells. */
+/**
+ * Which rows the flushes and statements of a trace add or lock, as far as their text tells. A trace lists the steps
+ * that a handler runs, and a `Level` is a node in one run (frame) of a function. A key is the source text of what
+ * selects a row, such as `$id`.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';

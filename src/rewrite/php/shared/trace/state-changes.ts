@@ -9,7 +9,10 @@ import { assignedValues, parameterOf } from './types.js';
 
 const STATELESS = /^(?:Psr\\Log|Monolog|Sentry|Prometheus|Symfony\\\w+\\(?:Messenger|EventDispatcher))\\/;
 
-/** Whether a node, or a function that it calls, may change an object that other code can see. */
+/**
+ * Whether a node, or a function that it calls, may change an object that other code can see. `seen` has the functions
+ * that the search has entered.
+ */
 export function mayChangeState(code: PhpCode, place: Located, seen = new Set<PhpNode>()): boolean {
   const { file, node } = place;
   // Below a call, an object that the function has made itself is new to everyone else.

@@ -1,4 +1,8 @@
-/** The steps of a trace, and what rules ask about them: their order, and the loops and catches around them. */
+/**
+ * The steps of a trace, and what rules ask about them: their order, and the loops and catches around them. A trace
+ * lists what a region runs, and a region is the statements that a rewrite wraps in a transaction. "Today" means in the
+ * code before the rewrite.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { isExclusive, leavesFunction } from '../source/flow.js';

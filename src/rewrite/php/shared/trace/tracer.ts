@@ -1,4 +1,9 @@
-/** The tracer walks a region and every function that it calls, and lists their writes, publishes and other steps. */
+/**
+ * The tracer walks a region and every function that it calls, and lists their writes, publishes and other steps. A
+ * region is the statements that a rewrite wraps in a transaction. An action is a call, throw or assignment; its `guard`
+ * is the innermost `try`, `catch` or `finally`, and its `runners` are the calls, such as `wrapInTransaction`, that run
+ * it in a transaction.
+ */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -95,6 +100,8 @@ class Tracer {
     this.stack.push(frame.fn);
     for (const { node, effects, runners, guard, isInLoop } of actionsIn(this.code, frame)) {
       if (isSwitchedOff(frame, node)) continue;
+      // `outer` is null in the region itself. Each of its actions is traced in full, whatever earlier ones have
+      // entered.
       if (outer === null) this.traced.clear();
       const level = { frame, file: frame.file, node };
       if ((this.cost += 1) > MAXIMUM_COST || this.steps.length > MAXIMUM_STEPS) refuseAsTooLarge(rootOf(level));
@@ -162,6 +169,7 @@ class Tracer {
     const resolved = this.code.resolved(level);
     const listeners = listenersOf(this.code, level, resolved);
     const isMessenger = resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Messenger\\');
+    // The bus runs its handlers in a transaction, which ends with a flush.
     const opens = isMessenger && resolved.effects.transaction && listeners.length > 0;
     const { writes, unflushed } = this;
     this.enterAll(locateAll(this.code, level, listeners), site, opens ? [level] : []);

@@ -1,4 +1,8 @@
-/** Shares traces between the plans of one analysis, and bounds how much tracing a plan may rest on. */
+/**
+ * Shares traces between the plans of one analysis, and bounds how much tracing a plan may rest on. A trace lists the
+ * steps, such as flushes and publishes, that some statements (a region) run. A survey is the trace of a function's
+ * whole body. A plan is the attempt to rewrite one handler, and has its own `PhpCode`.
+ */
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';

@@ -1,3 +1,4 @@
+/** Detects Symfony's ways to override autowiring: an attribute, a named alias, `bind` and a service's `arguments`. */
 import { fieldOf } from '../../../../frontends/php/syntax.js';
 import { nameOf, type Located } from '../source/nodes.js';
 import { classAround, declaredClass } from '../source/project.js';

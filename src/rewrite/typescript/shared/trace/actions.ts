@@ -66,7 +66,11 @@ export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTe
   };
 });
 
-/** For a call of non-project code: `runnable` lists the arguments that it may call; `usual` is its external role, null if it stays in process. */
+/**
+ * For a call of non-project code: `runnable` lists the arguments that it may call, and `asserts` says that its purpose
+ * is to throw. `usual` is its role as an external step, such as 'timer', before the call stack is considered; null if
+ * it stays in process.
+ */
 export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
   const hasEffects = call !== undefined && (call.effects.read || call.effects.write || call.effects.publish);

@@ -1,4 +1,7 @@
-/** Evaluates an expression, such as a topic name, to the set of strings that it can be. */
+/**
+ * Evaluates an expression, such as a topic name, to the set of strings that it can be. A `Bound` is an expression with
+ * the call frame that binds its parameters to arguments.
+ */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, unwrap } from '../../../../editing/ast.js';

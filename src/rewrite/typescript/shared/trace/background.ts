@@ -35,6 +35,8 @@ export function isBackgroundWork(code: Code, call: Level, inner: readonly TraceS
   if (callsListeners(code, node, frame)) return work.length > 0 || inner.some(({ kind }) => kind === 'external');
   if (work.length === 0) return false;
   if (code.resolved(node)?.callee.kind !== 'project' && !CALLBACK_RUNNERS.test(methodOf(node))) return false;
+  // `true`: these steps return promises. `detached` and `lost` are the places where such a promise is dropped, with or
+  // without a way to wait for it.
   const flows = work.map((step) => flowOf(step, true));
   const isHere = (level: Level | null): boolean => level?.frame === call.frame && isUnder(level, call);
   if (!flows.every(({ detached, lost }) => [...detached, lost].some(isHere))) return false;

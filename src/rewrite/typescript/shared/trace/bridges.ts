@@ -1,4 +1,8 @@
-/** A bridge is a listener that forwards an in-process event to a broker: `@OnEvent('paid') forward(e) { this.client.emit('paid', e) }`. */
+/**
+ * A bridge is a listener that forwards an in-process event to a broker:
+ * `@OnEvent('paid') forward(e) { this.client.emit('paid', e) }`. A finding is a publish that the scan has paired with
+ * writes. The `deliveries` of an emit are its events, each with its name (`destination`) and listeners.
+ */
 import type { Finding, ResolvedCall } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';

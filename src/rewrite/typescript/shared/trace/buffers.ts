@@ -29,12 +29,14 @@ export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
     const declaration = findVariable(name, name.text);
     const fn = declaration === null ? null : enclosingFunction(declaration);
     if (declaration === null) return null;
+    // A variable of the module, which all requests share.
     if (fn === null) return isBuffer(name.getSourceFile(), name.text) ? name : null;
     let declaringFrame: TraceFrame | null = at;
     while (declaringFrame !== null && declaringFrame.fn !== fn) declaringFrame = declaringFrame.parent;
     // A closure variable of a factory function that has already returned.
     if (declaringFrame === null) return isNestedIn(fn, at) || !isBuffer(fn, name.text) ? null : name;
     const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
+    // A parameter: the search goes on in the caller, if the trace has one.
     if (holder === undefined || !ts.isVariableDeclaration(holder))
       return declaringFrame.site === null || declaringFrame.parent === null
         ? null

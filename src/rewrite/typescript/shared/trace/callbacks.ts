@@ -1,4 +1,9 @@
-/** Classifies how library functions, such as `then`, `map` and `pRetry`, run the callbacks that they are passed. */
+/**
+ * Classifies how library functions, such as `then`, `map` and `pRetry`, run the callbacks that they are passed. The
+ * result is a `FrameKind`: 'then' and 'map' pass the callback's promise on, 'for-each' drops it, and 'catch' runs after
+ * a failure. `code.isJoined` means that the service's pool is passed to `joinPool`, so that its queries join the open
+ * transaction without an edit.
+ */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';

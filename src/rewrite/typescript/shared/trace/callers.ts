@@ -20,7 +20,10 @@ export interface TransactionCaller {
 
 const MAX_DEPTH = 3;
 
-/** Returns a handler's callers if every one passes it a transaction, as `db.transaction((tx) => place(tx))` does. Otherwise returns []. */
+/**
+ * Returns a handler's callers if every one passes it a transaction, as `db.transaction((tx) => place(tx))` does.
+ * Otherwise returns []. A write's transaction counts as handed in if it is opened outside the handler.
+ */
 export function findTransactionCallers(code: Code, findings: HandlerFindings): readonly TransactionCaller[] {
   const [{ handler }] = findings;
   const fn = code.functionAt(handler.span);

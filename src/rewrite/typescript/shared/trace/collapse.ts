@@ -1,3 +1,7 @@
+/**
+ * Shortens a trace, the list of steps that some code runs: a helper such as `notify(user)` that makes three HTTP calls
+ * becomes one external step, with those calls as its `parts`.
+ */
 import type { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
 import type { Code } from './code.js';
@@ -16,6 +20,7 @@ export function collapseSteps(
 ): readonly TraceStep[] {
   if (inner.length === 0 || inner.some((step) => isQuery(step) || isPublish(step))) return inner;
   const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
+  // A 'background' step starts queries that nothing awaits. Merging would lose that role.
   if (roles.length === 0 || roles.includes('background')) return inner;
   // A synchronous helper whose result is used at once, as in `const total = sum(rows)`, starts no work: its external steps are dropped.
   const { kind, isStarted } = useOf(node);

@@ -70,6 +70,7 @@ function variableOf(code: Code, name: ts.Identifier, frame: TraceFrame | null): 
     if (!ts.isCallExpression(declaringFrame.site)) return null;
     if (assignedNames(declaringFrame.fn).has(name.text)) return null;
     const position = declaringFrame.fn.parameters.indexOf(declaration);
+    // A spread at or before the parameter's position hides which argument it gets.
     const leadingArgs = declaringFrame.site.arguments.slice(0, position + 1);
     const argument = leadingArgs[position];
     if (argument === undefined) return null;

@@ -17,6 +17,7 @@ type Constant = { readonly value: string | boolean | undefined } | 'unknown';
 
 /** True if `node` cannot run in this frame, as `send()` in `if (notify) send()` when the caller passes `false` for `notify`. */
 export function isRuledOut(node: ts.Node, frame: TraceFrame): boolean {
+  // Only a plain call shows its arguments. Those of a callback come from a library.
   if (frame.kind !== 'call') return false;
   return conditionsOf(node).some((condition) => {
     const known = constantOf(condition.test, frame);

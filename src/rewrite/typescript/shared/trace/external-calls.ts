@@ -1,4 +1,9 @@
-/** Guesses, from names and from how the result is used, whether a call into a library or unknown code has an effect outside the process. */
+/**
+ * Guesses, from names and from how the result is used, whether a call into a library or unknown code has an effect
+ * outside the process. The answer is a role: 'timer', 'broker' (connects, declares a queue or closes), 'queue' (removes
+ * messages), 'answer' (acknowledges a message or answers a request) or 'other'. `isSetUp` is about calls that only
+ * configure a client, which have no role.
+ */
 import { inProcessPackages, setUpMethods } from '../../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -58,6 +63,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
     /conn\w*\.createChannel\(\)$/i.test(node.getText()) ||
     (callee.kind === 'external' && isBrokerUpkeep(callee.module, callee.type, callee.member ?? ''));
   if (kind !== 'awaited' && sendsResponse(node, callee)) return 'answer';
+  // A result that is used at once, as in `const total = sum(rows)`, is taken to be computed in the process.
   if (kind === 'value' && !isStarted) {
     const startsWork = text === 'fetch' || isAwaitedLater(node) || isRequest(node, call);
     return startsWork ? 'other' : null;

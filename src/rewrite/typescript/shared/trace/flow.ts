@@ -1,4 +1,8 @@
-/** Follows a query or other step up its call stack to the span (the statements moved into a transaction): who awaits, catches and reads it. */
+/**
+ * Follows a query or other step up its call stack to the span (the statements moved into a transaction): who awaits,
+ * catches and reads it. A `Level` is a node in one call frame. `waitFor(promise)` is the generated function that makes
+ * the transaction wait for a promise.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isAssignment, isAsync, isInside } from '../../../../editing/ast.js';
@@ -46,6 +50,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   let reader: Level | null = null;
   let isUnawaited = false;
   let isPromise = startsAsPromise;
+  // True while each function on the way returns the step's result to its caller.
   let hasResult = true;
   /** Whether the work has already started. `waitFor` would start a lazy query. */
   let isRunning = 'isLazy' in step && step.isLazy === false;

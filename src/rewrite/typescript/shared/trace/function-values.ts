@@ -1,4 +1,7 @@
-/** Resolves a callee or an argument to the functions that it can be in one call frame. */
+/**
+ * Resolves a callee or an argument to the functions that it can be in one call frame. `frame.kind === 'call'` means
+ * that the frame's function was called directly, and not as a library's callback, so `frame.site` shows its arguments.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
@@ -44,7 +47,10 @@ export function isOmitted(code: Code, expression: ts.Expression, frame: TraceFra
   );
 }
 
-/** Narrows a call's possible callees, which the analysis merges over all callers, to those of the current call stack. */
+/**
+ * Narrows a call's possible callees, which the analysis merges over all callers, to those of the current call stack.
+ * `listed` are the analysis's callees.
+ */
 export function calleesOf(
   code: Code,
   call: ts.CallExpression,

@@ -1,4 +1,9 @@
-/** Recognises queries whose receiver the analysis could not resolve, such as `models.Order.create(…)`, by their method names. */
+/**
+ * Recognises queries whose receiver the analysis could not resolve, such as `models.Order.create(…)`, by their method
+ * names. `code.isJoined` means that the service's pool is passed to `joinPool`, so that its queries join the open
+ * transaction without an edit. A step's `enlistment` says how it joins: through that 'pool', or by an `enlist(…)` that
+ * is 'present' or 'needed'.
+ */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';

@@ -1,4 +1,8 @@
-/** Recognises a library that is only handed a query of the service, as one for paging is. */
+/**
+ * Recognises a library that is only handed a query of the service, as one for paging is. The tracer counts such a call
+ * as a read of the database, and not as an external call. That needs `code.isJoined`: only a pool passed to `joinPool`
+ * takes the library's queries into the transaction.
+ */
 import { isOutsideClient } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';

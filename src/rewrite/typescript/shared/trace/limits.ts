@@ -1,4 +1,8 @@
-/** Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings does not matter. */
+/**
+ * Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings
+ * does not matter. A span is the statements that a rewrite wraps in a scope (one transaction), and its steps are the
+ * queries, publishes and calls that it runs.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
@@ -9,7 +13,10 @@ import { describe, type TraceFrame, type TraceStep } from './trace.js';
 const MAX_PUBLISHES = 200;
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
-/** In a span that holds a write. A longer one all but always has a gap, and the scope then begins later. */
+/**
+ * Steps in a span that holds a write uncommitted. A longer span all but always has a gap (an outside call between write
+ * and publish), and the scope then begins later.
+ */
 const MAX_HELD_STEPS = 3_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
 const MAX_COMPARISONS = 500_000;

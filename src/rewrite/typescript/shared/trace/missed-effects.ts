@@ -1,3 +1,7 @@
+/**
+ * Finds queries and publishes that the scan saw below a library call, and that the tracer could not follow, as through
+ * `fn.apply(…)`.
+ */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import type { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';

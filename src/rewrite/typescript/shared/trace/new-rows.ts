@@ -1,3 +1,7 @@
+/**
+ * Recognises an update of a row that the same code has just inserted. A `RowChange` is an insert or update with its
+ * table, and with the arguments that select its rows (`criteria`).
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { Code } from './code.js';

@@ -1,4 +1,7 @@
-/** Inspects the callbacks in `client.emit(…).subscribe({ next, error })`. An executor is the callback of `new Promise`. */
+/**
+ * Inspects the callbacks in `client.emit(…).subscribe({ next, error })`. An executor is the callback of `new Promise`.
+ * Its parameters `resolve` and `reject` are the settlers.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';

@@ -1,4 +1,8 @@
-/** Publishes that have no broker-specific support. `capture(callBus(…), client)` stores the call's arguments, and the relay repeats the call. */
+/**
+ * Publishes that have no broker-specific support. `capture(callBus(…), client)` stores the call's arguments, and the
+ * relay repeats the call. A step's `repeated` says which call that is: a known client's method (`at: 'client'`), or the
+ * project's wrapper around it (`at: 'entry'`).
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -46,6 +50,7 @@ export function findPackagePublish(
   return { ...step, repeated };
 }
 
+/** True if `node` is `capture(callBus(…), client)`, or a `captureCall(callBus(…), () => call)` around `call`. */
 function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean {
   if (!ts.isCallExpression(node) || node.arguments[0]?.getText().startsWith('callBus(') !== true) return false;
   const wrapper = node === call.parent.parent ? 'captureCall' : 'capture';

@@ -16,6 +16,7 @@ const wrappersIn = oncePerObject((_: TraceFrame) => new Map<ts.Node, ts.CallExpr
 export function followArgument(code: Code, node: ts.AwaitExpression, frame: TraceFrame): boolean {
   const { fn, site, parent, kind } = frame;
   const name = unwrap(node.expression);
+  // Only a direct call from a traced caller shows which argument the awaited parameter holds.
   if (kind !== 'call') return false;
   if (parent === null || site === null) return false;
   if (!ts.isCallExpression(site)) return false;

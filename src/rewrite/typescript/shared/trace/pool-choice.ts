@@ -1,4 +1,8 @@
-/** Chooses the connection pool to wrap in `joinPool(…)`, which makes a pool's queries join the outbox's transaction. */
+/**
+ * Chooses the connection pool to wrap in `joinPool(…)`, which makes a pool's queries join the outbox's transaction. Of
+ * a `PoolInstance`, `maker` is the expression that creates the pool, such as `new Pool()`, and `at` is that or the call
+ * of the outermost factory around it.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { isInFolder } from '../../../../workspace/paths.js';
@@ -54,11 +58,13 @@ export function choosePool(code: Code): PoolChoice {
 
 const choose = oncePerService((code, _: null): PoolChoice => {
   const all = findInstances(code);
+  // False for a pool that visibly leads to another kind of database than the service's.
   const fits = ({ maker }: PoolInstance): boolean => findOtherKindOf(code, maker) === null;
   const belongTogether = (one: PoolInstance, other: PoolInstance): boolean =>
     fits(one) === fits(other) && (isSamePool(code, one, other) || isAlike(one, other));
   const isOneGroup = ([first, ...rest]: readonly PoolInstance[]): boolean =>
     first !== undefined && rest.every((each) => belongTogether(first, each));
+  // The pools that the handlers write to. With only one group, there is no need to trace the writes.
   const written = isOneGroup(all) ? all : findWrittenPools(code, all);
   const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
   // Applied in order until one pool remains. A preference that no candidate meets is skipped.

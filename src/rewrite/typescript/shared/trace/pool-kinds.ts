@@ -1,4 +1,7 @@
-/** Tells from a pool's driver or options which kind of database it leads to. */
+/**
+ * Tells from a pool's driver or options which kind of database it leads to. A `Maker` is the code that creates the
+ * pool, such as `knex({ client: 'pg' })`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import type { Code } from './code.js';
@@ -21,6 +24,7 @@ function toKind(name: string): Kind | null {
 export function findOtherKindOf(code: Code, maker: Maker): Kind | null {
   const own = toKind(code.context.service.database ?? '');
   const kinds = namesOfKind(code, maker).map(toKind);
+  // A kind that cannot be read may be the service's own.
   if (own === null || kinds.includes(own) || kinds.includes(null)) return null;
   return kinds[0] ?? null;
 }

@@ -1,4 +1,8 @@
-/** Recognises a chain of calls on an ORM as a query, and decides how it joins the transaction (its `enlistment`, see `QueryStep`). */
+/**
+ * Recognises a chain of calls on an ORM as a query, and decides how it joins the transaction (its `enlistment`, see
+ * `QueryStep`). The scope is the `withOutbox(…)` or `withInbox(…)` that holds that transaction. `code.isJoined` means
+ * that the service's pool is passed to `joinPool`, so that its queries join the open transaction without an edit.
+ */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -165,6 +169,7 @@ export function readQuery(
   const hasCallback =
     !isLazy && args.some(isFunctionNode) && (action === 'session' || useOf(node).kind === 'discarded');
   const callback = callbackOfQuery(code, chain);
+  // A callback is no obstacle if the scope starts at this query (`frame.chain`), or a `new Promise` waits for it.
   const isWaitedFor = callback !== null && (frame.chain === node || settlesPromise(callback, frame));
   if (action !== 'transaction' && (passesCallback || hasCallback) && !isWaitedFor)
     verdict.refuse('write-in-closure', {

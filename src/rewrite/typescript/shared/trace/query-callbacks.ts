@@ -29,6 +29,7 @@ export function settlesPromise(callback: FunctionNode, frame: TraceFrame): boole
 /** Returns the executor of the promise that a frame settles: its own function, or the one around the callbacks of queries. */
 export function findExecutor({ kind, fn, site, parent }: TraceFrame): FunctionNode | null {
   if (kind === 'executor') return fn;
+  // The tracer enters a query's callback as a frame of kind 'then'.
   const isOfQuery = kind === 'then' && site !== null && QUERY_METHOD.test(readMethodCall(site)?.name ?? '');
   if (!isOfQuery || parent === null) return null;
   return findExecutor(parent);

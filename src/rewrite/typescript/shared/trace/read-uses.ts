@@ -1,3 +1,4 @@
+/** Tells whether code depends on the result of a database read, as `if (await repo.findOne(…))` does. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment } from '../../../../editing/ast.js';
 import { identifiersIn } from '../../../../editing/scope.js';

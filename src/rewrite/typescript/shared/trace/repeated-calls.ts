@@ -1,4 +1,9 @@
-/** Publishes with no broker-specific support (bus). The outbox stores a call of the client, or of the project's wrapper, and the relay repeats it. */
+/**
+ * Publishes with no broker-specific support (bus). The outbox stores a call of the client, or of the project's wrapper,
+ * and the relay repeats it. The relay is the process that sends the outbox's rows. To capture a call is to divert it to
+ * the outbox. `at: 'entry'` captures the wrapper, and `holdsBack` is the buffer, connection or unawaited send that may
+ * still have the message when the wrapper returns.
+ */
 import { isForOutbox, type Publish } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isSameSpan } from '../../../../core/place.js';
@@ -83,6 +88,7 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   const [send] = sends.every(isBeyondCapture) ? sends : [];
   if (send === undefined && !/\.(?:push|unshift|add|set)\(/.test(fn.getText())) return null;
   const steps = trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body] });
+  // The relay would repeat the wrapper's queries too.
   if (steps.some(isQuery)) return null;
   const inner = steps.filter(isPublish);
   if (send !== undefined && inner.every((step) => sends.includes(step.call))) {

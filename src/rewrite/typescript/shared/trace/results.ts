@@ -1,4 +1,8 @@
-/** Finds the uses of a publish's result. Once the message goes to the outbox, the call returns a stand-in instead of the broker's answer. */
+/**
+ * Finds the uses of a publish's result. Once the message goes to the outbox, the call returns a stand-in instead of the
+ * broker's answer. In `const job = await queue.add(…)`, `job` is then an imitation. `StandIn.kind` says of what: a
+ * 'job', a truthy 'success', an 'invented' value that the real answer need not have, or 'nothing' (`undefined`).
+ */
 import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, isDiscarded, isFunctionNode } from '../../../../editing/ast.js';
@@ -269,10 +273,12 @@ export class ResultWalk {
       if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.markDoubtful(field);
       return this.follow(field, at, { ...held, isField: true });
     }
+    // Reading a property of `undefined` would throw.
     if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeeded(field);
     if (isSafelyLogged(field)) return this.log();
     if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
     if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.ids.push(field);
+    // The stand-in has these fields, but not with the broker's values.
     if (fields?.test(name) === true) this.markDoubtful(field);
     else this.markNeeded(field);
   }

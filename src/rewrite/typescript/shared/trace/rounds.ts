@@ -1,4 +1,8 @@
-/** Loops that write and publish in each iteration (round). Each round is one transaction, separate from the code around the loop. */
+/**
+ * Loops that write and publish in each iteration (round). Each round is one transaction, separate from the code around
+ * the loop. An example is `for (const order of orders) { await save(order); await publish(order); }`. A finding is one
+ * publish with the writes that it announces.
+ */
 import { transactionsOf, type Finding, type Publish, type Write } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
 import { isWithin, sideOf } from '../../../../core/place.js';

@@ -1,4 +1,8 @@
-/** Chooses the span: the consecutive statements that move into the callback of a scope, as in `await withOutbox(…, async () => { … })`. */
+/**
+ * Chooses the span: the consecutive statements that move into the callback of a scope, as in
+ * `await withOutbox(…, async () => { … })`. Anchors are the nodes that it must contain, such as the calls that lead to
+ * the writes and the publish. (The type `Span` is only a range in a file.)
+ */
 import { transactionsOf, type Finding, type ResolvedCall, type Write } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, type Span } from '../../../../core/place.js';
@@ -72,6 +76,7 @@ export function findSpanInTransaction(
 ): StatementSpan | null {
   const isInsideTransaction = ({ kind, writes }: Finding): boolean =>
     kind === 'phantom-event' && !writes.flatMap(transactionsOf).includes(null);
+  // A phantom event is sent before its transaction commits. `isJoined`: the service's pool is passed to `joinPool`.
   if (!code.isJoined || !findings.every(isInsideTransaction)) return null;
   const bodyRange = rangeOf(handler.body ?? handler);
   const anchors = findings
@@ -83,6 +88,7 @@ export function findSpanInTransaction(
       if (innermost === undefined) return [];
       return findNode(handler.getSourceFile(), innermost) ?? [];
     });
+  // `true` is `isInTransaction`: the handler's connection is taken and released outside the span.
   const span = growSpan(code, handler, anchors, () => [], true);
   if (span === null || !isAsync(span.fn)) return null;
   if (!span.isReturned || endsFunction(span)) return span;

@@ -1,3 +1,7 @@
+/**
+ * Tells the calls by which a subscriber acknowledges its message, such as `channel.ack(message)` or `done()`, from
+ * those that only have such a name.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { methodOf } from './external-calls.js';

@@ -102,12 +102,16 @@ function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.Call
   return links;
 }
 
-/** Parses the body of `function (…, callback)`, or returns null. Each `read…` helper records its parts and returns whether it matched. */
+/**
+ * Parses the body of `function (…, callback)`, or returns null. Each `read…` helper records its parts and returns
+ * whether it matched. Their `host` is the function that the code is in: `fn`, or a callback nested in it.
+ */
 function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.Statement[]): CallbackWork | null {
   const name = fn.parameters.at(-1)?.name.getText() ?? '';
   const parts: CallbackWork['parts'][number][] = [];
   const failures: ts.Expression[] = [];
   const successes: ts.CallExpression[] = [];
+  // True for code that neither mentions the callback nor jumps out.
   const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
     !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
 

@@ -1,3 +1,4 @@
+/** Finds where a top-level constant or enum is declared, across the project's files. */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import type { Project } from '../../../../editing/project.js';

@@ -1,3 +1,7 @@
+/**
+ * Walks the code that a rewrite will wrap in a transaction, and lists what it does. Refusals and questions for the user
+ * go to a `Verdict`. A finding is one publish with the writes that it announces.
+ */
 import type { Finding, FunctionRef, ResolvedCall } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -68,6 +72,7 @@ export class Tracer {
   private contextual = 0;
   /** Cache of functions that produced no steps. */
   private readonly withoutSteps = new Set<FunctionNode>();
+  /** The calls given to `waitingFor`. */
   private awaited: readonly ts.Node[] = [];
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
@@ -176,12 +181,14 @@ export class Tracer {
     this.visitCall(node, frame);
     if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
     const inner = this.steps.slice(before.steps);
+    // The steps stay in the trace unless the pool is joined and the call is more than an unawaited query of this frame.
     if (!this.code.isJoined) return;
     if (this.awaited.includes(node)) return;
     if (inner.some((step) => step.frame === frame && isQuery(step))) return;
     if (!isBackgroundWork(this.code, { frame, node }, inner, reasons.length > before.reasons)) return;
     const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
     const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
+    // The first write stays in the scope unless a timer delays it, and so does work that an event depends on.
     if ((isFirstWrite && !isTimer) || !this.ask((findings) => isIndependentOfEvents(node, findings))) return;
     reasons.splice(before.reasons);
     questions.splice(before.questions);
@@ -455,7 +462,10 @@ export class Tracer {
       .some(({ span, effects }) => effects.transaction && isWithin(span, range));
   }
 
-  /** Traces a call of library or unknown code: first the callbacks that it may run, then the call itself as an external step. */
+  /**
+   * Traces a call of library or unknown code: first the callbacks that it may run, then the call itself as an external
+   * step. `isAmbient` marks a callback that the library runs in a transaction of its own.
+   */
   private visitForeign(node: ts.CallExpression, call: ResolvedCall | undefined, frame: TraceFrame): void {
     const { asserts, usual, hasEffects, runnable } = readForeignCall(this.code, node);
     if (asserts) return void this.steps.push({ kind: 'throw', node, frame });

@@ -75,6 +75,7 @@ export function isPlainList(code: Code, written: ts.Expression, frame: TraceFram
     if (depth > 4) return false;
     const value = ts.isExpression(node) ? unwrap(node) : node;
     if (hasListType(code, value)) return true;
+    // A call in a list that was built elsewhere may have started work that the trace lacks.
     if (ts.isArrayLiteralExpression(value)) return isStartedIn(frame, value) || !hasCall(value);
     if (ts.isBinaryExpression(value)) return [value.left, value.right].every((each) => isList(each, depth + 1));
     if (ts.isNewExpression(value)) return /^(?:Set|Map|Array)$/.test(value.expression.getText());
