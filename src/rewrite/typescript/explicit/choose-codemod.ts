@@ -1,4 +1,7 @@
-/** Chooses the explicit form's codemod by the transaction that a handler has. */
+/**
+ * Chooses the explicit form's codemod by the transaction that a handler has. In that form the handler itself calls
+ * `store(manager, event, …)` in a TypeORM transaction.
+ */
 import type { Finding, TransactionSite, Write } from '../../../core/finding.js';
 import type { HandlerCodemod, HandlerFindings } from '../../engine/codemod.js';
 import { refuse } from '../../engine/refusal.js';

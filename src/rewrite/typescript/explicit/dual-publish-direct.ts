@@ -1,3 +1,8 @@
+/**
+ * Rewrites `await save(order); await emit({ … })` so that one new transaction saves the order and stores the event, and
+ * the publish follows its commit. The region is the statements that the transaction holds. `publishesFirst`: the code
+ * publishes before it writes, so the events are built where the publishes were, and these move after the commit.
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { isAssignment } from '../../../editing/ast.js';
@@ -78,6 +83,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
     ...regionVariables(region),
     ...(publishesFirst ? [] : events.map(({ variable }) => variable)),
   ];
+  // A node's text with the edits so far, indented for its new place.
   const moved = (node: ts.Node, to: string): string =>
     reindent(edits.rendered(file, rangeOf(node)), indentAt(text, node.getStart()), to);
   const build = ({ site: { message, condition }, variable }: PlannedEvent): string => {

@@ -1,3 +1,7 @@
+/**
+ * Reads a subscriber such as `channel.consume(queue, async (msg) => { … })` for the inbox. Its delivery says which
+ * variable holds the parsed message, and through which variables (`handles`: `msg` and `channel`) it is acknowledged.
+ */
 import type { GivenNote } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf, unwrap } from '../../../editing/ast.js';
@@ -50,6 +54,7 @@ function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery,
       `'${code.name}' (${at}) ${problem}, so it can not be told where its eventId is. Read it once, in that way, at the top of the callback.`,
     );
   }
+  // The call with any casts and parentheses around it.
   const value = ts.findAncestor(
     call,
     ({ parent }) => !ts.isExpression(parent) || unwrap(parent) !== call,

@@ -1,3 +1,7 @@
+/**
+ * Rewrites a handler with `@Transactional()`, whose transaction is ambient: queries take part without being passed a
+ * manager. The publish moves into `runOnTransactionCommit(() => { … })`.
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { indentAt } from '../../../editing/style.js';
@@ -53,6 +57,7 @@ function guardHook(code: HandlerCode): void {
       `The transaction of ${named} is not opened by '@Transactional()' on the function itself.`,
     );
   guardPlainOptions(ambient);
+  // `isStarted`: the result is consumed, as by `lastValueFrom(…)`. A `path` means that a helper publishes.
   for (const { call, finding } of code.publishes)
     if (useOf(call).isStarted || finding.publish.route.transport !== 'nest' || finding.publish.path.length > 0)
       refuse(

@@ -1,3 +1,8 @@
+/**
+ * Rewrites a handler whose writes are in `dataSource.transaction(async (manager) => { … })`. The callback builds and
+ * stores the event, and returns it beside its own result, as in `const { order, orderPlaced } = await …`. The publish
+ * follows the commit. An ambient transaction passes no manager to its callback.
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { hasEffect, isInside, findCall, unwrap } from '../../../editing/ast.js';
@@ -88,6 +93,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     else sendEvent(code, event);
   }
   const { names, lines } = result;
+  // `return transaction(…)` becomes a declaration, so the `return` has to be written again after the publishes.
   const leaves = ts.isReturnStatement(statement) && (names.length > 0 || list !== code.fn.body);
   if (leaves) behind.push(`${['return', ...names].join(' ')}${style.semicolon}`);
   const kept = names.filter((name) => leaves || isUsedBehind(list, statement, name, messagesOf(code)));
@@ -139,12 +145,14 @@ function readResult({ fn }: HandlerCode, transaction: CallbackTransaction): Resu
   if (value === undefined) refuse('transaction-shape', `${describe(statement)} keeps a value that it is not given.`);
   const own = ts.isIdentifier(value) ? findVariable(value, value.text) : null;
   if (own?.initializer !== undefined) guardSettled(unwrap(own.initializer));
+  // Nothing reads the transaction's value, so only the side effect of the returned expression is kept.
   if (ts.isExpressionStatement(statement)) {
     const text = awaitedText(value);
     if (!hasEffect(value)) return { names: [], lines: [] };
     return { names: [], lines: [text.startsWith('await ') ? text : `void ${text}`] };
   }
   const named = (name: string): Result => ({ names: [name], lines: [`const ${name} = ${awaitedText(value)}`] });
+  // `return transaction(…)`: the value needs a name until the publishes have run.
   if (declaration === undefined) {
     const canKeepName = own !== null && isInside(own, callback) && findVariable(statement, value.getText()) === null;
     if (canKeepName) return { names: [value.getText()], lines: [] };
@@ -159,6 +167,7 @@ function readResult({ fn }: HandlerCode, transaction: CallbackTransaction): Resu
   const target = declaration.name.getText();
   if (target === value.getText() && ts.isIdentifier(value)) return { names, lines: [] };
   if (ts.isIdentifier(declaration.name) && !takenNames(callback).has(target)) return named(target);
+  // What is left must be `const { a } = await transaction(…)` with `return { a, b }` in the callback.
   const [wanted, given] = [declaration.name, value].map(shorthandNames);
   if (wanted === undefined || given === undefined || wanted.some((name) => !given.includes(name)))
     refuse(

@@ -1,3 +1,8 @@
+/**
+ * Rewrites a handler that begins and commits its transaction on a TypeORM query runner. `isBefore`: its publishes
+ * precede the commit today. If they end up after the `try` around the commit, the events are declared with `let` before
+ * that `try`.
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { hasEffect, isInside, isStatementList } from '../../../editing/ast.js';
@@ -127,6 +132,7 @@ function guardEndOfTry(
     const { left, right } = each.expression;
     return ts.isIdentifier(left) && !hasEffect(right) && !names.some(({ text }) => text === left.getText());
   };
+  // What may run between the commit and a publish that stays: logging, keeping a value, and releasing the runner.
   const isQuiet = (each: ts.Statement): boolean =>
     !isBefore &&
     (isInert(each) || keepsResult(each) || each.getText().replace(/^await |;$/g, '') === `${commit.runner}.release()`);

@@ -1,6 +1,8 @@
 /**
  * Applies the shared rules to the explicit form. This form asks no questions, defers no calls and sets no savepoints,
- * so it refuses wherever a rule needs one of these.
+ * so it refuses wherever a rule needs one of these. The rules work on steps: the queries, publishes and external calls
+ * that the tracer finds in some statements and their callees. A step's levels are its own node and the calls that lead
+ * to it, innermost first.
  */
 import type { Finding } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
@@ -134,6 +136,7 @@ export function judgeNewTransaction(
   enforce(verdict);
   for (const step of steps) guardPlainStep(code, step);
   judgeService(state, []);
+  // `true`: this form's transaction is open from its first statement.
   const { deadlock, blindCheck, tiedTimes, staleRead } = findHazards(code, steps, true);
   // This form asks no questions, so a question at the end of the text is cut off.
   const hazard = deadlock ?? (blindCheck ?? tiedTimes)?.text.replace(/ [^.]*\?$/, '') ?? null;

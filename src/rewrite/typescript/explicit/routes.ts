@@ -1,4 +1,8 @@
-/** Adds entries to a service's `routes.ts`, which tells the relay where each message type goes. */
+/**
+ * Adds entries to a service's `routes.ts`, which tells the relay where each message type goes. A slot is a comment in
+ * that file that reserves a line for an event, so that branches merge. An `unresolved` route is a placeholder that the
+ * user fills in.
+ */
 import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
 import { unwrap } from '../../../editing/ast.js';

@@ -48,6 +48,7 @@ export interface HandlerCode extends Subject {
   readonly publishes: readonly [PublishSite, ...PublishSite[]];
 }
 
+/** Finds the handler's function, writes and publishes in the source. Refuses what no codemod of this form supports. */
 export function readHandler(
   findings: HandlerFindings,
   context: CodemodContext,

@@ -45,6 +45,7 @@ export function findRegion(code: HandlerCode): Region {
       `A write of '${code.name}' follows ${describe(publishes[0].call)}, so one transaction cannot hold all writes and end before the publishes. Put the publishes behind the last write.`,
     );
   }
+  // The last statement before the publishes that has to run before the events are built.
   const needed = list.statements.slice(0, Math.min(...published)).findLastIndex((each) => !canStayBehind(code, each));
   const statements = list.statements.slice(start, Math.max(lastWrite, needed) + 1);
   const [first, last] = [statements[0], statements.at(-1)] as [ts.Statement, ts.Statement];
@@ -66,7 +67,10 @@ export function findRegion(code: HandlerCode): Region {
   return { list, statements, first, last, publishesFirst, moved: publishesFirst ? [] : messagesOf(code) };
 }
 
-/** Whether a statement can run after the events are made and stored: it is inert, and gives them nothing. */
+/**
+ * Whether a statement can stay after the transaction: it encodes a message, or only logs or declares values that no
+ * message uses.
+ */
 function canStayBehind(code: HandlerCode, statement: ts.Statement): boolean {
   const messages = messagesOf(code);
   const isUsed = (name: string): boolean => messages.some((message) => referencedNames(message).has(name));

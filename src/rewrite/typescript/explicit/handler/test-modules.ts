@@ -24,7 +24,9 @@ export function testModules(
       const text = source?.text ?? '';
       if (source === null) return [];
       if (!text.includes('createTestingModule')) return [];
+      // Such a test has a real data source.
       if (text.includes('TypeOrmModule.forRoot')) return [];
+      // The test may mean another class of the same name.
       if (project.findType(test, name)?.file !== file) return [];
       const listed: number[] = [];
       walk(source, (node) => {

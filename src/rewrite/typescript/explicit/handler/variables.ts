@@ -1,4 +1,7 @@
-/** Finds the variables that a new transaction's callback has to return, because later code uses them. */
+/**
+ * Finds the variables that a new transaction's callback has to return, because later code uses them. The region is the
+ * statements that move into that callback.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';

@@ -1,6 +1,7 @@
 /**
  * Finds where a subscriber acknowledges its message, as in `channel.ack(message)`. A duplicate skips the work and runs
- * the rest of the subscriber, which has to acknowledge it like the first delivery.
+ * the rest of the subscriber, which has to acknowledge it like the first delivery. A handle is a variable through which
+ * it can do so: the context, the raw message or the channel.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -51,6 +52,7 @@ export function isTrailing(code: SubscriberCode, delivery: Delivery, statement: 
   if (code.calls.some(({ call, node }) => usesDatabase(call) && isInside(node, statement))) return false;
   if (ts.isBlock(statement)) return statement.statements.every(isQuiet);
   if (ts.isIfStatement(statement)) {
+    // A variable other than a handle may hold a result of the work, so a duplicate could take another branch.
     const isOfOutcome = (name: ts.Identifier): boolean =>
       !delivery.handles.has(name.text) && findVariable(name, name.text) !== null;
     const isAlike = acknowledges(delivery, statement) && !identifiersIn(statement.expression).some(isOfOutcome);
@@ -73,6 +75,7 @@ export function guardSkipped(
 ): void {
   const isHandle = ({ text, parent }: ts.Identifier): boolean =>
     delivery.handles.has(text) && !(ts.isPropertyAccessExpression(parent) && READERS.test(parent.name.text));
+  // A local name for an acknowledgement, as in `const done = () => channel.ack(message)`.
   const isSettling = (name: ts.Identifier): boolean =>
     /\.(?:n?ack|reject)\b/.test(findVariable(name, name.text)?.initializer?.getText() ?? '');
   const settles = (node: ts.Node): boolean =>

@@ -1,6 +1,7 @@
 /**
  * Adds the inbox check to a transaction that a subscriber already has: a callback of `transaction(…)`, or a query
- * runner's.
+ * runner's. The check, `isFirstDelivery(…)`, records the message in that transaction. A duplicate skips the work, but
+ * must still be acknowledged.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, isStatementList } from '../../../../editing/ast.js';
@@ -106,7 +107,10 @@ function statementsBehind(body: ts.Node, node: ts.Node): readonly ts.Statement[]
   return [...own, ...statementsBehind(body, node.parent)];
 }
 
-/** Guards: what a duplicate leaves out behind the commit logs, or publishes a stored event. */
+/**
+ * Refuses a statement after the commit that a duplicate would skip, unless it logs or publishes a stored event.
+ * `canSkip`: the rewritten code can tell a duplicate at that statement.
+ */
 function guardOnlyPublishes(
   { calls }: SubscriberCode,
   delivery: Delivery,
@@ -162,6 +166,7 @@ export function joinRunnerTransaction(code: SubscriberCode, delivery: Delivery):
   judgeWork(code, delivery, { opening: start.statement, work, handle: start.runner });
   guardSkipped(code, delivery, work, { returns: true });
   const behind = statementsBehind(code.body, commit.statement);
+  // The acknowledgements after the commit. A duplicate returns early, so its branch gets a copy of them.
   const repeated = behind.filter(
     (each) => !ts.isReturnStatement(each) && acknowledges(delivery, each) && isTrailing(code, delivery, each),
   );

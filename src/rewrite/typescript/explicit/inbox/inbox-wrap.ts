@@ -1,3 +1,8 @@
+/**
+ * Gives a subscriber without a transaction one that starts with `if (!(await isFirstDelivery(…))) return;`. The work is
+ * the statements that a duplicate skips. The acknowledgement stays after the transaction, so that a duplicate runs it
+ * too.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isAssignment, findIn } from '../../../../editing/ast.js';
 import { indentLines, linesAround } from '../../../../editing/edits.js';
@@ -16,6 +21,7 @@ import type { Work } from './work.js';
 export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work): readonly string[] {
   const { edits, file } = code;
   const { list, statements, first, last } = work;
+  // Acknowledgements before an early `return`. The one after the transaction takes their place.
   const removed = statements
     .flatMap(returnsIn)
     .flatMap((exit) => (exit === last ? [] : findRepeated(delivery, work, exit)));

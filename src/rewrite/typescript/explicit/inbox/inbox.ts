@@ -1,3 +1,8 @@
+/**
+ * Adds the inbox check, `isFirstDelivery(manager, message, consumer)`, to a subscriber in the explicit form, which
+ * spells its transaction out. The work is the statements that a duplicate skips. An ambient transaction is that of
+ * `@Transactional()`, whose manager is not passed as an argument.
+ */
 import type { Subscriber } from '../../../../core/finding.js';
 import { shellWord } from '../../../../core/invocation.js';
 import type { CodemodResult } from '../../../../core/outcome.js';

@@ -1,3 +1,7 @@
+/**
+ * Finds the message parameter of a Nest subscriber, as in `onPlaced(@Payload() event: OrderPlaced)`. The inbox
+ * recognises a duplicate by the message's `eventId`, so the parameter must hold the whole message.
+ */
 import type { GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames } from '../../../../editing/ast.js';

@@ -21,6 +21,7 @@ export function unjoinedCall(analysis: Analysis, subscriber: Subscriber): string
   const scope = enclosingFunction(check);
   if (handle === undefined || scope === null) return null;
   for (const call of analysis.callsIn({ file: subscriber.file, start: scope.getStart(), end: scope.getEnd() })) {
+    // Only queries after the check count. A call that opens or ends a transaction is not one.
     if (!usesDatabase(call) || call.effects.transaction || call.span.start < check.getEnd()) continue;
     const node = findCall(source, call.span);
     if (node !== null && !mentionsHandle(node, handle))

@@ -1,4 +1,7 @@
-/** Finds the statements of a subscriber that belong in the inbox's transaction. */
+/**
+ * Finds the statements of a subscriber that belong in the inbox's transaction. They are its work, which a duplicate
+ * skips. Leading statements prepare it, and trailing ones log, return or acknowledge.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, type StatementList } from '../../../../editing/ast.js';
 import { refuse } from '../../../engine/refusal.js';

@@ -1,4 +1,7 @@
-/** Finds an aggregate's id among the fields of a message, such as `orderId` in `{ orderId: order.id }`. */
+/**
+ * Finds an aggregate's id among the fields of a message, such as `orderId` in `{ orderId: order.id }`. The aggregate is
+ * the entity that an event is about.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';

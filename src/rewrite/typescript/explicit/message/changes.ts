@@ -26,11 +26,13 @@ export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Change
     const target = isAssignment(node) ? node.forEachChild((child) => child) : undefined;
     if (target !== undefined) found.push({ node, path: ts.isIdentifier(target) ? [target.text] : pathOf(target) });
     if (ts.isCallExpression(node)) found.push(...changedBy(code, node, depth).map((path) => ({ node, path })));
+    // The body of `const f = () => …` counts only where `f` is called.
     return !(isFunctionNode(node) && ts.isVariableDeclaration(node.parent));
   });
   return found;
 }
 
+/** Returns the paths that a call changes, as its caller names them. Unknown code is judged by its method's name. */
 function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly Change['path'][] {
   const callee = unwrap(call.expression);
   const receiver = ts.isPropertyAccessExpression(callee) ? pathOf(callee.expression) : [];
@@ -38,6 +40,7 @@ function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly
   if (functions.length === 0) {
     if (ASSIGNERS.test(methodOf(call))) return [[...pathOf(call.arguments[0]), '*']];
     if (!MUTATORS.test(methodOf(call))) return [];
+    // A query such as `orders.update(…)` changes rows, and not its receiver.
     if (findChain(code, call) !== null) return [];
     return [[...receiver, '*']];
   }

@@ -15,6 +15,8 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
   const isKnown = route.varies !== true && (route.pattern ?? route.queue ?? routingKey) !== null;
   if (isKnown) return;
   const seen = new Set<ts.Node>();
+  // Whether a node may differ between calls of the handler: it is awaited, or is a local variable that comes from a
+  // parameter or may be assigned later.
   const isOfCall = (node: ts.Node): boolean => {
     if (ts.isAwaitExpression(node)) return true;
     if (!ts.isIdentifier(node) || !isReference(node)) return false;

@@ -1,4 +1,7 @@
-/** Works out what the outbox records of an event: its message type, its aggregate, and its entry in `routes.ts`. */
+/**
+ * Works out what the outbox records of an event: its message type, its aggregate, and its entry in `routes.ts`. The
+ * aggregate is the entity that the event is about, such as the `Order` of 'order.placed'.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { carriedAggregate, nouns } from './aggregate-in-message.js';
 import type { Finding, PublishRoute, Write } from '../../../../core/finding.js';
@@ -20,6 +23,7 @@ export interface EventName {
 /** The event's name: what the user says, else the pattern or routing key, else the event class, else the destination. */
 export function eventName(finding: Finding, message: Message, context: CodemodContext): EventName {
   const { route, destination } = finding.publish;
+  // The analysis writes `${}` for a part of a name that is known only at run time.
   if (destination?.includes('${}') === true)
     refuse(
       'destination-varies',
@@ -148,6 +152,10 @@ function classOfOperand(call: ts.CallExpression): string | null {
   return null;
 }
 
+/**
+ * Infers the aggregate from the writes. Prefers an entity that the message mentions, then the last one that a variable
+ * holds, then the one that the event is named after, then the last one written.
+ */
 function tellAggregate(
   sources: readonly AggregateSource[],
   message: Message,

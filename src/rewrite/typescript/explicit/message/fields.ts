@@ -31,6 +31,7 @@ export function fieldsOfValue(project: Project, given: ts.Expression): readonly 
   const taken = [...variable.parent.elements]
     .filter(ts.isBindingElement)
     .map((each) => (each.propertyName ?? each.name).getText());
+  // Any other name in a pattern holds one field, whose type is not looked up.
   if (variable.dotDotDotToken === undefined) return null;
   return whole?.filter((each) => !taken.includes(nameOf(each))) ?? null;
 }

@@ -1,3 +1,7 @@
+/**
+ * Checks the helpers between a handler and the broker's client, such as `announce(event)`. `captureCall` is the wrapper
+ * that an earlier rewrite may have put around the client's call; it holds that call's arguments in its options.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, type FunctionNode } from '../../../../editing/ast.js';
@@ -19,6 +23,7 @@ export function guardMessageFlow(
   message: ts.Expression,
   context: CodemodContext,
 ): void {
+  // The position of the message among the arguments of the current call.
   let index = call.arguments.findIndex((argument) => argument.pos <= message.pos && argument.end >= message.end);
   for (const publisher of publishersOf(finding, context)) {
     const { fn, next } = publisher;

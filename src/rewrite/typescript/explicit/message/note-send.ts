@@ -1,4 +1,7 @@
-/** The explicit form's edits that have a successful legacy send noted on its outbox row, for the cut-over. */
+/**
+ * Makes a successful legacy send (the handler's own publish) leave a note on its outbox row, for the cut-over to the
+ * relay: the client becomes `noteSend(client)`, and `store` gets the option `noteSendIn`.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
 import { findCall, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -67,6 +70,7 @@ function clientOf(call: ts.CallExpression, file: string, { workspace, service }:
   const project = projectOf(workspace);
   const bound = project.moduleOf(file, 'noteSend');
   const isOurs = bound !== null && project.resolve(bound, file) === importedFile(workspace, service, 'legacy-send');
+  // `noteSend(super)` is invalid, a call around `a?.b` ends its optional chain, and the name may be taken.
   const isUnsafe =
     client.kind === ts.SyntaxKind.SuperKeyword ||
     (callee.questionDotToken === undefined && ts.isOptionalChain(client)) ||

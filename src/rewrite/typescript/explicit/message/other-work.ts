@@ -124,6 +124,7 @@ function connects({ file, node }: Declared<ts.Node>, search: Search, seen: Set<s
   });
 }
 
+/** Returns the call, or a node in its callees, that does more than publish. Undefined if there is none. */
 function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared<ts.Node> | undefined {
   const { file, node } = call;
   const {

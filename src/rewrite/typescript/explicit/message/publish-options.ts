@@ -1,3 +1,8 @@
+/**
+ * Reads the options of an AMQP publish, such as `{ persistent: true }`, as source text for the event's route in
+ * `routes.ts`. The relay sends every message of a type with these options, so each must be a literal. It may be passed
+ * down through the parameters of helpers.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';

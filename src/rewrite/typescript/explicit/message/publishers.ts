@@ -100,6 +100,7 @@ export function guardPlainPublisher({ file, fn }: Publisher, { workspace }: Code
 /** Guards: the message is passed on and logged, and its fields are read afterwards. Anything else may change it or turn it down, when it has been stored. */
 export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: string): void {
   const { node: written, args } = asWritten(send);
+  // Inside `captureCall`, the message is passed on in the array of its `args` option.
   const next = written === send ? send : (args[0]?.parent ?? send);
   const names = new Set([parameter]);
   const isHarmless = (use: ts.Identifier): boolean => {
@@ -111,6 +112,7 @@ export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: stri
     if (use.pos >= send.end && (isFieldRead(use) || around(ts.isCatchClause) !== undefined)) return true;
     const declaration = around((node) => ts.isVariableDeclaration(node) || ts.isBlock(node));
     if (declaration === undefined || !ts.isVariableDeclaration(declaration)) return false;
+    // Variables that are made from the message are checked like the message itself.
     const declared = bindingNames(declaration.name);
     for (const name of declared) names.add(name);
     return (

@@ -20,6 +20,7 @@ import { fieldsOfValue, nameOf } from './fields.js';
 import type { PublishSite } from './publish.js';
 import { publishersOf } from './publishers.js';
 
+/** Returns the first change to a field of an object that the message holds. Paths are as written: `order.items`. */
 function findChangeOfMessage({ message }: PublishSite, changes: readonly Change[]): Change | undefined {
   const held = heldBy(message.node);
   return changes.find(({ path }) => held.some((each) => startsWith(path.slice(0, -1), each)));
@@ -60,7 +61,8 @@ export function guardUnchangedBehind(fn: FunctionNode, site: PublishSite, contex
     const loop = ts.findAncestor(node, (each) => ts.isIterationStatement(each, false) && isInside(site.call, each));
     return loop !== undefined && !isInside(findVariable(node, name) ?? fn, loop);
   };
-  // Each round of a `for … of` has another element.
+  // In a loop, a change before the publish also follows that of the previous round. A path through `*` is left out:
+  // each round of a `for … of` has another element.
   const behind = changesIn(new Code(context), fn).filter(
     (change) =>
       change.node.pos >= site.statement.end || (isInNextRound(change) && !change.path.slice(0, -1).includes('*')),
@@ -77,6 +79,7 @@ export function guardUnchangedBehind(fn: FunctionNode, site: PublishSite, contex
 function isEncoded({ call, finding }: PublishSite, context: CodemodContext): boolean {
   const { bus, message, route } = finding.publish;
   const uses = [call, ...publishersOf(finding, context).map(({ next }) => next)].map(useOf);
+  // The message is encoded during the client's call, so only the helpers on the way have to be awaited.
   const isAtOnce = bus === 'golevelup-rabbitmq' || (message?.encoding ?? 'plain') !== 'plain';
   // An `await` of an observable waits for nothing.
   const isStarted = isAtOnce || route.transport !== 'nest' || uses.some((use) => use.isStarted);

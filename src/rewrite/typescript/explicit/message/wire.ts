@@ -1,3 +1,7 @@
+/**
+ * Checks what a broker's client makes of a message. After the rewrite the handler publishes a copy of it with an
+ * `eventId`. `encoding` says whether the code passes the object itself (`plain`), or its JSON as text or bytes.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { projectOf } from '../../../../editing/project.js';
 import type { CodemodContext } from '../../../engine/codemod.js';

@@ -61,6 +61,7 @@ function onlyEncodes(value: ts.Expression): boolean {
 
 /** The events are only needed where they are stored: what handed them out of the transaction goes. */
 export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: HandedOut): void {
+  // The names to remove, by the declaration that receives them from the transaction.
   const byHolder = new Map<ts.VariableDeclaration, Set<string>>();
   for (const event of events) {
     const declaration = findVariable(event, event.text);

@@ -26,6 +26,8 @@ export function removePublishes(findings: HandlerFindings, context: CodemodConte
       'publish-not-found',
       `The function '${handler.name}' (${handler.file}:${handler.line}) could not be found again.`,
     );
+  // A legacy publish is the handler's own call of the broker. Several findings may share one call, so each is read
+  // once.
   const publishes = findings
     .filter((finding, index) => findings.map(callSite).indexOf(callSite(finding)) === index)
     .map((finding) => readLegacyPublish(source, finding, context));

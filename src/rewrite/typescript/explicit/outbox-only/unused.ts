@@ -38,6 +38,7 @@ export function removeUnused(edits: EditSet, removed: Removed, context: CodemodC
     { file: removed.file, source, gone: removed.statements, kept: writtenNames(edits, removed.file) },
     context,
   );
+  // `gone` is all removed code, whose uses no longer count. `lines` is the part that is deleted below as whole lines.
   const gone: ts.Node[] = [...removed.statements, ...own];
   const lines: ts.Node[] = [...own];
   const followUps = [...removeLocals(edits, removed)];
@@ -45,6 +46,7 @@ export function removeUnused(edits: EditSet, removed: Removed, context: CodemodC
     for (const name of propertiesIn(gone)) lines.push(...removeWriteOnlyField(edits, removed.file, owner, name, gone));
     const parameters = unusedParameters(owner, gone);
     const callers = parameters.length === 0 ? [] : constructions(owner, removed.file, context);
+    // Production code that constructs or extends the class passes arguments by position, so the parameters then stay.
     const caller = callers.find(({ file }) => !isTestFile(file));
     for (const parameter of parameters) {
       const name = parameter.name.getText();

@@ -1,3 +1,7 @@
+/**
+ * Finds the manager for `store` in `runInTransaction(async () => …)` or `this.txHost.withTransaction(async () => …)`.
+ * These transactions are ambient: their callbacks are passed no manager.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import { projectOf } from '../../../../editing/project.js';
@@ -25,6 +29,7 @@ export function ambientManager(
   const library = projectOf(context.workspace).moduleOf(file, callee.getText());
   if (callee.getText() === 'runInTransaction' && library === 'typeorm-transactional') {
     const { expression, followUps } = findAmbientManager(code, [body]);
+    // Follow-ups mean that a data source had to be injected, and that tests which construct the class would break.
     if (followUps.length === 0) return expression;
   }
   if (ts.isPropertyAccessExpression(callee) && callee.name.text === 'withTransaction') {

@@ -66,6 +66,7 @@ function bindCall(scope: BindScope, { call, node }: LocatedCall, isBound: (node:
     refuse('receiver-unknown', `It can not be told which repository or manager ${named} goes through.`);
   if (receiver.module !== 'typeorm')
     refuse('no-codemod', `${named} goes through '${receiver.module}', which cannot be bound to the transaction.`);
+  // The chain starts with a call such as `getRepository(…)`, and binding that call covers the rest.
   if (isBound(expression)) return;
   if (ts.isOptionalChain(node) || mayBeMissing(unwrap(expression)))
     refuse(

@@ -1,3 +1,7 @@
+/**
+ * Passes a transaction's manager to the project's own functions: `save(order)` becomes `save(order, manager)`, and
+ * `save` gets a parameter `manager?: EntityManager` that its queries use. Other callers need no change.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findFunction, findIn, isAsync, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';

@@ -1,3 +1,7 @@
+/**
+ * Rewrites the queries of a helper that may be passed a transaction's manager: `this.orders.save(order)` becomes
+ * `orders.save(order)`, after `const orders = manager?.withRepository(this.orders) ?? this.orders`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -17,6 +21,7 @@ export function helperBinder(
   /** The name of each variable, by its value. */
   const variables = new Map<string, string>();
   const choose = (receiver: ts.Expression, value: string, wished = variableName(receiver)): string => {
+    // The expression stays inline in a one-line body, or if its receiver may differ at the top of the function.
     if (!body.getText().includes('\n') || !isStable(receiver, fn)) return `(${value})`;
     const name = variables.get(value) ?? freeName([wished, `${wished}InTransaction`], taken);
     taken.add(name);

@@ -18,6 +18,7 @@ import { findOwner, type EditedFunction } from './owner.js';
 export interface Opened {
   /** The expression that opens it. */
   readonly owner: string;
+  /** The text up to the callback's body: `dataSource.transaction(async (manager) => {`. */
   readonly opening: string;
   readonly manager: string;
   readonly followUps: readonly string[];

@@ -64,6 +64,7 @@ export function classOfThis(fn: FunctionNode | null): ts.ClassDeclaration | null
   return enclosingClass(fn);
 }
 
+/** Returns the expression that can open a transaction for a direct TypeORM query, such as `this.orders.manager`. */
 function ownerOf({ call, node }: LocatedCall): string | null {
   if (call.callee.kind === 'project') return null;
   if (!usesDatabase(call)) return null;

@@ -1,4 +1,4 @@
-/** Finds the calls that clear or fill a cache in memory. */
+/** Finds the calls that clear or fill a cache in memory. A filler is a function that loads rows into such a cache. */
 import { ts } from '../../../../core/typescript.js';
 import { isAssignment, type FunctionNode, enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../../editing/outline.js';

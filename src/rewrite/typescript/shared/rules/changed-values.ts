@@ -1,4 +1,7 @@
-/** Finds the variables and fields that a call reads, and that other code changes before the call runs in its new place. */
+/**
+ * Finds the variables and fields that a call reads, and that other code changes before the call runs in its new place.
+ * A `Level` is a node in one call frame; `levelsOf` adds the calls that lead to it.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, isFunctionNode, callsIn, enclosingFunction, isAssignment } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';

@@ -1,4 +1,8 @@
-/** Detects ORM client setups whose queries cannot run in the transaction of a scope (`withOutbox` or `withInbox`). */
+/**
+ * Detects ORM client setups whose queries cannot run in the transaction of a scope (`withOutbox` or `withInbox`).
+ * `isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit. A
+ * client's origin is the nodes that its value may come from.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -88,6 +92,7 @@ function checkSetup(state: PlanState, orm: OrmRewriter, queries: readonly QueryS
   if (first === undefined) return;
   const origins = queries.map((step) => originOf(code, rootOf(code, step)));
   const isComplete = origins.every((origin) => origin.isComplete);
+  // A client that cannot be traced must have the setup too, if there are no more pools than places with it.
   const affectsAllClients =
     (setup.isOfPool || places.every(replacesInstance)) && !isComplete && findPools(code, orm).length <= places.length;
   const used = places.find((place) => affectsAllClients || origins.some(({ nodes }) => nodes.has(place)));
@@ -220,6 +225,7 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
     if (ts.isCallExpression(root) && isOnTransaction(root)) return [];
     return [root];
   });
+  // Queries that all name the same object are safe, unless that object may be created again between them.
   const isMadeOnce = (place: ts.Node): boolean =>
     !runsPerElement(place) && (!isInMethod(place) || (kind !== 'subscriber' && enclosingFunction(place) === span.fn));
   const origins: readonly Origin[] = roots.map((root) => originOf(code, root));

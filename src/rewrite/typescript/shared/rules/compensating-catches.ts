@@ -1,4 +1,8 @@
-/** Rules for a `catch` that reacts to a failed send, when that send moves behind the commit. */
+/**
+ * Rules for a `catch` that reacts to a failed send, when that send moves behind the commit. In
+ * `try { await send(); } catch { await cancel(order); }`, the write is a compensation. `canCommitSoFar`: the generated
+ * scope can commit partway through its work, or after an error.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { compensationQuestion } from '../../../engine/questions/errors.js';

@@ -1,4 +1,8 @@
-/** Decides whether a call can be deferred until after the commit, as `afterCommit(() => call())`, and makes that edit. */
+/**
+ * Decides whether a call can be deferred until after the commit, as `afterCommit(() => call())`, and makes that edit.
+ * An `ExternalStep` is a call that may leave the process. `useOf` tells whether a value is awaited, returned, discarded
+ * or read. Swallowers are the `try` statements and calls that swallow a step's error.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../../editing/scope.js';

@@ -54,6 +54,7 @@ export function findExpectation(
   if (publish === undefined || !ts.isCallExpression(publish)) return null;
   const module = moduleOf(code, publish);
   if (!READERS.some(([modules]) => modules.test(module))) return null;
+  // Only the options of a job can name a parent: the third argument of `add`, or part of an element of `addBulk`.
   const mayBeChild = module === 'bullmq' && (methodOf(publish) === 'addBulk' || publish.arguments.length > 2);
   const childJobReason = `${describe(publish)} adds a child job. It would reach the queue only later, and its parent would go on without it. Keep this publish direct.`;
   if (mayBeChild && sites.some((site) => hasParentOption(code, site))) return childJobReason;

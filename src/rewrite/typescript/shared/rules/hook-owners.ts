@@ -41,6 +41,7 @@ export function narrowHooks(
   });
   const { orm } = code.context.service;
   const isSupportedOrm = /^(?:sequelize|knex|typeorm|mongoose)$/.test(orm ?? '');
+  // Hooks can be ruled out only if the model and operation of every write are known.
   if (hooks.length === 0 || writes.length === 0 || !isSupportedOrm || !areWritesKnown || isNested) return hooks;
   const triggered = hooks.filter((hook) =>
     writes.some(({ operation, target }) => {

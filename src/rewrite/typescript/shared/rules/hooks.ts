@@ -1,4 +1,7 @@
-/** Finds the hooks of an ORM, such as `afterCreate`, that the queries of a span trigger. */
+/**
+ * Finds the hooks of an ORM, such as `afterCreate`, that the queries of a span trigger. The span is the code that the
+ * rewrite wraps in a scope (`withOutbox` or `withInbox`).
+ */
 import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../../editing/ast.js';

@@ -11,6 +11,7 @@ const WITH_HEADERS =
 /** True if a quiet scope (the default rewrite) may put the id into this message's body, because the call offers no headers. */
 export function hasIdInBody(project: Project, { bus, span }: Pick<Publish, 'bus' | 'span'>): boolean {
   const text = project.source(span.file)?.text.slice(span.start, span.end) ?? '';
+  // A stream entry has fields, which can hold the id. Other Redis messages have only a body.
   if (bus === 'redis') return !/\.xadd\(/i.test(text);
   if (bus === 'nest-clientproxy') return !hasNestHeaders(project);
   return !WITH_HEADERS.test(bus) || text.includes('MessageStructure');

@@ -1,6 +1,10 @@
 /**
- * Rules for the transactions and connections that the user's code opens or is given, such as `db.transaction((tx) => …)` in a span.
- * Inside a scope, they must commit and roll back the same work as before.
+ * Rules for the transactions and connections that the user's code opens or is given, such as
+ * `db.transaction((tx) => …)` in a span. Inside a scope, they must commit and roll back the same work as before. The
+ * span is the code that the rewrite wraps in a scope (`withOutbox` or `withInbox`). `isJoined`: the pool is passed to
+ * `joinPool`, so its queries enter the scope's transaction without an edit. A handle is a value that stands for one
+ * connection or transaction, such as `tx`. A query's `enlistment` is `session` on a dedicated connection, `needed` if
+ * its client has to be wrapped in `enlist(…)`, and `present` if it is already.
  */
 import { transactionsOf, type Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
@@ -32,6 +36,7 @@ import { type PlanState, publishesAfter, followsWrite } from './plan-state.js';
 /** Checks that the queries of a span can share one connection, and that its transactions keep their meaning there. */
 export function checkSharedConnection(state: PlanState): void {
   const queries = state.steps.filter(isQuery).filter((step) => isRelevant(state, step));
+  // `false`: no query is treated as one whose error is caught.
   for (const step of queries) checkHandle(state, step, false);
   checkNested(
     state,
@@ -67,6 +72,7 @@ export function checkCommit(state: PlanState): void {
 export function isRelevant(state: PlanState, step: QueryStep): boolean {
   if (step.action !== 'read') return true;
   const { lost } = flowOf(step, true);
+  // A subquery: a builder that is passed to another call instead of being awaited.
   if (step.isLazy && lost !== null && step.enlistment !== 'present' && ts.isCallExpression(lost.node.parent))
     return false;
   const isInTransaction = isInTransactionCallback(step);
@@ -174,6 +180,7 @@ function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: Qu
 export function checkCovered(state: PlanState): void {
   const { findings, steps, verdict, kind, code } = state;
   const queries = steps.filter(isQuery);
+  // One entry for each transaction in which a write can run. `transaction` is null where it runs in none.
   const runs = findings.flatMap(({ writes }) =>
     writes.flatMap((write) => transactionsOf(write).map((transaction) => ({ ...write, transaction }))),
   );
@@ -200,6 +207,7 @@ export function checkCovered(state: PlanState): void {
       if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
       continue;
     }
+    // The write's transaction is opened outside the span, such as by a caller of the handler.
     const isOuter = kind !== 'caller' && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)));
     if (!isOuter) continue;
     if (code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);

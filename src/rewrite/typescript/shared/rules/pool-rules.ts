@@ -1,4 +1,8 @@
-/** Checks that a handler's queries use the outbox's database and the joined pool: the connection pool that is passed to `joinPool`. */
+/**
+ * Checks that a handler's queries use the outbox's database and the joined pool: the connection pool that is passed to
+ * `joinPool`. `choosePool` divides the service's pools into those taken for the outbox's (`chosen`) and the `others`.
+ * `isSingle`: the chosen ones make one pool in each process. `isProven`: writes or models are seen to use it.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside } from '../../../../editing/ast.js';
 import { findUnjoinedRouter } from '../../../../workspace/joins.js';

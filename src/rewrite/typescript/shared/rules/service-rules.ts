@@ -199,6 +199,7 @@ function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly 
       'several-data-sources',
       `The handler uses the connection ${one}, and only the default one is joined. Store the event by hand, in an outbox of that database.`,
     );
+  // `hasTwin`: another Nest application has a default connection to a different kind of database.
   if (names.every((name) => name === 'default') && !(code.isJoined && choosePool(code).hasTwin)) return;
   if (pools.length < 2 && !isNamed) return;
   if (code.isJoined && !isNamed) {

@@ -1,4 +1,7 @@
-/** Finds the nodes of a function that write, release a lock or access shared state. Memoized across findings. */
+/**
+ * Finds the nodes of a function that write, release a lock or access shared state. Memoized across findings. The rules
+ * use them to find a lock that would be released before the write that it protects has committed.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { oncePerView, type Code } from '../trace/code.js';

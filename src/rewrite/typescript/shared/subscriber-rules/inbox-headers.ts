@@ -91,6 +91,7 @@ function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>):
     return /^(?:message|headers|properties)$/.test((declaration.propertyName ?? declaration.name).getText());
   if (!ts.isParameter(declaration)) return ts.isForOfStatement(declaration.parent.parent);
   const decorators = decoratorNames(declaration);
+  // Nest and golevelup pass the parsed body first. The full message comes in another parameter.
   if (bus === 'nest-clientproxy') return decorators.includes('Ctx');
   if (bus !== 'golevelup-rabbitmq') return true;
   if (decorators.length === 0) return declaration.parent.parameters[1] === declaration;

@@ -1,4 +1,8 @@
-/** Says which steps are the work of a subscriber, and checks one that swallows errors: `try { …work… } catch (error) { log(error); }`. */
+/**
+ * Says which steps are the work of a subscriber, and checks one that swallows errors:
+ * `try { …work… } catch (error) { log(error); }`. A step is a query, publish or external call in it or its callees. The
+ * span is the code that `withInbox` wraps.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { ROLL_BACK_DELIVERY, swallowedText } from '../../../engine/questions/subscribers.js';

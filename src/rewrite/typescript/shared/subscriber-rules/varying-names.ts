@@ -28,6 +28,7 @@ export function findVaryingPart(code: Code, subscriber: FunctionNode): ts.Node |
   const dependsOnVarying = (node: ts.Node | undefined): boolean =>
     node !== undefined && findVarying(node, (declaration) => isInside(declaration, node)) !== undefined;
 
+  // A loop variable, a parameter that gets different arguments, or a variable that is computed from one of these.
   const varies = (declaration: ts.Node): boolean => {
     const owner = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
     if (owner === undefined || visited.has(owner)) return false;

@@ -20,10 +20,13 @@ import { isTail } from '../trace/uses.js';
 export function checkCommitError(state: PlanState): string | null {
   const { steps, span, verdict, kind } = state;
   const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
+  // `frame.parent === null`: the `try` is in the handler itself, and not in a function that it calls.
   const isGuarded = (write: TraceStep): boolean => catchesOf(write, true).some(({ frame }) => frame.parent === null);
   const [first] = span.statements;
   const [write] = writes;
+  // A `try` around the whole span also catches the commit's error.
   if (write === undefined || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
+  // As in an Express route, `(req, res, next) => …`.
   const hasNext = span.fn.parameters.some(({ name }) => name.getText() === 'next');
   if (hasNext && kind !== 'subscriber' && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
   verdict.decide({ id: handlerQuestionId(state, 'commit'), ...commitQuestion(describe(write.node)) });

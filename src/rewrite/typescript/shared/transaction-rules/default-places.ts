@@ -58,6 +58,7 @@ interface Move {
 
 /** Returns the placement of a call that is safe without asking, or null if the user must decide. */
 export function findDefaultPlace(state: PlanState, step: ExternalStep, allowed: AllowedPlaces): DefaultPlace | null {
+  // Calls with a special role, such as a response or a broker's `connect()`, get no default.
   if (step.role !== 'other' && step.role !== 'timer') return null;
   if (allowed.canStay && isInOwnTransaction(state, step))
     return {
@@ -143,6 +144,7 @@ function justifyMove(state: PlanState, move: Move): string | null {
   if (subject === undefined) return null;
   const effect = mainEffectOf(code, ...calls);
   const flows = calls.map((call) => flowOf(call, true));
+  // `detached` are the calls whose promise is dropped, and `lost` is where a promise cannot be followed.
   const isUnawaited = flows.every(({ detached, lost }) => lost === null && detached.some(isMoved));
   if (!isUnawaited && (isReadEffect(effect) || /^(?:payment|storage|index|event|cache-write)$/.test(effect)))
     return null;
@@ -153,6 +155,7 @@ function justifyMove(state: PlanState, move: Move): string | null {
   if (isUnawaited)
     return `Nothing waits for ${named}, so it starts after the commit. An error in its arguments is then only logged.`;
   const caughtBy = flows.map(({ swallowers }) => swallowers.find((each) => isMoved(each) || isAllSettled(each.node)));
+  // No error of these calls reaches the code that stays.
   const isContained = caughtBy.every((each) => each !== undefined);
   if (effect === 'cache-clear') {
     const reads = calls.length > 1 ? ', with the reads that decide it' : '';

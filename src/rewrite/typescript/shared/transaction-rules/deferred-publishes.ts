@@ -1,4 +1,8 @@
-/** Captures the publishes of one transaction. All of them are sent after its commit. */
+/**
+ * Captures the publishes of one transaction. All of them are sent after its commit. To capture a publish is to wrap it
+ * so that the scope (`withOutbox` or `withInbox`) stores its message and delays its send. A publish's block is the
+ * statements that belong to its send and wait with it. The span is the code that the scope wraps.
+ */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -59,7 +63,8 @@ export function capturePublishes(state: ScopeState): Captured {
       if (isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node })))
         deferred.add(each);
     const flow = flowOfSend(step, block);
-    // The stand-in of a message that the handler stores itself has another id than the one that is sent.
+    // A captured publish returns a placeholder for the broker's answer. If the handler stores the message itself, that
+    // has another id than the one that is sent, so nothing may read it.
     if (flow.reader !== null && isStoredByHandler(state, step)) refuseResult(state, step, flow.reader.node);
     const uses = checkResult(state, step, flow, block !== null);
     checkPublish(state, step, block);
@@ -70,6 +75,7 @@ export function capturePublishes(state: ScopeState): Captured {
       );
     waitForLateCapture(state, step, flow, deferred);
     if (step.bus.isAsync || block !== null || callbackOf(step) !== undefined) askForLaterWrite(state, step, flow, uses);
+    // A publish inside a nested `withOutbox` or `@WithOutbox` is named by that scope.
     const isScoped = levelsOf(step).some(
       ({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null,
     );
@@ -137,6 +143,7 @@ function waitForLateCapture(
       (pause) =>
         !deferred.has(pause) && (positionOf(pause) < positionOf(step) || (sharesLoop(pause, step) && !isOwn(pause))),
     );
+  // `detached` calls drop their promise, which `waitFor` can pick up. A `lost` promise cannot be followed.
   for (const level of flow.detached.filter(isLate)) edits.wrap(waitedNode({ steps }, level), 'waitFor');
   if (flow.lost !== null && isLate(flow.lost))
     verdict.refuse(

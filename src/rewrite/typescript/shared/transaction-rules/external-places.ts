@@ -1,4 +1,9 @@
-/** Places each external call (HTTP, cache and so on) inside the transaction, after the commit, or after an early commit. */
+/**
+ * Places each external call (HTTP, cache and so on) inside the transaction, after the commit, or after an early commit.
+ * A block is a call with the reads that decide whether it runs, as in `if (await cache.get(key)) await cache.del(key)`;
+ * it moves as a whole. `isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction
+ * without an edit.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../../engine/questions/calls.js';
 import { COMMIT_BEFORE_RECORD } from '../../../engine/questions/subscribers.js';
@@ -75,6 +80,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
       ((step.role !== 'other' && step.role !== 'loader') || !(sharesState(state, step) || isInFailurePath(step)));
     const canDefer = canDeferAlone || block !== undefined;
     const [mark] = (block?.calls ?? [step]).flatMap((each) => marks.get(each) ?? []);
+    // The role `broker` connects or disconnects a client, so the call moves with the sends.
     if (step.role === 'broker' && canDefer && (isAfterPublish || isOnClient(steps, step))) {
       defer(state, step, flow);
       continue;
@@ -97,8 +103,10 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
       (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText().replace(/\([^]*\)$/, '')));
     const isInInbox = state.kind === 'subscriber' && step.role === 'loader';
     const holdsLocks = followsWrite(state, step) || outlastsWrite(state, step, flow);
+    // The call is not affected by the transaction, so it stays where it is.
     if (!holdsLocks && !isInInbox && !(mustDefer && isAfterPublish)) continue;
     const losesEvent = flow.swallowers.length > 0 && skipsPublish(state, step, flow);
+    // The call is inside a function that nothing awaits today. If it stays, the commit has to wait for it.
     const isNewWait = flow.detached.some(({ node }) => node !== step.node);
     const canStay =
       !mustDefer &&

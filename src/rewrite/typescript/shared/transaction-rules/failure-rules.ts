@@ -1,4 +1,8 @@
-/** Decides whether an error rolls a handler's writes back, or its scope (`withOutbox`) gets `keep: true` and keeps them as today. */
+/**
+ * Decides whether an error rolls a handler's writes back, or its scope (`withOutbox`) gets `keep: true` and keeps them
+ * as today. `canCommitSoFar`: the scope is able to commit after an error. A failure record is a write or publish that
+ * reports the error, and so has to outlast it.
+ */
 import type { Choice } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../../editing/ast.js';
@@ -113,6 +117,8 @@ function followsPublish({ steps }: PlanState, step: TraceStep): boolean {
 
 /** True for an uncaught `throw` that would newly roll back an earlier write. Throws in converters and publish helpers do not count. */
 function undoesWrite(state: PlanState, step: TraceStep): boolean {
+  // `false`: a `throw` fails synchronously, and not through a promise. Swallowers are the `try`s and calls that catch
+  // it.
   if (step.kind !== 'throw' || isInFailurePath(step) || flowOf(step, false).swallowers.length > 0) return false;
   const { queries, publishes } = indexOf(state.steps);
   const isHarmless = levelsOf(step).some(({ frame }) => {

@@ -131,6 +131,7 @@ function growBlock(frame: TraceFrame, nodes: readonly ts.Node[]): Statements | n
   const assigned = statements.flatMap((each) =>
     [...assignedNames(each)].flatMap((name) => findVariable(each, name) ?? []),
   );
+  // Nodes outside the statements that have to move with them.
   const missing = [
     ...identifiersIn(list).filter(({ text }) => names.includes(text)),
     ...exits.flatMap((exit) => (ts.isReturnStatement(exit) ? list.statements.slice(-1) : targetOf(exit))),
@@ -152,6 +153,7 @@ function sharesVariables({ frame, statements, calls }: GuardedBlock): boolean {
     const target = assignedBy(node);
     return ts.isYieldExpression(node) || (target !== null && !isLocal(target));
   };
+  // A call whose result is discarded is made for its side effect, which later code may rely on.
   const mutates = (call: ts.CallExpression): boolean =>
     useOf(call).kind === 'discarded' &&
     !isLogging(call) &&

@@ -25,6 +25,7 @@ export function deferHookPublishes(state: PlanState, hook: FunctionNode, hooks: 
   const { code, verdict, edits } = state;
   const calls = publishingCalls(state, hook).filter((call) => {
     const callees = calleeFunctions(code, call);
+    // A callee that is a hook itself is checked on its own.
     const isHook = callees.length > 0 && callees.every((fn) => hooks.includes(fn));
     return methodOf(call) !== 'afterCommit' && !isHook;
   });

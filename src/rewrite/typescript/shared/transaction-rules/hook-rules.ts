@@ -63,11 +63,14 @@ function placeByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep
   const question = toHookQuestion(code, node, 'is in a hook');
   const effect = mainEffectOf(code, step);
   const flow = flowOf(step, true);
+  // The user's answer takes precedence over a default.
   if (verdict.answerTo(question.id) !== undefined) return false;
   if (effect === 'read' || effect === 'cache-read') return true;
   const isReadBack = usesCache(code, step) && steps.some((each) => each.kind === 'external' && usesCache(code, each));
   const isSafe = (flow.isUnawaited && startsWork(code, step)) || effect === 'cache-clear';
   const isGuarded = findLookups(code, stepsOf(code, hook), step).length > 0;
+  // It cannot move if the handler also uses a cache, if a read decides whether it runs, or if it is in a helper of the
+  // hook.
   if (!isSafe || isReadBack || isGuarded || frame.parent !== null || !ts.isCallExpression(node)) return false;
   if (useOf(node).isStarted || !canDeferInHook(state, hook, node) || seesOtherValues(state, step)) return false;
   verdict.assume(

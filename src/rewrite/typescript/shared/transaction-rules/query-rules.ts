@@ -129,6 +129,7 @@ function checkAwaited(state: PlanState, step: QueryStep, { lost, detached }: Flo
   const { verdict, edits, code } = state;
   const use = useOf(step.node);
   const isUnstarted = step.isLazy && !use.isStarted;
+  // A lazy query is a builder that runs only when it is awaited. The later step that does so is checked instead.
   if (code.isJoined && isUnstarted && isRunLater(state, step)) return;
   if (code.isJoined && isUnstarted && lost !== null && isStillBuilder(step, lost)) {
     // A read uses the transaction wherever its builder is executed. A write must be awaited at the end of the builder chain.
@@ -189,6 +190,7 @@ export function skipsPublish(state: PlanState, step: TraceStep, { swallowers }: 
   const publishes = publishesAfter(state, step);
   if (publishes.length === 0 || earlier.every((write) => isUndoneWith(state, write, step))) return false;
   const isConditional = state.span.isReturned || publishes.some((publish) => levelsOf(publish).some(isInBranch));
+  // Only the innermost `try` or `.catch(…)` that swallows the error gets to see it.
   return swallowers.slice(0, 1).some((swallower) => {
     const { node } = swallower;
     const handler = ts.isTryStatement(node) ? node.catchClause : undefined;

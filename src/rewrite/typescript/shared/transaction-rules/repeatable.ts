@@ -44,6 +44,7 @@ export function isRepeatable(state: PlanState): boolean {
   const iterations = steps
     .flatMap(levelsOf)
     .flatMap(({ frame }) => (frame.kind === 'map' && frame.site !== null ? [frame.site] : []));
+  // A publish is only captured until the commit, and the callback of a `map` is searched where it stands.
   const harmless = new Set<ts.Node>([
     ...iterations,
     ...steps.filter(isPublish).flatMap(({ node, call }) => [node, call]),

@@ -1,4 +1,8 @@
-/** Decides which options a scope that is one transaction needs, such as `savepoints` or `retry`, and prints them. */
+/**
+ * Decides which options a scope that is one transaction needs, such as `savepoints` or `retry`, and prints them. The
+ * span is the code that the rewrite wraps in a scope (`withOutbox` or `withInbox`). `isJoined`: the pool is passed to
+ * `joinPool`, so its queries enter the scope's transaction without an edit.
+ */
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 import { supports } from '../../../../scaffold/api-level.js';
 import { renderEvents } from '../capture/routes.js';

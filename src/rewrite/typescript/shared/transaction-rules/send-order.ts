@@ -1,3 +1,9 @@
+/**
+ * Rules for a write that follows a publish. In one transaction the send waits for the commit, so their order is
+ * reversed. Of the publish's `Flow`, `left` is the innermost call that nothing awaits, `lost` is where its promise
+ * cannot be followed, `reader` is where its result is read, and `swallowers` catch its error. `uses.ids` are the reads
+ * of a queued job's id.
+ */
 import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside } from '../../../../editing/ast.js';
@@ -47,6 +53,7 @@ export function askForLaterWrite(
       (swallower) => (reader === null || isUnder(reader, swallower)) && hidesOutcome(swallower, step, write),
     );
   const later = indexOf(state.steps).writes.after(step).filter(dependsOnSend);
+  // A write outside the `try` that swallows the error may be told whether the send failed.
   const learnsOutcome = (write: TraceStep): boolean =>
     swallowers.slice(0, 1).some((swallower) => !isUnder(write, swallower));
   const record = later.find((each) => learnsOutcome(each) || mayRecordSend(state, step, each));

@@ -1,4 +1,8 @@
-/** Checks that the service can run all work of a span in one transaction. */
+/**
+ * Checks that the service can run all work of a span in one transaction. The span is the code that the rewrite wraps in
+ * a scope (`withOutbox` or `withInbox`). `isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's
+ * transaction without an edit.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { conflictQuestion } from '../../../engine/questions/databases.js';
 import { rootOf } from '../rules/client-rules.js';
@@ -19,6 +23,7 @@ export function checkService(initial: PlanState): void {
   if (found === null) return;
   const { state, orm } = found;
   checkHooks(state, orm);
+  // On a joined pool, a validator's queries run in the transaction too.
   if (!state.code.isJoined) checkValidators(state);
   if (state.code.context.service.database === 'mongodb') checkMongodb(state);
 }

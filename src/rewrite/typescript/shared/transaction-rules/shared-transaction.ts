@@ -1,4 +1,9 @@
-/** Finds the concurrency hazards, such as deadlocks, of moving separately committed statements into one transaction, in any rewrite form. */
+/**
+ * Finds the concurrency hazards, such as deadlocks, of moving separately committed statements into one transaction, in
+ * any rewrite form. A `RowChange` is a statement that inserts or locks rows. It `isKeyed` if it is an insert that
+ * tolerates a duplicate key, and its `criteria` select its rows. `sharesLoop(step, step)` tests whether a step is in a
+ * loop, and `isUndoneWith` whether two steps already share a transaction of the code's own.
+ */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';

@@ -1,4 +1,9 @@
-/** Rules for work that nothing awaits: whether the transaction may wait for it with `waitFor(…)`, and whether it shares tables with other queries. */
+/**
+ * Rules for work that nothing awaits: whether the transaction may wait for it with `waitFor(…)`, and whether it shares
+ * tables with other queries. An example is `void notify(order)` after a write. Such a call is `Detached`; its
+ * `callback` is set for `list.forEach(async …)`. `isJoined`: the pool is passed to `joinPool`, so its queries enter the
+ * scope's transaction without an edit.
+ */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
