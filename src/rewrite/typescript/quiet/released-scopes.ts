@@ -22,12 +22,14 @@ export function findReleasedScopes(
 ): readonly ts.ObjectLiteralExpression[] {
   const isAtDualPublish = findings.every(({ stage }) => stage === 'dual-publish');
   if (!isAtDualPublish || readRecovery(context.workspace, context.service) === null) return [];
-  return findStages(findings, context)
-    .map((stage) => stage.parent.parent)
-    .filter(ts.isObjectLiteralExpression)
-    .filter((options) => !hasOption(options, 'recover') && !hasOption(options, 'withdraw'))
-    // Only a service that passes its pool to `joinPool` gets these options.
-    .filter(() => new Code(context, true).isJoined);
+  return (
+    findStages(findings, context)
+      .map((stage) => stage.parent.parent)
+      .filter(ts.isObjectLiteralExpression)
+      .filter((options) => !hasOption(options, 'recover') && !hasOption(options, 'withdraw'))
+      // Only a service that passes its pool to `joinPool` gets these options.
+      .filter(() => new Code(context, true).isJoined)
+  );
 }
 
 /** Adds `recover: true` or `withdraw: true` to the options of each scope. */
