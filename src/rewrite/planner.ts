@@ -8,7 +8,7 @@ import { isPhp } from './engine/languages.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
-import { findReleasedPhpScopes } from './php/quiet/released-scopes.js';
+import { findPhpScopesWithoutOutcome } from './php/quiet/released-scopes.js';
 import { planNodeInbox, planNodeRewrite } from './typescript/planner.js';
 import { findReleasedScopes } from './typescript/quiet/released-scopes.js';
 
@@ -27,7 +27,7 @@ export function findingsOfHandler(analysis: Analysis, { handler }: Finding): Han
 export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean {
   const { file } = finding.handler;
   const findings = findingsOfHandler(input.analysis, finding);
-  const find = isPhp(file) ? findReleasedPhpScopes : findReleasedScopes;
+  const find = isPhp(file) ? findPhpScopesWithoutOutcome : findReleasedScopes;
   return findings !== null && find(findings, contextFor(input, file, {})).length > 0;
 }
 

@@ -7,8 +7,8 @@ import { shortName } from '../../ir/php.js';
 import { supports } from '../../scaffold/api-level.js';
 import type { HandlerFindings } from '../engine/codemod.js';
 import { refuse } from '../engine/refusal.js';
-import { planScoped } from './one-transaction/one-transaction-scope.js';
-import { planQuiet } from './quiet/quiet-scope.js';
+import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
+import { planQuietly } from './quiet/quiet-scope.js';
 import { isThroughPort } from './shared/capture/ports.js';
 import { blocked, readFunction } from './shared/capture/scope.js';
 import { describeSubject, type Plan } from './shared/rules/plan-state.js';
@@ -60,7 +60,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
   if (others.length === findings.length) {
     const isQuiet = canHoldCommits(context) && supports(context.workspace, context.service, 'quietScope');
-    const planScope = isQuiet ? planQuiet : planScoped;
+    const planScope = isQuiet ? planQuietly : planOneTransaction;
     const result = planScope(plan, findings, 'storeOnly');
     return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }

@@ -1,6 +1,6 @@
 /**
  * Chooses the form and the kind of scope of a rewrite or an inbox in PHP.
- * A quiet scope, the default, holds only the last write until its message is stored. `planScoped` holds all writes in
+ * A quiet scope, the default, holds only the last write until its message is stored. `planOneTransaction` holds all writes in
  * one transaction. The explicit form spells the transaction out in the handler.
  */
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
@@ -15,10 +15,10 @@ import { planExplicit } from './explicit/dual-publish.js';
 import { planTransaction } from './explicit/transaction.js';
 import { planInboxScope } from './inbox/inbox-scope.js';
 import { isAfterFlush } from './one-transaction/flush-listener.js';
-import { planScoped } from './one-transaction/one-transaction-scope.js';
+import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { planOutboxOnly } from './outbox-only.js';
-import { planQuiet } from './quiet/quiet-scope.js';
-import { findReleasedPhpScopes, planReleased } from './quiet/released-scopes.js';
+import { planQuietly } from './quiet/quiet-scope.js';
+import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './quiet/released-scopes.js';
 import { withProtection } from './shared/capture/scope.js';
 import { needsOnlyTransaction } from './shared/rules/own-database.js';
 import { idOf, type Plan } from './shared/rules/plan-state.js';
@@ -28,11 +28,12 @@ import { PhpCode } from './shared/trace/code.js';
 /** The one codemod whose result calls no generated code. */
 export const PLAIN_TRANSACTION = 'symfony-transaction';
 
-const SCOPED = 'symfony-scoped';
+/** The id of each rewrite to a scope, whether quiet or with one transaction. It has been released, so its value stays. */
+const SCOPE_CODEMOD = 'symfony-scoped';
 
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
-  if (to === 'dual-publish' && findReleasedPhpScopes(findings, context).length > 0)
-    return planReleasedPhp(findings, context);
+  if (to === 'dual-publish' && findPhpScopesWithoutOutcome(findings, context).length > 0)
+    return planScopeUpgrade(findings, context);
   const reason = findRefusal(() => guardStage(findings, to));
   if (reason !== null) return { codemod: null, result: { kind: 'skip', reason } };
   return chooseScope(findings, to, context);
@@ -70,23 +71,26 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
   });
   if (to === 'outbox-only') return attempt('symfony-outbox-only', planOutboxOnly);
   // Such a listener runs after the commit unless its flush is held as a whole.
-  if (findings.some(isAfterFlush)) return attempt(SCOPED, planScoped);
+  if (findings.some(isAfterFlush)) return attempt(SCOPE_CODEMOD, planOneTransaction);
   const isPlain = findings.every(needsOnlyTransaction);
   if (context.form === 'explicit') {
     const [id, plan] = isPlain ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
     return attempt(id, (state, all) => withProtection(plan(state, all), 'all-writes'));
   }
-  if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPED, planClosed);
-  const quiet = attempt(SCOPED, planQuiet);
+  if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
+  const quiet = attempt(SCOPE_CODEMOD, planQuietly);
   return isPlain ? { ...quiet, result: withPlainAlternative(quiet.result) } : quiet;
 }
 
-/** Plans the rewrite that gives the quiet scopes of an earlier release one outcome for a failed send. */
-function planReleasedPhp(findings: HandlerFindings, context: CodemodContext): Planned {
-  return { codemod: SCOPED, result: guarded(() => planReleased(planFor(findings[0].handler, context), findings)) };
+/** In a quiet scope that release 0.5 wrote, a failed send both throws and is recovered. This chooses one of the two. */
+function planScopeUpgrade(findings: HandlerFindings, context: CodemodContext): Planned {
+  return { codemod: SCOPE_CODEMOD, result: guarded(() => planMissingOutcomes(planFor(findings[0].handler, context), findings)) };
 }
 
-/** Whether the owner has answered `close` to the question `gap`, or answered a question that only follows `close`. */
+/**
+ * Whether the owner has answered `close` to the question `gap`, or answered a question that only follows `close`. The
+ * gap is what a quiet scope leaves open: a write that commits before its message is stored.
+ */
 function wantsOneTransaction({ file, name }: Plan['subject'], { answers }: CodemodContext): boolean {
   const answerTo = (kind: string): string | undefined => answers[questionId(kind, file, name)];
   if (answerTo('gap') !== undefined) return answerTo('gap') === 'close';
@@ -97,10 +101,15 @@ function wantsOneTransaction({ file, name }: Plan['subject'], { answers }: Codem
   );
 }
 
-function planClosed(plan: Plan, findings: HandlerFindings): CodemodResult {
+function planWithGapAnswer(plan: Plan, findings: HandlerFindings): CodemodResult {
+  recordGapAnswer(plan);
+  return planOneTransaction(plan, findings);
+}
+
+/** A result lists the answers that it rests on. This plan never asks about the gap, so that answer is added here. */
+function recordGapAnswer(plan: Plan): void {
   const id = idOf(plan, 'gap');
   if (plan.verdict.answerTo(id) === 'close') plan.verdict.answered[id] = 'close';
-  return planScoped(plan, findings);
 }
 
 /** A message for `doctrine://` can do without generated code. */

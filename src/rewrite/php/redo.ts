@@ -15,7 +15,7 @@ import { isQuietScope } from './shared/trace/actions.js';
 import { PhpCode } from './shared/trace/code.js';
 import { findOutboxCalls } from './shared/trace/regions.js';
 import { publishesAmong, rootOf } from './shared/trace/steps.js';
-import { surveyOf } from './shared/trace/traces.js';
+import { traceBody } from './shared/trace/traces.js';
 
 export interface RewriteToRedo extends Place {
   readonly reason: string;
@@ -79,7 +79,7 @@ function findUndoneSend(code: PhpCode, store: Located): string | null {
 /** The run time cannot tell a notice of a failure from the message about a write, and drops both after a rollback. */
 function findLostNotice(code: PhpCode, scope: Located): string | null {
   const method = methodAround(scope);
-  const steps = method === undefined ? [] : surveyOf(code, method);
+  const steps = method === undefined ? [] : traceBody(code, method);
   const hasOuter = /\binTransaction:\s*true/.test(sourceOf(scope.file, fieldOf(scope.node, 'object')));
   const isQueuedInDatabase = nameOf(scope.file, scope.node) === 'transactional';
   if (isQueuedInDatabase) return null;

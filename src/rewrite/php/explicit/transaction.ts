@@ -18,7 +18,7 @@ import { referenceTakers } from '../shared/source/references.js';
 import { flushListeners } from '../shared/trace/callees.js';
 import { findRegions } from '../shared/trace/regions.js';
 import { isWrite, rootOf, swallowersOf } from '../shared/trace/steps.js';
-import { surveyOf } from '../shared/trace/traces.js';
+import { traceBody } from '../shared/trace/traces.js';
 import { toScopePlan, checkScope } from '../shared/transaction-rules/scope-checks.js';
 import { withPersists } from './dual-publish.js';
 
@@ -114,7 +114,7 @@ function mayWrap(plan: ScopePlan): boolean {
   const { code, steps, region } = plan;
   const first = steps.find(({ kind }) => kind === 'flush');
   // The steps of the whole function, up to the end of the wrapped statements.
-  const survey = surveyOf(code, { file: region.file, node: region.fn }).filter(
+  const survey = traceBody(code, { file: region.file, node: region.fn }).filter(
     (step) => rootOf(step).node.end <= region.end,
   );
   return (

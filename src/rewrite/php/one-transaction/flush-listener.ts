@@ -4,7 +4,7 @@ import type { Finding } from '../../../core/finding.js';
 import { fieldOf } from '../../../frontends/php/syntax.js';
 import { delayQuestion } from '../../engine/questions/calls.js';
 import { toDeadlockQuestion } from '../../engine/questions/concurrency.js';
-import { WAITS } from '../shared/capture/scope.js';
+import { SENT_AFTER_CALLERS_TRANSACTION } from '../shared/capture/scope.js';
 import { ask, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
 import { requireGenerated } from '../shared/rules/run-time.js';
 import type { Imports } from '../shared/source/imports.js';
@@ -13,7 +13,7 @@ import { bodyOf, contains, describe, nameOf, type Located } from '../shared/sour
 import { toRegion } from '../shared/source/region.js';
 import { isLockingRead } from '../shared/trace/row-changes.js';
 import { isWrite, rootOf, type TraceStep } from '../shared/trace/steps.js';
-import { surveyOf, traceRegion } from '../shared/trace/traces.js';
+import { traceBody, traceRegion } from '../shared/trace/traces.js';
 
 export const BEFORE_COMMIT =
   "The listener now runs before its flush commits, and its messages are stored with the data. It runs ahead of all other 'postFlush' listeners, also those of bundles, and outside a caller's transaction its messages are sent before those run. Each flush that writes takes a savepoint and holds its locks until the listener returns. If the listener throws, the flush still commits; if a message cannot be stored, it is rolled back.";
@@ -31,9 +31,9 @@ export function isAfterFlush({ writes }: Finding): boolean {
  */
 export function planListenerScope(plan: Plan, handler: Located, findings: readonly Finding[]): ScopePlan | null {
   const { file, node: fn } = handler;
-  const effects = surveyOf(plan.code, handler).filter(({ kind }) => kind !== 'library' && kind !== 'change');
-  const from = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
-  const region = toRegion(file, fn, bodyOf(fn).slice(from));
+  const effects = traceBody(plan.code, handler).filter(isEffect);
+  const firstWithEffect = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
+  const region = toRegion(file, fn, bodyOf(fn).slice(firstWithEffect));
   if (region === null) return null;
   const steps = traceRegion(plan.code, region);
   if (steps[0] === undefined) return null;
@@ -47,11 +47,10 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   const write = steps.find((step) => isWrite(step) || isLockingRead(step));
   if (write !== undefined) {
     const cause = `${describe(write)} would lock rows while those of the first flush are still locked. Two calls that take rows in opposite order deadlock.`;
-    // `false`: this is no subscriber.
-    const { kind, text, choice } = toDeadlockQuestion(cause, false);
+    const { kind, text, choice } = toDeadlockQuestion(cause, { isSubscriber: false });
     ask(plan, [kind], { text, choices: [choice] });
   }
-  askAboutOwnTransactions(plan);
+  askAboutDelayedMessages(plan);
   // No early commits and no deferred statements. `keeps`: the flush commits even if the listener throws, as today.
   const partial = { points: [], deferrals: [], keeps: true };
   return {
@@ -59,6 +58,7 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
     region,
     findings,
     steps: [flush, ...steps],
+    // The listener does not run in a transaction already: today its flush has committed by then.
     isJoined: false,
     isSubscriber: false,
     isInFlush: true,
@@ -66,13 +66,23 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   };
 }
 
-/** Any flush fires the listener, so this changes code that the patch does not show. */
-function askAboutOwnTransactions(plan: Plan): void {
+/** A change to an entity waits for the next flush, and a 'library' call stays in the process, so neither needs the scope. */
+function isEffect({ kind }: TraceStep): boolean {
+  const isEntityChange = kind === 'change';
+  const isInProcessCall = kind === 'library';
+  return !isEntityChange && !isInProcessCall;
+}
+
+/**
+ * If a flush is in a transaction that the project opens itself, the listener's messages are sent only after that
+ * transaction. Any flush fires the listener, so this changes code that the patch does not show.
+ */
+function askAboutDelayedMessages(plan: Plan): void {
   const { code } = plan;
   const [file] = ['->wrapInTransaction(', '->beginTransaction(', '->transactional(']
     .flatMap((call) => code.project.sourcesMentioning(call))
     .filter(({ path }) => !code.isGenerated(path) && !/migration/i.test(path));
-  if (file !== undefined) ask(plan, ['delay'], delayQuestion(file.path, WAITS));
+  if (file !== undefined) ask(plan, ['delay'], delayQuestion(file.path, SENT_AFTER_CALLERS_TRANSACTION));
 }
 
 /** Returns the edit that gives the listener the attribute `#[BeforeCommit]`. */

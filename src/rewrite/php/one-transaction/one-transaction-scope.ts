@@ -15,7 +15,7 @@ import {
   toResult,
   withProtection,
   type ScopeMethod,
-  WAITS,
+  SENT_AFTER_CALLERS_TRANSACTION,
   renderSnippet,
   insertCommits,
   DEPLOY_FIRST,
@@ -43,7 +43,7 @@ const JOINED =
   'The messages are now stored in the transaction that is already open, and sent after its commit. A failed send is logged, not thrown.';
 
 /** Puts a scope around the writes and publishes of a handler that holds them all in one transaction. */
-export function planScoped(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+export function planOneTransaction(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
   if (handler === null) return blocked(plan, renderSnippet(findings));
@@ -147,6 +147,6 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
   const notes = [...new Set(plans.map(change))];
   if (findings.some(needsOnlyTransaction)) notes.push(OWN_DATABASE);
   if (findings.every(needsOnlyTransaction)) return notes;
-  if (waits) notes.push(WAITS);
+  if (waits) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
   return [...notes, DEPLOY_FIRST];
 }

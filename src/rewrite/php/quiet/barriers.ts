@@ -25,7 +25,7 @@ import {
   type Level,
   type TraceStep,
 } from '../shared/trace/steps.js';
-import { surveyOf } from '../shared/trace/traces.js';
+import { traceBody } from '../shared/trace/traces.js';
 import { isDeclaredRead } from './declared-reads.js';
 import { isFlushObserved } from './observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
@@ -180,7 +180,7 @@ function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): 
   // A middleware that looks for these stamps is taken to act only in a worker.
   const leavesProcess = ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
-    .flatMap((handle) => surveyOf(code, handle))
+    .flatMap((handle) => traceBody(code, handle))
     .some((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
   const isDispatch = (step: TraceStep): boolean => nameOf(step.file, step.node) === 'dispatch';
   if (!leavesProcess) return [];

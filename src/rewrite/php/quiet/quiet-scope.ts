@@ -19,7 +19,7 @@ import {
   DEPLOY_FIRST,
   insertCommits,
   renderSnippet,
-  WAITS,
+  SENT_AFTER_CALLERS_TRANSACTION,
   blocked,
   checkMessages,
   isBlocked,
@@ -59,7 +59,7 @@ import { findProtections, findWeakest, type MessageProtection } from './protecti
 import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
 
 /** Puts quiet scopes around the last writes and the publishes of a handler. */
-export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+export function planQuietly(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
   if (handler === null) return refuseAsScattered(plan, findings);
@@ -93,7 +93,7 @@ export function planQuiet(plan: Plan, findings: HandlerFindings, method: ScopeMe
   // This answer declares that the library calls in the gap only read. They are then no barriers, so plan again.
   if (answer === ONLY_READS && undeclared.length > 0) {
     for (const id of undeclared) verdict.answered[id] = ONLY_READS;
-    return planQuiet(plan, findings, method);
+    return planQuietly(plan, findings, method);
   }
   const scopes = planned.map(({ region, captures, commits: own }) => {
     const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
@@ -303,7 +303,7 @@ function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly strin
     notes.push(
       'A message that was sent before its write had committed now follows the commit, and is dropped if the write fails. If its send fails, that is logged and recovery or a relay sends it.',
     );
-  if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(WAITS);
+  if (outer.some(({ style }) => isHook || style !== 'ambient')) notes.push(SENT_AFTER_CALLERS_TRANSACTION);
   if (findings.some(needsOnlyTransaction)) notes.push(QUIET_OWN_DATABASE);
   return [...notes, DEPLOY_FIRST];
 }

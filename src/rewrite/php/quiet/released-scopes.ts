@@ -18,7 +18,7 @@ import { findOutboxCalls } from '../shared/trace/regions.js';
 import { chooseOutcome } from './failed-sends.js';
 
 /** Returns a handler's quiet scopes at dual-publish that choose no outcome, where stored messages are sent. */
-export function findReleasedPhpScopes(findings: HandlerFindings, context: CodemodContext): readonly Located[] {
+export function findPhpScopesWithoutOutcome(findings: HandlerFindings, context: CodemodContext): readonly Located[] {
   if (findings.some(({ stage }) => stage !== 'dual-publish') || !sendsStoredMessages(context)) return [];
   const handler = new PhpCode(context).project.functionAt(findings[0].handler.span);
   if (handler === null) return [];
@@ -28,12 +28,12 @@ export function findReleasedPhpScopes(findings: HandlerFindings, context: Codemo
     .filter(({ file, node }) => !/\b(?:recover|withdraw)\s*:/.test(sourceOf(file, fieldOf(node, 'object'))));
 }
 
-export function planReleased(plan: Plan, findings: HandlerFindings): CodemodResult {
+export function planMissingOutcomes(plan: Plan, findings: HandlerFindings): CodemodResult {
   const { code } = plan;
   requireQuietScope(plan, 'oneOutcome');
   if (isBlocked(plan)) return blocked(plan, "// Add the option 'recover: true' to 'quiet()'.");
   const ways = findings.map((finding) => findWay(code, finding));
-  const planned = findReleasedPhpScopes(findings, code.context).map((scope) => {
+  const planned = findPhpScopesWithoutOutcome(findings, code.context).map((scope) => {
     const isInside = ({ file, node }: Located): boolean => file.path === scope.file.path && contains(scope.node, node);
     const own = ways.filter((way) => way.some(isInside));
     return { scope, ...chooseOutcome(code, own) };

@@ -128,7 +128,7 @@ function checkSend(state: ScopeState, send: Send): void {
   checkCapturable(state, step, block);
   if (send.lostWork === null) for (const work of send.lateWork) edits.wrap(work.callback ?? work.node, 'waitFor');
   if (send.isDeferred || !getsStandIn(send)) return;
-  checkResult(state, step, flow, block !== null);
+  checkResult(state, step, flow, { isInBlock: block !== null });
   if (!send.isInTransaction) return checkCatch(state, send);
   checkCallback(state, step);
   askAboutCompensation(state, step);

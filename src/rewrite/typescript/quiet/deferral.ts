@@ -162,8 +162,8 @@ function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchro
   if (flow.isUnawaited || isSynchronous) return false;
   if (catchesAround(step).some(goesOn)) return true;
   if (flow.reader === null) return false;
-  const { ids, needs } = findResultUses(code, step, block !== null);
-  return ids.length + needs.length > 0;
+  const { jobIdReads, realAnswerUses } = findResultUses(code, step, { isInBlock: block !== null });
+  return jobIdReads.length + realAnswerUses.length > 0;
 }
 
 function dropsListenersResult(call: ts.Node): boolean {
@@ -176,8 +176,8 @@ function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTr
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;
   if (flow.reader !== null || step.bus.transport === 'nest') {
-    const { ids, escapes, needs, isReturned, observesError } = findResultUses(code, step, block !== null);
-    if (ids.length + escapes.length + needs.length > 0 || isReturned || observesError) return false;
+    const { jobIdReads, doubtfulUses, realAnswerUses, isReturned, observesError } = findResultUses(code, step, { isInBlock: block !== null });
+    if (jobIdReads.length + doubtfulUses.length + realAnswerUses.length > 0 || isReturned || observesError) return false;
   }
   const sites = levelsOf({ frame: step.frame, node: step.call }).map(({ node }) => node);
   return findExpectation(code, sites, () => true) === null;

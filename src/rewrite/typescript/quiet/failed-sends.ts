@@ -89,16 +89,16 @@ function findBuffer(send: Send): ts.Node | undefined {
     return variable === null || enclosingFunction(variable) !== enclosingFunction(node);
   };
   const catches = listLevels(send).slice(0, -1).flatMap(catchesAt);
-  const places = [...catches.map(({ body }) => body), ...(send.block?.moved ?? []), ...(send.block?.statements ?? [])];
+  const places = [...catches.map(({ body }) => body), ...(send.block?.setUp ?? []), ...(send.block?.statements ?? [])];
   return places.flatMap((place) => findIn(place, isKept) ?? [])[0];
 }
 
 /** Returns code that would notice a stand-in for the broker's answer. A publisher whose own result is dropped may keep an id. */
 function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.Node | undefined {
   if (!isInPlace(send) || send.flow.reader === null) return undefined;
-  const { needs, ids, escapes } = findResultUses(code, send.step, false);
-  if (stop !== null) return needs[0];
-  return needs[0] ?? ids[0] ?? escapes[0];
+  const { realAnswerUses, jobIdReads, doubtfulUses } = findResultUses(code, send.step, { isInBlock: false });
+  if (stop !== null) return realAnswerUses[0];
+  return realAnswerUses[0] ?? jobIdReads[0] ?? doubtfulUses[0];
 }
 
 /** Whether the message is sent where the code sends it, and the code waits for the broker's answer. */

@@ -10,7 +10,7 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
 import { blockOfCall, type SendBlock } from '../shared/capture/send-block.js';
 import { callbackOf } from '../shared/capture/send-callbacks.js';
-import { blockOf, flowOfSend, isPartOfSend } from '../shared/capture/send-extent.js';
+import { chooseBlock, flowOfSend, isPartOfSend } from '../shared/capture/send-extent.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { modeOf } from '../shared/rules/deferral.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
@@ -75,7 +75,7 @@ export function readSend(
   // An earlier rewrite has captured it, or the relay repeats the call as a whole.
   const needsNoBlock = step.isCaptured || step.bus === callBusRewriter;
   const block = needsNoBlock ? null : chooseBlock(state, step, isInTransaction);
-  const statements = block === null ? [] : [...block.moved, ...block.statements];
+  const statements = block === null ? [] : [...block.setUp, ...block.statements];
   const isPart = (each: TraceStep): boolean =>
     isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
   const parts = new Set(steps.filter((each) => each !== step && isPart(each)));
@@ -137,7 +137,7 @@ function runsBeside({ frame, node }: Level, later: Level): boolean {
 
 /** A block moves the client's set-up down to its call, so nothing with an effect may stand between the two. */
 function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
-  const block = blockOf(state, step);
+  const block = chooseBlock(state, step);
   if (block !== null && throwsAtOnce(step, block)) return withGuard(state, step, block);
   if (block !== null) {
     const passesEffect = state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each));
@@ -152,15 +152,15 @@ function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: bool
 }
 
 /** A function that is not async cannot wait for the commit, so a guard that throws has to stay in its place. */
-function throwsAtOnce({ frame }: PublishStep, { moved, statements }: SendBlock): boolean {
+function throwsAtOnce({ frame }: PublishStep, { setUp, statements }: SendBlock): boolean {
   const isGuard = (node: ts.Node): boolean =>
     ts.isThrowStatement(node) && ts.findAncestor(node, ts.isCatchClause) === undefined;
-  return !isAsync(frame.fn) && [...moved, ...statements].some((each) => findIn(each, isGuard) !== undefined);
+  return !isAsync(frame.fn) && [...setUp, ...statements].some((each) => findIn(each, isGuard) !== undefined);
 }
 
 /** The run time can make the one check `if (!client) throw …` itself, and then stores the message of a client that is missing. */
 function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, block: SendBlock): SendBlock | null {
-  const [guard, ...others] = block.moved;
+  const [guard, ...others] = block.setUp;
   if (guard === undefined || others.length > 0 || block.statements.length > 1 || bus.needsClient === true) return null;
   const isPlainGuard =
     ts.isIfStatement(guard) &&
@@ -178,10 +178,10 @@ function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, bl
 }
 
 /** True if a step stands between the set-up that a block moves and the client's call. */
-function isPassed({ frame }: PublishStep, { moved, statements }: SendBlock, step: TraceStep): boolean {
+function isPassed({ frame }: PublishStep, { setUp, statements }: SendBlock, step: TraceStep): boolean {
   const node = levelsOf(step).find((level) => level.frame === frame)?.node;
-  const isBetween = node !== undefined && node.pos >= (moved[0]?.end ?? Infinity) && node.end <= statements[0].pos;
-  return isBetween && !moved.some((each) => isInside(node, each));
+  const isBetween = node !== undefined && node.pos >= (setUp[0]?.end ?? Infinity) && node.end <= statements[0].pos;
+  return isBetween && !setUp.some((each) => isInside(node, each));
 }
 
 export function hasEffect(state: ScopeState, step: TraceStep): boolean {

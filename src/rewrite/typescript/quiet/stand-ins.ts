@@ -19,7 +19,7 @@ export function checkStandIns(findings: HandlerFindings, context: CodemodContext
   const state = traceRewritten(findings, new ScopeEdits(code, verdict), code, verdict);
   if (state === null) return verdict;
   for (const step of state.steps.filter(isPublish).filter(({ isCaptured }) => isCaptured)) {
-    checkResult(state, step, flowOfSend(step, null), false);
+    checkResult(state, step, flowOfSend(step, null), { isInBlock: false });
     // The two differ inside `captureCall`, whose callback does not run at outbox-only.
     if (step.node === step.call) checkCallback(state, step);
   }

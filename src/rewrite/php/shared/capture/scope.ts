@@ -208,5 +208,5 @@ export function renderSnippet(findings: HandlerFindings): string {
   ].join('\n');
 }
 
-export const WAITS =
+export const SENT_AFTER_CALLERS_TRANSACTION =
   "Doctrine does not report the commit of a caller's transaction. Messages stored in one are sent at the next dispatch outside a transaction, or when the request, message or command ends. A long command holds them in memory until then, unless a scope is put around its transaction. If it is killed, they wait for the relay.";

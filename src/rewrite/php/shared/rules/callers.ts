@@ -9,7 +9,7 @@ import { ancestorsOf, describe, isCall, isClosure, isFunction, nameOf, spanOf, t
 import { isQuietScope, RUNS_TRANSACTION } from '../trace/actions.js';
 import type { PhpCode } from '../trace/code.js';
 import { isWrite, rootOf } from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 import { mayLeaveFlush } from './flushes.js';
 import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
 
@@ -50,7 +50,7 @@ export function methodAround({ file, node }: Located): Located | undefined {
  * would commit the message before the write.
  */
 export function checkFlushingCallers(plan: Plan, handler: Located): void {
-  if (!mayLeaveFlush(surveyOf(plan.code, handler))) return;
+  if (!mayLeaveFlush(traceBody(plan.code, handler))) return;
   const flush = findPlainFlush(plan.code, { fn: handler, flush: null }, new Set());
   if (flush !== null)
     plan.verdict.refuse(
@@ -77,7 +77,7 @@ function findPlainFlush(
     if (site === null) continue;
     const caller = methodAround(site);
     if (caller === undefined || isInTransaction(site, call)) continue;
-    const later = surveyOf(code, caller).find((step) => isWrite(step) && rootOf(step).node.start >= site.node.end);
+    const later = traceBody(code, caller).find((step) => isWrite(step) && rootOf(step).node.start >= site.node.end);
     if (later !== undefined && later.transactions.length > 0) continue;
     const ownFlush = later === undefined ? null : rootOf(later);
     const found = findPlainFlush(code, { fn: caller, flush: flush ?? ownFlush }, seen);

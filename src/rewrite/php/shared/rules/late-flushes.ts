@@ -13,7 +13,7 @@ import {
   publishesAmong,
   type TraceStep,
 } from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 import { alwaysFollows } from './flushes.js';
 import { describeSubject, type Plan } from './plan-state.js';
 
@@ -26,7 +26,7 @@ interface LateFlush {
 /** Returns the flushes of middleware and listeners that run when the handler has ended. */
 function findLateFlushes(code: PhpCode, ends: readonly ('message' | 'request')[]): readonly LateFlush[] {
   return [...ownMiddleware(code), ...ends.flatMap((end) => listenersAfter(code, end))].flatMap((method) => {
-    const steps = surveyOf(code, method);
+    const steps = traceBody(code, method);
     const flush = steps.find(({ kind }) => kind === 'flush');
     if (flush === undefined) return [];
     return { flush, isForOthers: !steps.some(({ kind }) => kind === 'change') };
@@ -34,7 +34,7 @@ function findLateFlushes(code: PhpCode, ends: readonly ('message' | 'request')[]
 }
 
 export function flushesAfterRequest(code: PhpCode): boolean {
-  return listenersAfter(code, 'request').some((method) => surveyOf(code, method).some(({ kind }) => kind === 'flush'));
+  return listenersAfter(code, 'request').some((method) => traceBody(code, method).some(({ kind }) => kind === 'flush'));
 }
 
 const throwsAmong = picking('throw');
@@ -72,7 +72,7 @@ export function findFlushAfterInbox(plan: Plan, steps: readonly TraceStep[]): st
 
 /** Refuses a scope that would commit a message about a change which a middleware or a listener flushes afterwards. */
 export function checkFlushAfterScope(plan: Plan, handler: Located): void {
-  const steps = surveyOf(plan.code, handler);
+  const steps = traceBody(plan.code, handler);
   const isAnnounced = (change: TraceStep): boolean => publishesAmong(steps).some((step) => mayPrecede(change, step));
   const change = steps.find((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step) && isAnnounced(step));
   if (change === undefined) return;

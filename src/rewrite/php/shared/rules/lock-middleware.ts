@@ -1,7 +1,7 @@
 /** Finds where Messenger's middleware releases a lock. */
 import { ownMiddleware } from '../trace/middleware.js';
 import { isWrite, levelsOf, type Level, type TraceStep } from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 import type { ScopePlan } from './plan-state.js';
 
 /** A middleware that locks does so around the handlers that a dispatch runs at once. */
@@ -16,6 +16,6 @@ export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | u
   // A middleware that looks for these stamps is taken to act only in a worker.
   return ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
-    .flatMap((handle) => surveyOf(code, handle))
+    .flatMap((handle) => traceBody(code, handle))
     .find(({ kind }) => kind === 'lock' || kind === 'unlock');
 }

@@ -5,7 +5,7 @@ import type { PhpCode } from '../trace/code.js';
 import { isUnknownCall } from '../trace/external-calls.js';
 import { outsideEffectOf } from '../trace/outside-effects.js';
 import { caughtTypes, isWrite, rethrows, rootOf, type TraceStep } from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 import { callsOf, methodAround } from './callers.js';
 import { SEND_ERRORS } from './sends.js';
 
@@ -72,7 +72,7 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
 }
 
 function reacts(code: PhpCode, clause: Located): boolean {
-  const steps = surveyOf(code, clause);
+  const steps = traceBody(code, clause);
   if (clause.node.type === 'finally_clause') return steps.some((step) => isWrite(step) || step.kind === 'publish');
   return steps.some((step) => hasEffect(code, step)) || (!rethrows(clause.node) && leavesItToLater(code, clause));
 }
@@ -91,6 +91,6 @@ function leavesItToLater(code: PhpCode, clause: Located): boolean {
   return (
     method !== undefined &&
     findOwn([clause.node], ({ type }) => type === 'assignment_expression').length > 0 &&
-    surveyOf(code, method).some((step) => isWrite(step) && rootOf(step).node.start >= clause.node.end)
+    traceBody(code, method).some((step) => isWrite(step) && rootOf(step).node.start >= clause.node.end)
   );
 }

@@ -18,7 +18,7 @@ import { ancestorsOf, bodyOf, contains, findAll, isCall, nameOf, spanOf, type Lo
 import { findRegion, mergeRegions, type Region } from '../source/region.js';
 import type { PhpCode } from './code.js';
 import { levelsOf, publishesAmong, rootOf, type Level, type TraceStep } from './steps.js';
-import { surveyOf } from './traces.js';
+import { traceBody } from './traces.js';
 
 /** Returns the call in the handler that leads to a write or a publish. */
 export function anchorOf(code: PhpCode, handler: Located, { path, span }: Publish | Write): PhpNode | undefined {
@@ -72,7 +72,7 @@ function placesOf(steps: readonly TraceStep[]): readonly Span[] {
 
 /** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
 export function findRegions(code: PhpCode, handler: Located, findings: readonly Finding[]): readonly Region[] | null {
-  const survey = surveyOf(code, handler);
+  const survey = traceBody(code, handler);
   // `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope.
   const isUnderMiddleware =
     hasOuterTransaction(handler, findings, survey) &&

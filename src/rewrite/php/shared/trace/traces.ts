@@ -23,18 +23,18 @@ const usedBy = oncePerObject((_: PhpCode) => ({ surveys: new Map<PhpNode, readon
 export function traceRegion(code: PhpCode, region: Region): readonly TraceStep[] {
   const [fn, body] = [{ file: region.file, node: region.fn }, bodyOf(region.fn)];
   const isWhole = body.length === region.statements.length && body.every((each, at) => each === region.statements[at]);
-  return isWhole ? surveyOf(code, fn) : charge(code, fn, trace(code, region));
+  return isWhole ? traceBody(code, fn) : charge(code, fn, trace(code, region));
 }
 
 /** What the whole body of a function does, or that of a `catch` or `finally`. */
-export function surveyOf(code: PhpCode, fn: Located): readonly TraceStep[] {
+export function traceBody(code: PhpCode, fn: Located): readonly TraceStep[] {
   return getOrMake(usedBy(code).surveys, fn.node, () => charge(code, fn, sharedSurvey(code, fn)));
 }
 
-/** Like `surveyOf`. If the function is too large, its statements from the one at `offset` on stand for it in this plan. */
+/** Like `traceBody`. If the function is too large, its statements from the one at `offset` on stand for it in this plan. */
 export function surveyFrom(code: PhpCode, fn: Located, offset: number): readonly TraceStep[] {
   try {
-    return surveyOf(code, fn);
+    return traceBody(code, fn);
   } catch (error) {
     const statements = bodyOf(fn.node).filter(({ end }) => end > offset);
     if (!(error instanceof Refusal) || statements.length === bodyOf(fn.node).length) throw error;

@@ -23,7 +23,7 @@ import { classAround, createdClass } from '../source/project.js';
 import type { PhpCode } from '../trace/code.js';
 import { hasOwnMiddleware } from '../trace/routing.js';
 import { catchAround, isWrite, mayPrecede, picking, rethrows, swallowersOf, type TraceStep } from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 import { assumeKeep } from './throws.js';
 
 /**
@@ -127,7 +127,7 @@ function findSurvivor(search: Search, place: Located): Located | undefined {
   const { file } = place;
   const method = methodAround(place);
   if (method === undefined) return undefined;
-  const writesIn = (clause: PhpNode): boolean => surveyOf(code, { file, node: clause }).some(isWrite);
+  const writesIn = (clause: PhpNode): boolean => traceBody(code, { file, node: clause }).some(isWrite);
   const mayGoOn = (clause: PhpNode): boolean => !rethrows(clause) && !endsEntry(code, method, clause);
   for (const node of ancestorsOf(place.node, method.node)) {
     if (closesManager({ file, node })) return undefined;

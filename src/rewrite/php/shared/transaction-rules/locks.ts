@@ -16,7 +16,7 @@ import {
 } from '../source/nodes.js';
 import { isStore } from '../trace/locks.js';
 import { followsCommit, isInside, isWrite, rootOf, type Level, type TraceStep } from '../trace/steps.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 import { assignedValues } from '../trace/types.js';
 
 const ADVICE =
@@ -58,7 +58,7 @@ const SETS_FLAG = /->set\((?:true|\d+|'\w*'|time\(\))\)/i;
 function removesMarker({ code, region }: ScopePlan, step: TraceStep): boolean {
   if (!/^(?:del|delete|deleteItem|unlink|decr)$/i.test(nameOf(step.file, step.node)) || !isStore(step)) return false;
   // The steps of the whole function, since the flag may be set before the scope.
-  const survey = surveyOf(code, { file: region.file, node: region.fn });
+  const survey = traceBody(code, { file: region.file, node: region.fn });
   const removal = survey.find(({ node }) => node === step.node);
   const keyOf = ({ file, node }: Located): string => sourceOf(file, argumentValues(node)[0]);
   const sets = (each: TraceStep): boolean => {

@@ -12,7 +12,7 @@ import type { Imports } from '../source/imports.js';
 import { contains, type Located } from '../source/nodes.js';
 import type { Region } from '../source/region.js';
 import { anchorOf, isInInbox, hasOuterTransaction } from '../trace/regions.js';
-import { surveyOf, traceRegion } from '../trace/traces.js';
+import { traceBody, traceRegion } from '../trace/traces.js';
 import { checkSends } from './send-rules.js';
 import { checkSharedTransaction } from './shared-transaction.js';
 import { checkTransaction } from './transaction.js';
@@ -56,7 +56,7 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
     steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
   const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
   // Whether a transaction is always open around the region already.
-  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, surveyOf(plan.code, handler));
+  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, traceBody(plan.code, handler));
   return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
 }
 

@@ -24,7 +24,7 @@ import { reachOf } from '../trace/reads.js';
 import { findRowChanges, VARYING, type RowChange } from '../trace/row-changes.js';
 import { isSameUnit, mayPrecede, rootOf, type Level, type TraceStep } from '../trace/steps.js';
 import { findTimedColumns, hasUniqueKey } from '../trace/tables.js';
-import { surveyOf } from '../trace/traces.js';
+import { traceBody } from '../trace/traces.js';
 
 /** Asks about the hazards of a region. Returns whether its transaction has to be READ COMMITTED. */
 export function checkSharedTransaction(plan: ScopePlan): boolean {
@@ -37,7 +37,7 @@ export function checkSharedTransaction(plan: ScopePlan): boolean {
     findOpposedUpdates(changes, points) ??
     findOpposedInserts(code, changes, points) ??
     (code.isOnMysql ? findChildBeforeParent(changes, points) : null);
-  if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, plan.isSubscriber));
+  if (deadlock !== null) askAbout(plan, toDeadlockQuestion(deadlock, { isSubscriber: plan.isSubscriber }));
   checkVisibility(plan, changes);
   if (code.isOnMysql) return checkSnapshot(plan);
   // PostgreSQL's `now()` stands still in a transaction, so two inserts would get the same time.
@@ -71,7 +71,7 @@ function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
 
 /** A region may begin at its first flush, which also writes what the function has changed before it. */
 function findPendingChanges({ code, region: { file, fn, start } }: ScopePlan): readonly TraceStep[] {
-  const earlier = surveyOf(code, { file, node: fn }).filter((step) => rootOf(step).node.end <= start);
+  const earlier = traceBody(code, { file, node: fn }).filter((step) => rootOf(step).node.end <= start);
   return earlier
     .slice(earlier.findLastIndex(({ kind }) => kind === 'flush') + 1)
     .filter(({ kind }) => kind === 'change');

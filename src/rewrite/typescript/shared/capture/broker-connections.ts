@@ -9,7 +9,7 @@ import { questionId } from '../../../engine/verdict.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';
 import type { Code } from '../trace/code.js';
-import { injectionsOf, toPattern } from '../trace/constants.js';
+import { ANY_STRING, injectionsOf, isFixedPattern, toPattern } from '../trace/constants.js';
 import { methodOf } from '../trace/external-calls.js';
 import { bare, calleeFunctions, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
 import { constructionsOf, runsPerElement } from '../trace/pools.js';
@@ -61,16 +61,16 @@ function describeWrongConnection(transport: string): string {
 function nameConnection(code: Code, client: ts.Expression): string {
   const queue = injectionsOf(client).find(({ expression }) => expression.getText() === 'InjectQueue')?.arguments[0];
   const [value = client] = valuesOf(code, client);
-  const own = findHolder(value) ?? client;
+  const holder = findHolder(value) ?? client;
   const owner =
-    ts.findAncestor(own, ts.isClassLike)?.name?.text ??
-    fileOf(own)
+    ts.findAncestor(holder, ts.isClassLike)?.name?.text ??
+    fileOf(holder)
       .replace(/(?:\/index)?\.\w+$/, '')
       .split('/')
       .at(-1);
-  const injected = queue === undefined ? '*' : toPattern(code, { node: queue, frame: null });
-  const place = `${owner ?? ''} ${own.getText().replace(/^(?:this|module|exports|\.)+\./, '')}`;
-  const text = injected.includes('*') ? place : injected;
+  const injected = queue === undefined ? ANY_STRING : toPattern(code, { node: queue, frame: null });
+  const place = `${owner ?? ''} ${holder.getText().replace(/^(?:this|module|exports|\.)+\./, '')}`;
+  const text = isFixedPattern(injected) ? injected : place;
   const words = text
     .replace(/([a-z\d])([A-Z])/g, '$1 $2')
     .toLowerCase()

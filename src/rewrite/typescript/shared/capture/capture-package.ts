@@ -12,7 +12,7 @@ import { questionId } from '../../../engine/verdict.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import type { RepeatedClient } from '../stacks/repeated-clients.js';
 import type { Code } from '../trace/code.js';
-import { toPattern } from '../trace/constants.js';
+import { ANY_STRING, toPattern } from '../trace/constants.js';
 import { isPlainFunction, callName } from '../trace/package-publish.js';
 import { describe, fileOf, rangeOf, type PublishStep } from '../trace/trace.js';
 
@@ -28,7 +28,8 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   const { call, client, method, repeated } = step;
   // An earlier rewrite has wrapped this call.
   if (step.isCaptured) return;
-  const bodyAt = repeated?.at === 'client' ? repeated.client.bodyAt : findBodyIndex(code, step);
+  const knownClient = repeated?.at === 'client' ? repeated.client : null;
+  const bodyAt = knownClient === null ? findBodyIndex(code, step) : knownClient.bodyAt;
   const body = call.arguments[bodyAt];
   if (body === undefined) {
     const cause =
@@ -42,7 +43,7 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   askToRepeat(state, step, bodyAt);
   if (!edits.isNew(call, 'send')) return;
   const { style } = edits.set.open(fileOf(call));
-  const shape = repeated?.at === 'client' ? renderShape(repeated.client, style) : null;
+  const shape = knownClient === null ? null : renderShape(knownClient, style);
   if (shape !== null) edits.needNewer(call, 'callShapes', name);
   const busArguments = [quoted(style, name)];
   if (bodyAt !== 0 || shape !== null) busArguments.push(String(bodyAt));
@@ -111,7 +112,7 @@ function findBodyIndex(code: Code, { call, frame, repeated }: PublishStep): numb
   const isConstant = (node: ts.Expression): boolean =>
     ts.isLiteralExpression(node) ||
     /^(?:true|false|null)$/.test(node.getText()) ||
-    toPattern(code, { node, frame }) !== '*' ||
+    toPattern(code, { node, frame }) !== ANY_STRING ||
     (ts.isObjectLiteralExpression(node) &&
       node.properties.every((each) => ts.isPropertyAssignment(each) && isConstant(each.initializer)));
   const isDestination = (node: ts.Expression): boolean =>

@@ -9,7 +9,7 @@ import { callBusRewriter } from '../stacks/buses.js';
 import type { ArgumentPath } from '../stacks/seams.js';
 import { fieldOf, followFurther, toPatterns } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
-import { follow, injectionsOf, propertyOf, type Bound } from '../trace/constants.js';
+import { ANY_STRING, follow, injectionsOf, isFixedPattern, propertyOf, type Bound } from '../trace/constants.js';
 import { baseCallOf, makersOf } from '../trace/makers.js';
 import { callName } from '../trace/package-publish.js';
 import { isPublish, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
@@ -25,37 +25,37 @@ export interface PublishedEvent {
 export function eventsOf({ code, findings, subject, steps }: PlanState, step: PublishStep): readonly PublishedEvent[] {
   const destinations = destinationsOf(code, step);
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
-  const own = findings.filter(({ publish }) => isSameSpan(publish.span, rangeOf(step.call)));
+  const findingsOfCall = findings.filter(({ publish }) => isSameSpan(publish.span, rangeOf(step.call)));
   const isOnPath = ({ publish }: Finding): boolean =>
     publish.path.every(({ span }) => spans.some((each) => isSameSpan(each, span)));
-  const finding = own.find(isOnPath) ?? own[0];
+  const finding = findingsOfCall.find(isOnPath) ?? findingsOfCall[0];
   // The name from `--event` applies only if there is one publish that it can mean.
   if (code.context.event !== null && findings.length === 1 && finding !== undefined)
     return [{ step, type: code.context.event, destinations }];
-  const isFixed = (names: readonly string[]): boolean => names.every((name) => name !== '' && !name.includes('*'));
+  const isFixed = (names: readonly string[]): boolean => names.every((name) => name !== '' && isFixedPattern(name));
   const keys = routingKeysOf(code, step);
-  const found = finding === undefined ? null : findEventName(finding.publish);
+  const scannedName = finding === undefined ? null : findEventName(finding.publish);
   // The finding is about another call path to this publish, so the name that it has may not apply here.
   const isBorrowed = finding !== undefined && !isOnPath(finding);
   const isOneOf = (names: readonly string[]): boolean =>
-    isFixed(names) && (found === null || isBorrowed || names.includes(found));
+    isFixed(names) && (scannedName === null || isBorrowed || names.includes(scannedName));
   if (isOneOf(keys) && (keys.length > 1 || isBorrowed)) return keys.map((type) => ({ step, type, destinations }));
   if (isOneOf(destinations)) return destinations.map((type) => ({ step, type, destinations: [type] }));
   // The run time could not choose between two routes that allow the same destinations.
-  const canGuess = found === null && steps.filter(isPublish).length === 1;
+  const canGuess = scannedName === null && steps.filter(isPublish).length === 1;
   const hinted = canGuess ? guessName(code, step, destinations) : null;
-  return [{ step, type: found ?? hinted ?? subject.name, destinations }];
+  return [{ step, type: scannedName ?? hinted ?? subject.name, destinations }];
 }
 
 const GENERIC_WORDS =
   /^(?:queues?|topics?|exchange|channel|subject|stream|pattern|events?|destination|sender|client|name|key|url|arn|id|type|sqs|sns|kafka|aws|https?)$/;
 
 /** Names a destination that is computed: by its fixed part, or else by the setting that holds it, such as `ORDERS_QUEUE_URL`. */
-function guessName(code: Code, step: PublishStep, [pattern = '*', other]: readonly string[]): string | null {
+function guessName(code: Code, step: PublishStep, [pattern = ANY_STRING, other]: readonly string[]): string | null {
   const setting = findSettingName(code, step);
   if (other !== undefined) return null;
   const fixedPart = pattern.split(/[/:]/).findLast((part) => /\w/.test(part));
-  const source = pattern === '*' ? setting : fixedPart;
+  const source = pattern === ANY_STRING ? setting : fixedPart;
   const words = wordsOf(source ?? '').filter((word) => !GENERIC_WORDS.test(word));
   return words.join('-') || null;
 }
@@ -79,7 +79,7 @@ function findDestinationArgument(code: Code, step: PublishStep): Bound | null {
 
 function routingKeysOf(code: Code, step: PublishStep): readonly string[] {
   const hasRoutingKey = step.bus.transport === 'amqp' && step.method === 'publish';
-  return hasRoutingKey ? valuesAt(code, step, [1]) : ['*'];
+  return hasRoutingKey ? valuesAt(code, step, [1]) : [ANY_STRING];
 }
 
 /** Returns the patterns of a publish's destinations, in which `*` stands for a part that is computed at run time. */
@@ -87,7 +87,7 @@ export function destinationsOf(code: Code, step: PublishStep): readonly string[]
   const { bus, method, client, frame } = step;
   if (bus === callBusRewriter) return [callName(code, step)];
   const path = bus.methods[method];
-  if (path === null || path === undefined) return ['*'];
+  if (path === null || path === undefined) return [ANY_STRING];
   if (path === 'client')
     return [...new Set(clientArguments(code, { node: client, frame }).flatMap((each) => toPatterns(code, each)))];
   // The default exchange has no name: there the routing key is the queue.

@@ -2,7 +2,6 @@
  * Checks that each publish of a scope can be captured, and writes the capture: `capture(bus, client).publish(…)`.
  *
  * A publish with a block, the statements that connect or close its client, gets `captureCall` around those instead.
- * `step.node` differs from `step.call` where an earlier rewrite has done that.
  */
 import { busLabel } from '../../../../core/finding.js';
 import { note } from '../../../../core/note.js';
@@ -14,6 +13,7 @@ import { findBuffer } from '../trace/buffers.js';
 import { passesThrough } from '../trace/repeated-calls.js';
 import { describe, isPublish, rangeOf, receiverOf, type PublishStep } from '../trace/trace.js';
 import { capturePackagePublish } from './capture-package.js';
+import { hasCaptureCall } from './result-rules.js';
 import { noteSecrets } from './secrets.js';
 import { writeSendBlock, type SendBlock } from './send-block.js';
 import { checkGuard, keepOptionalChain } from './send-guards.js';
@@ -22,10 +22,10 @@ import { checkGuard, keepOptionalChain } from './send-guards.js';
 export function writeCaptures(state: ScopeState, blocks: ReadonlyMap<PublishStep, SendBlock | null>): void {
   const { edits } = state;
   for (const [step, block] of blocks) {
-    const isCall = step.bus === callBusRewriter;
-    if (isCall) capturePackagePublish(state, step);
+    const isRepeatedCall = step.bus === callBusRewriter;
+    if (isRepeatedCall) capturePackagePublish(state, step);
     if (block === null && !step.isCaptured) keepOptionalChain(state, step);
-    if (isCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
+    if (isRepeatedCall || step.isCaptured || !edits.isNew(step.call, 'send')) continue;
     if (step.bus.isRequest === true) edits.needNewer(step.call, 'sendNotes', step.bus.name);
     if (block === null) edits.wrap(receiverOf(step), 'capture', `${step.bus.name}, `);
     else writeSendBlock(state, step, block);
@@ -64,9 +64,9 @@ export function checkCapturable(state: ScopeState, step: PublishStep, block: Sen
   if (bus.isRequest === true) checkRequest(state, step);
   if (client.kind === ts.SyntaxKind.SuperKeyword)
     verdict.refuse('publish-options', `${describe(call)} is made on 'super'. Make the call on a client.`);
-  if (block === null && step.node === call) checkGuard(state, step);
+  if (block === null && !hasCaptureCall(step)) checkGuard(state, step);
   noteSecrets(state, step);
-  const statements = block === null ? [] : [...block.moved, ...block.statements];
+  const statements = block === null ? [] : [...block.setUp, ...block.statements];
   const declaresDestination = statements.some((each) => /\.assert(?:Exchange|Queue)\(/.test(each.getText()));
   if (declaresDestination)
     verdict.notes.addAbout(describe(call), (calls) =>

@@ -1,11 +1,6 @@
 /**
  * Checks code that uses the result of a publish, as in `const job = await queue.add(…)`. A captured publish returns a
  * stand-in, because the broker answers only after the commit.
- *
- * The stand-in is a substitute for that answer. A use that `needs` the real one is refused, one that `escapes` the
- * analysis leads to a question, and `ids` are reads of a job's id. `isInBlock`: the publish runs in the callback of
- * `captureCall`, with the statements that connect or close its client. `step.node !== step.call`: an earlier rewrite
- * has put it there.
  */
 import { ts } from '../../../../core/typescript.js';
 import { statementOf } from '../../../../editing/ast.js';
@@ -16,7 +11,7 @@ import { followFurther } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
 import type { Bound } from '../trace/constants.js';
 import type { Flow } from '../trace/flow.js';
-import { ANSWER, ResultWalk, type ResultUses } from '../trace/results.js';
+import { WHOLE_RESULT, ResultWalk, type ResultUses } from '../trace/results.js';
 import { isInSources } from '../trace/sources.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 
@@ -29,12 +24,20 @@ export const JOB_ID_CHANGES =
 const QUEUE_CHOOSES_ID =
   "With 'deduplication' or 'debounce' the id is that of a new job, even if the queue then keeps an earlier one instead. With 'repeat' it is missing, or the call's own 'jobId'.";
 
-/** Returns the uses of a publish's result. If the publish `isInBlock`, the callers of its function get no result. */
-export function findResultUses(code: Code, step: PublishStep, isInBlock: boolean): ResultUses {
+interface Placement {
+  /**
+   * The publish runs in the callback of `captureCall`, with the statements that connect or close its client. The callers
+   * of its function then get no result.
+   */
+  readonly isInBlock: boolean;
+}
+
+/** Returns what the code does with the result of a publish. */
+export function findResultUses(code: Code, step: PublishStep, { isInBlock }: Placement): ResultUses {
   const { node, call, frame, bus, method } = step;
-  const walk = new ResultWalk(code, standInFor(step, isInBlock));
-  if (isInBlock) walk.followToCaller(frame, call, ANSWER);
-  else if (node !== call) walk.follow(node, frame, ANSWER);
+  const walk = new ResultWalk(code, standInFor(step, { isInBlock }));
+  if (isInBlock) walk.followToCaller(frame, call, WHOLE_RESULT);
+  else if (hasCaptureCall(step)) walk.follow(node, frame, WHOLE_RESULT);
   else
     walk.follow(call, frame, {
       lists: method === 'addBulk' && bus.answer === 'job' ? 1 : 0,
@@ -43,32 +46,37 @@ export function findResultUses(code: Code, step: PublishStep, isInBlock: boolean
   return walk.uses;
 }
 
-function standInFor({ node, call, bus, repeated }: PublishStep, isInBlock: boolean): StandIn {
-  return isInBlock || node !== call ? NO_STAND_IN : standInOf(bus, repeated);
+/** Whether an earlier rewrite has put `captureCall` around the client's call. */
+export function hasCaptureCall({ node, call }: PublishStep): boolean {
+  return node !== call;
+}
+
+function standInFor(step: PublishStep, { isInBlock }: Placement): StandIn {
+  return isInBlock || hasCaptureCall(step) ? NO_STAND_IN : standInOf(step.bus, step.repeated);
 }
 
 /** Refuses code that needs the broker's answer, asks where that is not clear, and returns what the code does with the result. */
-export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isInBlock: boolean): ResultUses | null {
+export function checkResult(state: PlanState, step: PublishStep, flow: Flow, placement: Placement): ResultUses | null {
   const { code, verdict } = state;
   // `captureCall` returns a promise, also where its block returns an observable.
-  const mayBeSubscribed = step.node !== step.call && step.bus.transport === 'nest';
+  const mayBeSubscribed = hasCaptureCall(step) && step.bus.transport === 'nest';
   // No code reads the result.
   if (flow.reader === null && !mayBeSubscribed) return null;
-  const uses = findResultUses(code, step, isInBlock);
+  const uses = findResultUses(code, step, placement);
   const call = describe(step.call);
-  const { text, kind } = standInFor(step, isInBlock);
+  const { text, kind } = standInFor(step, placement);
   // The queue chooses the id of a repeated job, so the stand-in cannot have it.
   const repeats = step.call.arguments.slice(1).some((each) => /\brepeat: \{/.test(each.getText()));
-  const need = uses.needs[0] ?? (repeats ? uses.ids[0] : undefined);
+  const need = uses.realAnswerUses[0] ?? (repeats ? uses.jobIdReads[0] : undefined);
   if (need !== undefined) {
     refuseResult(state, step, need);
     return null;
   }
-  const isIdUnsure = kind === 'job' && uses.ids.length + uses.escapes.length > 0 && mayChooseId(code, step);
+  const isIdUnsure = kind === 'job' && uses.jobIdReads.length + uses.doubtfulUses.length > 0 && mayChooseId(code, step);
   // The result is read at the place where its promise can no longer be followed.
   const lost = flow.lost?.node === flow.reader?.node ? flow.lost?.node : undefined;
-  const otherDoubt = isIdUnsure ? uses.ids[0] : lost;
-  const doubt = uses.escapes[0] ?? otherDoubt;
+  const otherDoubt = isIdUnsure ? uses.jobIdReads[0] : lost;
+  const doubt = uses.doubtfulUses[0] ?? otherDoubt;
   if (doubt !== undefined) {
     const changes = [
       `The call succeeds at once and gives ${text}. Code that needs more of it fails, and code for a failed or slow send no longer runs.`,
@@ -91,7 +99,7 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, isI
     verdict.notes.add(
       `The 'error' callback of ${call} no longer runs. The scope throws a failed send where it reached the handler's caller, and logs it otherwise.`,
     );
-  if (uses.ids.length > 0) verdict.notes.add(`The code keeps the id of the job of ${call}. ${JOB_ID_CHANGES}`);
+  if (uses.jobIdReads.length > 0) verdict.notes.add(`The code keeps the id of the job of ${call}. ${JOB_ID_CHANGES}`);
   return uses;
 }
 

@@ -19,7 +19,7 @@ import { callBusRewriter } from '../stacks/buses.js';
 import { findClientSource } from '../trace/client-source.js';
 import { findTokens } from '../trace/client-tokens.js';
 import type { Code } from '../trace/code.js';
-import { follow, injectionsOf, toPattern } from '../trace/constants.js';
+import { follow, injectionsOf, isFixedPattern, toPattern, type Bound } from '../trace/constants.js';
 import { calledObject, isPlainFunction } from '../trace/package-publish.js';
 import { resolveTopLevel } from '../trace/top-level.js';
 import { describe, fileOf, type PublishStep } from '../trace/trace.js';
@@ -29,58 +29,76 @@ import { checkQueueBackend } from './queue-backend.js';
 
 export type RouteClient = Pick<NewRoute, 'client' | 'findClient' | 'heldClient' | 'connection'>;
 
+/** A Nest token, as a route's file spells and imports it. */
+type RouteToken = NonNullable<NewRoute['client']>;
+
 /** Returns how the relay finds a client that it cannot make itself, or which of its own it has to use. */
 export function clientOf(state: PlanState, step: PublishStep): RouteClient {
+  // The receiver is the client as the publish spells it, such as `bus`. Its origin is what that name stands for, such
+  // as `this.client` or `new Queue(…)`.
+  const receiver = unwrapCapture(state.code, { node: step.client, frame: step.frame });
+  const origin = follow(state.code, receiver).node;
+  if (step.bus === callBusRewriter) return locateCalledObject(state, step, origin);
+  if (step.bus.needsToken === true) return locateInjectedClient(state, step, receiver, origin);
+  return chooseRelayConnection(state, step, origin);
+}
+
+/** The relay makes such a client itself, and only has to know which broker it is for. */
+function chooseRelayConnection(state: PlanState, step: PublishStep, origin: ts.Expression): RouteClient {
+  askAboutPro(state, step);
+  checkQueueBackend(state, step, origin);
+  const connection = askForConnection(state, step, origin);
+  if (connection === undefined) return {};
+  return { connection };
+}
+
+/** The run time has no bus for this publish, so the relay repeats the call on the same object. */
+function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expression): RouteClient {
   const { code, verdict, span } = state;
-  // The run time has no bus for this publish, so the relay repeats the call on the same object.
-  const isCall = step.bus === callBusRewriter;
-  const given = unwrapCapture(code, { node: step.client, frame: step.frame });
-  const { node } = follow(code, given);
-  // The relay makes such a client itself.
-  if (!isCall && step.bus.needsToken !== true) {
-    askAboutPro(state, step);
-    checkQueueBackend(state, step, node);
-    const connection = askForConnection(state, step, node);
-    if (connection === undefined) return {};
-    return { connection };
-  }
-  const written = isCall ? calledObject(code, step) : given.node;
-  const tokens = isCall ? [] : findTokens(code, given).map((token) => token && toClient(code, token));
-  const [first, other] = new Map(tokens.flatMap((token) => (token ? [[token.text, token] as const] : []))).values();
-  if (other !== undefined) {
-    verdict.refuse(
-      'client-unknown',
-      `${describe(written)} is ${first?.text ?? ''} in one class and ${other.text} in another, and a route has one client. Publish in each subclass.`,
-    );
-    return {};
-  }
-  const own = isCall ? undefined : findInjectedToken(node);
-  const client = tokens.includes(null) ? own && toClient(code, own) : first;
-  if (client) return { client };
-  const source = findClientSource(code, written, fileOf(span.fn));
-  const isFunction = isCall && isPlainFunction(step);
+  const object = calledObject(code, step);
+  const source = findClientSource(code, object, fileOf(span.fn));
+  const isFunction = isPlainFunction(step);
   if (source !== null) {
     if (isFunction) return { findClient: { ...source, text: `({ ${step.method} })` } };
     return { findClient: source };
   }
-  const held = isCall ? written : node;
-  if (isLongLived(node) && !isFunction) return askForClient(state, step, held);
-  if (isCall)
+  if (isLongLived(origin) && !isFunction) return askForClient(state, step, object);
+  verdict.refuse(
+    'client-unknown',
+    `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(object)}. Export that object from a module of its own, or let Nest inject it.`,
+  );
+  return {};
+}
+
+/** Prefers the client's Nest token, then code that returns the client, and otherwise asks for it. */
+function locateInjectedClient(state: PlanState, step: PublishStep, receiver: Bound, origin: ts.Expression): RouteClient {
+  const { code, verdict, span } = state;
+  const tokenPerClass = findTokens(code, receiver).map((token) => toRouteToken(code, token));
+  const known = tokenPerClass.filter((token): token is RouteToken => token !== 'unknown');
+  const [first, other] = new Map(known.map((token) => [token.text, token] as const)).values();
+  if (other !== undefined) {
     verdict.refuse(
       'client-unknown',
-      `The relay has to repeat ${describe(step.call)}, and cannot get at ${describe(written)}. Export that object from a module of its own, or let Nest inject it.`,
+      `${describe(receiver.node)} is ${first?.text ?? ''} in one class and ${other.text} in another, and a route has one client. Publish in each subclass.`,
     );
-  else
-    verdict.refuse(
-      'client-unknown',
-      `The relay cannot get at ${describe(written)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
-    );
+    return {};
+  }
+  // If the token of some class is unknown, only the field's own `@Inject` counts.
+  const client = tokenPerClass.includes('unknown') ? toRouteToken(code, findInjectedToken(origin)) : first;
+  if (client !== undefined && client !== 'unknown') return { client };
+  const source = findClientSource(code, receiver.node, fileOf(span.fn));
+  if (source !== null) return { findClient: source };
+  if (isLongLived(origin)) return askForClient(state, step, origin);
+  verdict.refuse(
+    'client-unknown',
+    `The relay cannot get at ${describe(receiver.node)}. Inject it with '@Inject(token)', where the token is a string or an exported constant.`,
+  );
   return {};
 }
 
 /** Returns the token of a field that has `@Inject(token)`. */
-function findInjectedToken(client: ts.Expression): ts.Expression | undefined {
-  return injectionsOf(client).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0];
+function findInjectedToken(client: ts.Expression): ts.Expression | null {
+  return injectionsOf(client).find(({ expression }) => expression.getText() === 'Inject')?.arguments[0] ?? null;
 }
 
 /** The scan takes the queues of BullMQ Pro for those of BullMQ, with which the relay sends. */
@@ -106,6 +124,7 @@ function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): bool
   const { workspace, service, recovery } = code.context;
   const relay = readRecovery(workspace, service)?.relay;
   if (recovery === 'none' || relay === undefined || relay === 'process') return false;
+  // Recovery needs the statements that get the client (the recipe), and a place outside a request for them (the home).
   const recipe = findRecipe(code, steps, step);
   return recipe !== null && findHome(recipe) !== null;
 }
@@ -132,12 +151,14 @@ function askForClient(state: PlanState, step: PublishStep, client: ts.Expression
   };
 }
 
-function toClient(code: Code, token: ts.Expression): NonNullable<NewRoute['client']> | null {
+/** A route's file can name a token that is a fixed string or an exported constant. Any other, or none, is 'unknown'. */
+function toRouteToken(code: Code, token: ts.Expression | null): RouteToken | 'unknown' {
+  if (token === null) return 'unknown';
   const value = toPattern(code, { node: token, frame: null });
-  if (!value.includes('*')) return { text: `'${value.replace(/['\\]/g, '\\$&')}'` };
+  if (isFixedPattern(value)) return { text: `'${value.replace(/['\\]/g, '\\$&')}'` };
   const name = token.getText().split('.')[0] ?? '';
   const declaration = findVariable(token, name) ?? resolveTopLevel(code, fileOf(token), name);
   const isExported = declaration !== null && (ts.getCombinedModifierFlags(declaration) & ts.ModifierFlags.Export) !== 0;
-  if (!isExported) return null;
+  if (!isExported) return 'unknown';
   return { text: token.getText(), import: { name, file: fileOf(declaration) } };
 }

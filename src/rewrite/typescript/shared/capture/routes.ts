@@ -17,6 +17,7 @@ import { readRoutes } from '../../../../scaffold/node/routes.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import type { ScopeEvent } from '../edits/scope-edits.js';
 import type { PlanState, SendMode } from '../rules/plan-state.js';
+import { ANY_STRING } from '../trace/constants.js';
 import type { PublishStep } from '../trace/trace.js';
 import { eventsOf } from './event-types.js';
 import { clientOf, type RouteClient } from './route-clients.js';
@@ -56,7 +57,7 @@ export function planRoutes(state: PlanState, steps: readonly PublishStep[]): rea
       if (first === undefined) return [];
       const all = [...new Set(group.flatMap(({ destinations }) => destinations))];
       const { type, transport, client } = first;
-      const destinations = all.includes('*') ? ['*'] : all;
+      const destinations = all.includes(ANY_STRING) ? [ANY_STRING] : all;
       const placed = placeRoute(state, { type, transport, destinations, ...client }, taken);
       taken.add(placed.route.name);
       return { ...placed, steps: group.map(({ step }) => step) };
@@ -109,7 +110,7 @@ function placeRoute(
           `Where an event's name has another route, its rows get a longer type: ${types}. The messages keep their names.`,
       );
     if (present !== null) return { route, file: null };
-    if (route.destinations.includes('*'))
+    if (route.destinations.includes(ANY_STRING))
       verdict.notes.addAbout(file.file, (files) =>
         note(
           'task',
@@ -177,7 +178,7 @@ function fits(route: NewRoute, { file, content }: NewFile, text: string): boolea
     hasClient &&
     (route.heldClient === undefined || text.includes(route.heldClient)) &&
     findSpecifiers(content).every((specifier) => text.includes(specifier)) &&
-    (present.destinations.includes('*') || route.destinations.every((each) => present.destinations.includes(each)))
+    (present.destinations.includes(ANY_STRING) || route.destinations.every((each) => present.destinations.includes(each)))
   );
 }
 

@@ -40,7 +40,7 @@ import { hasExit, isTail, useOf } from '../trace/uses.js';
 /** The statements that talk to the broker for one publish. They move into the callback of `captureCall`. */
 export interface SendBlock {
   /** Set-up from further up, which moves down past the statements that build the message. */
-  readonly moved: readonly ts.Statement[];
+  readonly setUp: readonly ts.Statement[];
   /** The statement of the publish, and those after it that belong to it. */
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
   /** The block returns from its function, so the `captureCall` is returned in its place. */
@@ -78,7 +78,7 @@ export function blockOfCall({ call, frame, client }: PublishStep): SendBlock | n
   const isReturned = ts.isReturnStatement(statement);
   if (!isAlone || !canHoist || hasEffect(client)) return null;
   if (isReturned && frame.parent === null) return null;
-  return { moved: [], statements: [statement], isReturned, hasClient: true };
+  return { setUp: [], statements: [statement], isReturned, hasClient: true };
 }
 
 interface Place {
@@ -122,10 +122,10 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   const mentions = (node: ts.Node): boolean => identifiersIn(node).some(({ text }) => names.has(text));
   const add = (each: ts.Statement): void =>
     [...declaredNames(each), ...assignedNames(each)].forEach((name) => names.add(name));
-  const moved: ts.Statement[] = [];
+  const setUp: ts.Statement[] = [];
   for (const each of siblings.slice(0, index)) {
     if (!isUpkeep(state, step, each) && !mentions(each)) continue;
-    moved.push(each);
+    setUp.push(each);
     add(each);
   }
   const isHoistable = (node: ts.Node): boolean =>
@@ -135,7 +135,7 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
         !isInside(findVariable(name, name.text) ?? list, statement) ||
         isInside(findVariable(name, name.text) ?? list, node),
     );
-  const hasClient = isHoistable(step.client) && moved.every((each) => !mayAssign(each, step));
+  const hasClient = isHoistable(step.client) && setUp.every((each) => !mayAssign(each, step));
   const canHoist = step.call.arguments.every(
     (each) => isHoistable(each) && !ts.isSpreadElement(each) && !isFunctionNode(each),
   );
@@ -146,9 +146,9 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
     for (const taken of siblings.slice(last + 1, at + 1)) add(taken);
     last = at;
   }
-  const isReturned = [...moved, ...siblings.slice(index, last + 1)].some(hasExit);
+  const isReturned = [...setUp, ...siblings.slice(index, last + 1)].some(hasExit);
   const tail = isReturned ? siblings.slice(index + 1) : siblings.slice(index + 1, last + 1);
-  const all = [...moved, statement, ...tail];
+  const all = [...setUp, statement, ...tail];
   const isLifted = statementOf(step.call)?.statement !== statement;
   const hasOwnUpkeep =
     isLifted &&
@@ -157,10 +157,10 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
         statement.finallyBlock !== undefined &&
         isUpkeep(state, step, statement.finallyBlock)));
   // Without upkeep, wrapping the client is enough.
-  if (moved.length + tail.length === 0 && !hasOwnUpkeep) return null;
-  if (moved.length === 0 && !hasOwnUpkeep && last === index) return null;
-  const firstIndex = moved[0] === undefined ? index : siblings.indexOf(moved[0]);
-  const stays = siblings.slice(firstIndex, index).filter((each) => !moved.includes(each));
+  if (setUp.length + tail.length === 0 && !hasOwnUpkeep) return null;
+  if (setUp.length === 0 && !hasOwnUpkeep && last === index) return null;
+  const firstIndex = setUp[0] === undefined ? index : siblings.indexOf(setUp[0]);
+  const stays = siblings.slice(firstIndex, index).filter((each) => !setUp.includes(each));
   const isOfSend = (each: ts.Statement): boolean =>
     isUpkeep(state, step, each) ||
     isLog(each) ||
@@ -189,7 +189,7 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   if (stays.some((each) => each.getText().includes(step.client.getText()))) return null;
   if (list.statements.some((each) => each.pos >= lastStatement.end && mentions(each))) return null;
   if (all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)))) return null;
-  return { moved, statements: [statement, ...tail], isReturned, hasClient };
+  return { setUp, statements: [statement, ...tail], isReturned, hasClient };
 }
 
 /** A pause before the connection is closed lets the client flush. */
@@ -237,7 +237,7 @@ function isUsedLater({ frame }: PublishStep, name: string, block: readonly ts.St
 /** Replaces a block by its `captureCall`. */
 export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: SendBlock): void {
   const { call, client, method, bus, frame } = step;
-  const { moved, statements, isReturned, hasClient, isGuarded = false } = block;
+  const { setUp, statements, isReturned, hasClient, isGuarded = false } = block;
   const file = fileOf(call);
   const { text, style } = edits.set.open(file);
   const withComments = (node: ts.Node): { start: number; end: number } => ({
@@ -251,7 +251,7 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
   const receiver = receiverOf(step);
   const noted = notesSend && !isNoteSend(unwrap(receiver)) ? `noteSend(${receiver.getText()})` : receiver.getText();
   const send = `${text.slice(range.start, receiver.getStart())}${noted}${text.slice(receiver.end, call.arguments.pos)}...${args}${text.slice(call.end - 1, range.end)}`;
-  const body = [...moved.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(
+  const body = [...setUp.map(withComments).map(({ start, end }) => text.slice(start, end)), send].join(
     `${style.eol}${indent}`,
   );
   const given = text.slice(call.arguments.pos, call.end - 1);
@@ -272,7 +272,7 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
   if (isAwaited) head += 'await ';
   const modifier = isAsync(frame.fn) ? 'async ' : '';
   const callback = `${modifier}(...${args}) => ${toBlock(body, indent, style)}`;
-  for (const each of moved) edits.set.replace(file, linesOf(text, withComments(each)), '');
+  for (const each of setUp) edits.set.replace(file, linesOf(text, withComments(each)), '');
   edits.set.replace(file, range, `${head}captureCall(${bus.name}, ${options}, ${callback})${style.semicolon}`);
   edits.needFunction(call, 'captureCall');
   if (notesSend) edits.needFunction(call, 'noteSend');

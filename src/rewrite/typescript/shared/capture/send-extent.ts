@@ -12,6 +12,7 @@ import type { ScopeState } from '../edits/scope-edits.js';
 import type { Code } from '../trace/code.js';
 import { methodOf } from '../trace/external-calls.js';
 import { flowOf, type Flow } from '../trace/flow.js';
+import type { ResultUses } from '../trace/results.js';
 import {
   ancestorsOf,
   isUnder,
@@ -22,43 +23,63 @@ import {
   type TraceStep,
 } from '../trace/trace.js';
 import { useOf } from '../trace/uses.js';
-import { findResultUses } from './result-rules.js';
+import { findResultUses, hasCaptureCall } from './result-rules.js';
 import { findSendBlock, type SendBlock } from './send-block.js';
 
-/** Returns the block to defer. Without one, the code gets the stand-in, and its set-up is placed like any other call. */
-export function blockOf(state: ScopeState, step: PublishStep): SendBlock | null {
-  const { code, steps } = state;
+/**
+ * Returns the block to run after the commit, or null to capture only the call. With null, the code gets the stand-in,
+ * and its set-up is placed like any other call.
+ */
+export function chooseBlock(state: ScopeState, step: PublishStep): SendBlock | null {
+  const { code } = state;
   const block = findSendBlock(state, step);
   if (block === null) return null;
+  const usesWithoutBlock = findResultUses(code, step, { isInBlock: false });
   // A block does not run at outbox-only, so what the code does with a job, besides logging it, has to stay outside.
-  const own = findResultUses(code, step, false);
-  const isInBlock = (node: ts.Node): boolean =>
-    node.getSourceFile() === step.call.getSourceFile() && block.statements.some((each) => isInside(node, each));
-  if (step.bus.answer === 'job' && [...own.ids, ...own.escapes, ...own.needs].some(isInBlock)) return null;
-  if (needsOwnResult(code, step, block)) return null;
-  // Inside the block, the code still gets the real answer that it needs.
-  if (own.needs.length > 0) return block;
+  if (usesJobInBlock(step, block, usesWithoutBlock)) return null;
+  if (callersNeedResult(code, step, block)) return null;
+  // The stand-in would not do. Inside the block, the code still gets the real answer.
+  if (usesWithoutBlock.realAnswerUses.length > 0) return block;
   // The edit serves every handler that reaches it, whichever is rewritten first.
-  if (otherPaths(code, step).some((other) => needsOwnResult(code, other, block))) return null;
-  if (block.moved.length > 0 || block.statements[0] !== statementOf(step.call)?.statement) return block;
-  const hasUpkeep = steps.some(
-    (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame: step.frame, node })),
+  if (listCallPaths(code, step).some((other) => callersNeedResult(code, other, block))) return null;
+  // Both forms work from here on. Only a block keeps the upkeep with the send.
+  if (startsBeforeCall(step, block) || hasExternalCall(state, step, block)) return block;
+  // Only the stand-in gives the callers a result to read.
+  const isResultRead = flowOfSend(step, block).reader !== null;
+  return isResultRead ? null : block;
+}
+
+/** Whether the block uses the job that a queue returns, as in `const job = await queue.add(…)`, for more than a log. */
+function usesJobInBlock({ bus, call }: PublishStep, block: SendBlock, uses: ResultUses): boolean {
+  if (bus.answer !== 'job') return false;
+  const isInBlock = (node: ts.Node): boolean =>
+    node.getSourceFile() === call.getSourceFile() && block.statements.some((each) => isInside(node, each));
+  return [...uses.jobIdReads, ...uses.doubtfulUses, ...uses.realAnswerUses].some(isInBlock);
+}
+
+/** Whether the block has set-up, or starts with a `try` or an `if` around the call. */
+function startsBeforeCall({ call }: PublishStep, block: SendBlock): boolean {
+  return block.setUp.length > 0 || block.statements[0] !== statementOf(call)?.statement;
+}
+
+/** Whether the block makes a call that may leave the process, such as `disconnect()`, besides the publish. */
+function hasExternalCall({ steps }: ScopeState, { frame }: PublishStep, block: SendBlock): boolean {
+  return steps.some(
+    (each) => each.kind === 'external' && block.statements.some((node) => isUnder(each, { frame, node })),
   );
-  if (hasUpkeep) return block;
-  if (flowOfSend(step, block).reader === null) return block;
-  return null;
 }
 
 /** Whether the callers of the block's function depend on what it returns, which they would no longer get. */
-function needsOwnResult(code: Code, step: PublishStep, block: SendBlock): boolean {
+function callersNeedResult(code: Code, step: PublishStep, block: SendBlock): boolean {
   if (flowOfSend(step, block).reader === null) return false;
-  const { needs, escapes } = findResultUses(code, step, true);
+  const { realAnswerUses, doubtfulUses } = findResultUses(code, step, { isInBlock: true });
+  if (realAnswerUses.length > 0) return true;
   const returnsOther = (node: ts.Node): boolean => ts.isReturnStatement(node) && !isInside(step.call, node);
-  return needs.length > 0 || (escapes.length > 0 && block.statements.some((each) => findIn(each, returnsOther)));
+  return doubtfulUses.length > 0 && block.statements.some((each) => findIn(each, returnsOther));
 }
 
 /** Returns the publish as each call of its function in a dual write reaches it. */
-function otherPaths(code: Code, step: PublishStep): readonly PublishStep[] {
+function listCallPaths(code: Code, step: PublishStep): readonly PublishStep[] {
   const range = rangeOf(step.call);
   const sites = code.context.analysis.result.findings
     .filter(({ publish }) => isSameSpan(publish.span, range))
@@ -88,8 +109,7 @@ export function isPartOfSend(step: TraceStep, publish: PublishStep): boolean {
 /** A block is awaited or returned in place of its statements. What happens inside it does not change. */
 export function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   if (block === null) {
-    // The two differ if an earlier rewrite has put `captureCall` around the call.
-    const returnsPromise = step.node === step.call ? step.bus.isAsync : isAsync(step.frame.fn);
+    const returnsPromise = hasCaptureCall(step) ? isAsync(step.frame.fn) : step.bus.isAsync;
     return flowOf(step, returnsPromise);
   }
   const flow = flowOf({ frame: step.frame, node: block.statements[0] }, false);
@@ -97,14 +117,15 @@ export function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   const returnsValue = block.statements.some((each) =>
     findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
   );
-  const above = returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
+  const callerFlow = returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
   // `captureCall` gives a promise, also where the block returns an observable.
-  const isSubscribed =
-    above !== null &&
-    step.bus.transport === 'nest' &&
-    !isAsync(step.frame.fn) &&
-    levelsOf(step)
-      .slice(1)
-      .some(({ node }) => useOf(node).isStarted);
-  return { ...flow, reader: above?.reader ?? (isSubscribed ? step : null) };
+  const isSubscribed = callerFlow !== null && callerSubscribes(step);
+  return { ...flow, reader: callerFlow?.reader ?? (isSubscribed ? step : null) };
+}
+
+/** Whether a caller subscribes to the observable of a Nest client that a helper returns, as `lastValueFrom(…)` does. */
+function callerSubscribes(step: PublishStep): boolean {
+  if (step.bus.transport !== 'nest' || isAsync(step.frame.fn)) return false;
+  const callers = levelsOf(step).slice(1);
+  return callers.some(({ node }) => useOf(node).isStarted);
 }

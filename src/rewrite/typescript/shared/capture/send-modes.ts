@@ -24,25 +24,25 @@ import { areRivals, planRoutes, type RoutedPublishes } from './routes.js';
  */
 export function separateModes(
   state: ScopeState,
-  given: ReadonlyMap<PublishStep, SendMode>,
+  originalModes: ReadonlyMap<PublishStep, SendMode>,
   isMoved: (step: PublishStep) => boolean,
 ): ReadonlyMap<PublishStep, SendMode> {
-  const routes = planRoutes(state, [...given.keys()]);
+  const routes = planRoutes(state, [...originalModes.keys()]);
   const canWrap = (step: PublishStep): boolean => {
-    const top = topOf(step);
-    const isUniform = [...given].every(([other, mode]) => mode === given.get(step) || !isUnder(other, top));
+    const top = findHandlerCall(step);
+    const isUniform = [...originalModes].every(([other, mode]) => mode === originalModes.get(step) || !isUnder(other, top));
     return isUniform && !(top === step && isMoved(step)) && fitsInCallback(top);
   };
   const rivalsOf = oncePerObject(({ route }: RoutedPublishes) =>
     routes.filter((other) => areRivals(route, other.route)),
   );
-  for (const step of given.keys()) {
+  for (const step of originalModes.keys()) {
     const rivals = routes.filter(({ steps }) => steps.includes(step)).flatMap(rivalsOf);
     const rival = routes.find((each) => rivals.includes(each))?.steps[0];
     if (rival === undefined) continue;
-    const top = topOf(step);
+    const top = findHandlerCall(step);
     const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, top)));
-    if (canWrap(step) && !rivals.some((each) => own.includes(each))) wrap(state, step, given.get(step), own);
+    if (canWrap(step) && !rivals.some((each) => own.includes(each))) wrapInSendAs(state, step, originalModes.get(step), own);
     else {
       state.verdict.refuse(
         'route-conflict',
@@ -51,17 +51,17 @@ export function separateModes(
       break;
     }
   }
-  const modes = new Map(given);
+  const modes = new Map(originalModes);
   for (const steps of joinOverlapping(routes.map((route) => route.steps))) {
     // A publish that cannot be wrapped has to take the route's mode, so such publishes decide it.
     const fixed = steps.filter((step) => !canWrap(step));
     const deciding = fixed.length > 0 ? fixed : steps;
-    const all = deciding.flatMap((step) => given.get(step) ?? []);
+    const all = deciding.flatMap((step) => originalModes.get(step) ?? []);
     const [first] = fixed;
-    const isConflict = first !== undefined && fixed.some((step) => given.get(step) !== all[0]);
+    const isConflict = first !== undefined && fixed.some((step) => originalModes.get(step) !== all[0]);
     const usual = isConflict ? askForMode(state, first) : chooseMode(all);
     for (const step of steps) {
-      if (given.get(step) !== usual && canWrap(step)) wrap(state, step, given.get(step), []);
+      if (originalModes.get(step) !== usual && canWrap(step)) wrapInSendAs(state, step, originalModes.get(step), []);
       modes.set(step, usual);
     }
   }
@@ -82,18 +82,18 @@ function joinOverlapping<T>(lists: readonly (readonly T[])[]): readonly (readonl
 }
 
 /** Returns the handler's own call that leads to a publish. */
-function topOf(step: PublishStep): Level {
+function findHandlerCall(step: PublishStep): Level {
   return levelsOf(step).at(-1) ?? step;
 }
 
 /** Wraps the handler's call that leads to a publish in `sendAs`. */
-function wrap(
+function wrapInSendAs(
   { edits }: ScopeState,
   step: PublishStep,
   mode: SendMode | undefined,
   routes: readonly RoutedPublishes[],
 ): void {
-  const { node } = topOf(step);
+  const { node } = findHandlerCall(step);
   const names = routes.map(({ route }) => route.name).join(', ');
   edits.needNewer(node, 'sendModes', 'sendAs');
   const { style } = edits.set.open(fileOf(node));

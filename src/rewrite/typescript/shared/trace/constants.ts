@@ -14,6 +14,9 @@ export interface Bound {
 
 const MAX_DEPTH = 12;
 
+/** The pattern of a string of which nothing is known. */
+export const ANY_STRING = '*';
+
 /** Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`. */
 export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
   if (bound === null || depth > MAX_DEPTH) return '*';
@@ -24,6 +27,11 @@ export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
     ({ expression, literal }) => toPattern(code, { node: expression, frame }, depth + 1) + literal.text,
   );
   return [node.head.text, ...parts].join('').replace(/\*+/g, '*');
+}
+
+/** Whether a pattern from `toPattern` has no part that is computed at run time. */
+export function isFixedPattern(pattern: string): boolean {
+  return !pattern.includes('*');
 }
 
 /** Follows constants, parameters, imports, enum members and properties of literals to the expression that gives the value. */

@@ -27,11 +27,11 @@ export interface ResultUses {
   /** That callback does not pass the error on. */
   swallowsError: boolean;
   /** The reads of a queued job's `id`. */
-  readonly ids: ts.Node[];
+  readonly jobIdReads: ts.Node[];
   /** Uses for which the user must decide whether the stand-in result is good enough. */
-  readonly escapes: ts.Node[];
+  readonly doubtfulUses: ts.Node[];
   /** Uses that need the broker's own answer. */
-  readonly needs: ts.Node[];
+  readonly realAnswerUses: ts.Node[];
 }
 
 /** Where the publish result is within a value. A promise of a value counts as that value. */
@@ -44,7 +44,8 @@ export interface ResultPosition {
   readonly isField?: boolean;
 }
 
-export const ANSWER: ResultPosition = { lists: 0, as: 'answer' };
+/** The value is the result itself, not a list or an object around it. */
+export const WHOLE_RESULT: ResultPosition = { lists: 0, as: 'answer' };
 const CONTAINER: ResultPosition = { lists: 0, as: 'container' };
 
 const JOB_METHODS = /^(?:finished|waitUntilFinished|getState|isCompleted|isFailed|promote|changeDelay|updateProgress)$/;
@@ -63,9 +64,9 @@ export class ResultWalk {
     isReturned: false,
     observesError: false,
     swallowsError: false,
-    ids: [],
-    escapes: [],
-    needs: [],
+    jobIdReads: [],
+    doubtfulUses: [],
+    realAnswerUses: [],
   };
   private readonly seen = new Map<ts.Node, Set<string>>();
   private visits = 0;
@@ -87,7 +88,7 @@ export class ResultWalk {
     if (isPassedOn(node)) return this.follow(parent, at, held);
     if (isInLog(node)) return this.log();
     if (isTested(node)) return this.test(node, held);
-    if (ts.isVariableDeclaration(parent)) return this.bind(parent, at, held);
+    if (ts.isVariableDeclaration(parent)) return this.followVariable(parent, at, held);
     if (ts.isBinaryExpression(parent) && isAssigned(node)) {
       this.store(parent.left, at, held);
       return this.follow(parent, at, held);
@@ -97,7 +98,7 @@ export class ResultWalk {
     if (ts.isSpreadElement(parent) && held.lists > 0) return this.follow(parent, at, elementOf(held));
     if (ts.isObjectLiteralElement(parent)) return this.follow(parent.parent, at, CONTAINER);
     if (ts.isForOfStatement(parent) && held.lists > 0 && ts.isVariableDeclarationList(parent.initializer))
-      return parent.initializer.declarations.forEach((each) => this.bind(each, at, elementOf(held)));
+      return parent.initializer.declarations.forEach((each) => this.followVariable(each, at, elementOf(held)));
     if (ts.isCallExpression(parent) && parent.expression !== node) return this.followArgument(node, parent, at, held);
     if (ts.isPropertyAccessExpression(parent)) return this.followMember(parent, at, held);
     if (ts.isElementAccessExpression(parent) && parent.expression === node)
@@ -105,7 +106,8 @@ export class ResultWalk {
     this.markDoubtful(node);
   }
 
-  bind(
+  /** Like `follow`, for each use of the names that a variable or parameter declares. */
+  followVariable(
     declaration: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement,
     at: TraceFrame,
     held: ResultPosition,
@@ -114,11 +116,11 @@ export class ResultWalk {
     if (ts.isIdentifier(name))
       return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, held));
     for (const element of [...name.elements].filter(ts.isBindingElement)) {
-      if (element.dotDotDotToken || held.as === 'container') this.bind(element, at, { ...CONTAINER, isField: true });
+      if (element.dotDotDotToken || held.as === 'container') this.followVariable(element, at, { ...CONTAINER, isField: true });
       else if (ts.isObjectBindingPattern(name))
         this.read((element.propertyName ?? element.name).getText(), element, at, held);
       else if (held.lists === 0) this.markNeeded(element);
-      else if (this.mayHold(declaration, element)) this.bind(element, at, elementOf(held));
+      else if (this.mayHold(declaration, element)) this.followVariable(element, at, elementOf(held));
     }
   }
 
@@ -134,7 +136,7 @@ export class ResultWalk {
   private store(target: ts.Expression, at: TraceFrame, held: ResultPosition): void {
     const declaration = ts.isIdentifier(target) ? findVariable(target, target.text) : null;
     if (declaration !== null && ts.isVariableDeclaration(declaration) && enclosingFunction(declaration) !== null)
-      this.bind(declaration, at, held);
+      this.followVariable(declaration, at, held);
     else this.markDoubtful(target);
   }
 
@@ -176,7 +178,7 @@ export class ResultWalk {
     const text = callee.getText();
     if (settlerOf(callee, at) === 'resolve') return this.followToCaller(at, node, held);
     if (/^(?:last|first)ValueFrom$/.test(methodOf(call)))
-      return held.as === 'observable' ? this.follow(call, at, ANSWER) : this.markNeeded(node);
+      return held.as === 'observable' ? this.follow(call, at, WHOLE_RESULT) : this.markNeeded(node);
     if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, held);
     if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
     if (isTelemetry(call)) return this.log();
@@ -191,7 +193,7 @@ export class ResultWalk {
       const parameter = fn?.parameters[call.arguments.findIndex((each) => each === node)];
       if (fn === null || parameter === undefined || parameter.dotDotDotToken || call.arguments.some(ts.isSpreadElement))
         this.markDoubtful(node);
-      else this.bind(parameter, { parent: at, site: call, kind: 'call', fn }, held);
+      else this.followVariable(parameter, { parent: at, site: call, kind: 'call', fn }, held);
     }
   }
 
@@ -211,7 +213,7 @@ export class ResultWalk {
     if (held.lists > 0) return this.followListMethod(call, at, held);
     if (held.as === 'container') return JOB_METHODS.test(name) ? this.markNeeded(call) : this.markDoubtful(call);
     if (held.as !== 'observable') return this.markNeeded(call);
-    if (name === 'toPromise') return this.follow(call, at, ANSWER);
+    if (name === 'toPromise') return this.follow(call, at, WHOLE_RESULT);
     if (name === 'subscribe') return this.observe(call, at);
     if (name !== 'pipe' || !call.arguments.every((each) => PASSING_OPERATORS.test(each.getText())))
       return this.markNeeded(call);
@@ -242,7 +244,7 @@ export class ResultWalk {
     const [parameter] = fn.parameters;
     // In an executor the frame stays, so that its `resolve` is recognised.
     const frame = at.kind === 'executor' ? at : { parent: at, site, kind, fn };
-    if (parameter !== undefined) this.bind(parameter, frame, parameter.dotDotDotToken ? CONTAINER : held);
+    if (parameter !== undefined) this.followVariable(parameter, frame, parameter.dotDotDotToken ? CONTAINER : held);
   }
 
   private observe(subscribe: ts.CallExpression, at: TraceFrame): void {
@@ -258,7 +260,7 @@ export class ResultWalk {
       this.uses.observesError = true;
       this.uses.swallowsError ||= identifiersIn(error).every((name) => settlerOf(name, at) !== 'reject');
     }
-    this.passTo(next, subscribe, 'for-each', at, ANSWER);
+    this.passTo(next, subscribe, 'for-each', at, WHOLE_RESULT);
   }
 
   /** Handles a read of the property `name`, which is '' for a computed one. */
@@ -277,7 +279,7 @@ export class ResultWalk {
     if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeeded(field);
     if (isSafelyLogged(field)) return this.log();
     if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
-    if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.ids.push(field);
+    if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.jobIdReads.push(field);
     // The stand-in has these fields, but not with the broker's values.
     if (fields?.test(name) === true) this.markDoubtful(field);
     else this.markNeeded(field);
@@ -288,11 +290,11 @@ export class ResultWalk {
   }
 
   private markDoubtful(node: ts.Node): void {
-    this.uses.escapes.push(node);
+    this.uses.doubtfulUses.push(node);
   }
 
   private markNeeded(node: ts.Node): void {
-    this.uses.needs.push(node);
+    this.uses.realAnswerUses.push(node);
   }
 }
 

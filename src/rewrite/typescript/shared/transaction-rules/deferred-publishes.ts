@@ -10,7 +10,7 @@ import { writeCaptures, checkFound, checkCapturable } from '../capture/publish-r
 import { checkResult, refuseResult } from '../capture/result-rules.js';
 import type { SendBlock } from '../capture/send-block.js';
 import { callbackOf, checkCallback } from '../capture/send-callbacks.js';
-import { blockOf, flowOfSend, isPartOfSend } from '../capture/send-extent.js';
+import { chooseBlock, flowOfSend, isPartOfSend } from '../capture/send-extent.js';
 import { separateModes } from '../capture/send-modes.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { modeOf } from '../rules/deferral.js';
@@ -56,8 +56,8 @@ export function capturePublishes(state: ScopeState): Captured {
   for (const step of publishes) {
     if (needsNoCapture(state, step)) continue;
     const isCall = step.bus === callBusRewriter;
-    const block = step.isCaptured || isCall ? null : blockOf(state, step);
-    const statements = block === null ? [] : [...block.moved, ...block.statements];
+    const block = step.isCaptured || isCall ? null : chooseBlock(state, step);
+    const statements = block === null ? [] : [...block.setUp, ...block.statements];
     const candidates = block === null ? indexOf(steps).externals.all : steps;
     for (const each of candidates)
       if (isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node })))
@@ -66,7 +66,7 @@ export function capturePublishes(state: ScopeState): Captured {
     // A captured publish returns a placeholder for the broker's answer. If the handler stores the message itself, that
     // has another id than the one that is sent, so nothing may read it.
     if (flow.reader !== null && isStoredByHandler(state, step)) refuseResult(state, step, flow.reader.node);
-    const uses = checkResult(state, step, flow, block !== null);
+    const uses = checkResult(state, step, flow, { isInBlock: block !== null });
     checkPublish(state, step, block);
     if (state.kind === 'caller' && !levelsOf(step).some(({ node }) => isWithin(rangeOf(node), state.subject.span)))
       verdict.refuse(

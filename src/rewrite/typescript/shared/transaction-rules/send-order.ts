@@ -1,7 +1,7 @@
 /**
  * Rules for a write that follows a publish. In one transaction the send waits for the commit, so their order is
  * reversed. Of the publish's `Flow`, `left` is the innermost call that nothing awaits, `lost` is where its promise
- * cannot be followed, `reader` is where its result is read, and `swallowers` catch its error. `uses.ids` are the reads
+ * cannot be followed, `reader` is where its result is read, and `swallowers` catch its error. `uses.jobIdReads` are the reads
  * of a queued job's id.
  */
 import { oncePerPair } from '../../../../core/memo.js';
@@ -64,13 +64,13 @@ export function askForLaterWrite(
     ...orderQuestion({
       write: describe(write.node),
       publish: describe(step.call),
-      ignoresJobId: uses?.ids[0] === undefined,
+      ignoresJobId: uses?.jobIdReads[0] === undefined,
       jobIdChanges: JOB_ID_CHANGES,
     }),
   };
   // Without an earlier write, a failed send has so far left nothing behind.
   const isFirstWrite = !followsWrite(state, step, (each) => later.every((other) => other !== each));
-  if (record !== undefined || isFirstWrite || uses?.ids[0] !== undefined) state.verdict.decide(question);
+  if (record !== undefined || isFirstWrite || uses?.jobIdReads[0] !== undefined) state.verdict.decide(question);
   else
     state.verdict.assume(
       question,

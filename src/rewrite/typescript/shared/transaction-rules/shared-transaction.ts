@@ -80,7 +80,7 @@ export function checkSharedTransaction(state: PlanState, keepsWork = false): Rem
     !(deadlock !== null && steps.filter(isWrite).some(isCaughtInLoop));
   if (retry && code.context.service.database === 'postgresql') verdict.notes.add(`${RETRY} ${SLOW_DEADLOCK}`);
   else if (retry) verdict.notes.add(RETRY);
-  else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, kind === 'subscriber'));
+  else if (deadlock !== null) ask(toDeadlockQuestion(deadlock, { isSubscriber: kind === 'subscriber' }));
   const chunked = steps.filter(isWrite).find((step) => levelsOf(step).flatMap(ancestorsOf).some(isBatchLoop));
   if (chunked !== undefined && !isUndoneWith(state, chunked, chunked))
     verdict.notes.add(
