@@ -1,7 +1,7 @@
 /**
  * Chooses the form and the kind of scope of a rewrite or an inbox in PHP.
- * A quiet scope, the default, holds only the last write until its message is stored. `planOneTransaction` holds all writes in
- * one transaction. The explicit form spells the transaction out in the handler.
+ * A quiet scope, the default, holds only the last write until its message is stored. `planOneTransaction` holds all
+ * writes in one transaction. The explicit form spells the transaction out in the handler.
  */
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
@@ -89,7 +89,7 @@ function planScopeUpgrade(findings: HandlerFindings, context: CodemodContext): P
 
 /**
  * Whether the owner has answered `close` to the question `gap`, or answered a question that only follows `close`. The
- * gap is what a quiet scope leaves open: a write that commits before its message is stored.
+ * gap is where a step such as an HTTP call makes a quiet scope commit the last write before its message is stored.
  */
 function wantsOneTransaction({ file, name }: Plan['subject'], { answers }: CodemodContext): boolean {
   const answerTo = (kind: string): string | undefined => answers[questionId(kind, file, name)];
