@@ -77,14 +77,18 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
     const [id, plan] = isPlain ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
     return attempt(id, (state, all) => withProtection(plan(state, all), 'all-writes'));
   }
-  if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context)) return attempt(SCOPE_CODEMOD, planWithGapAnswer);
+  if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context))
+    return attempt(SCOPE_CODEMOD, planWithGapAnswer);
   const quiet = attempt(SCOPE_CODEMOD, planQuietly);
   return isPlain ? { ...quiet, result: withPlainAlternative(quiet.result) } : quiet;
 }
 
 /** In a quiet scope that release 0.5 wrote, a failed send both throws and is recovered. This chooses one of the two. */
 function planScopeUpgrade(findings: HandlerFindings, context: CodemodContext): Planned {
-  return { codemod: SCOPE_CODEMOD, result: guarded(() => planMissingOutcomes(planFor(findings[0].handler, context), findings)) };
+  return {
+    codemod: SCOPE_CODEMOD,
+    result: guarded(() => planMissingOutcomes(planFor(findings[0].handler, context), findings)),
+  };
 }
 
 /**

@@ -19,7 +19,10 @@ export function raiseHazard(verdict: Verdict, id: string, { text, choice, note }
   else verdict.assume({ id, text, choices: [choice] }, choice.value, note);
 }
 
-export function toDeadlockQuestion(cause: string, { isSubscriber }: { readonly isSubscriber: boolean }): HazardQuestion {
+export function toDeadlockQuestion(
+  cause: string,
+  { isSubscriber }: { readonly isSubscriber: boolean },
+): HazardQuestion {
   const loss = isSubscriber
     ? 'Their messages are lost unless the broker delivers them again.'
     : 'Their callers get the error.';

@@ -32,7 +32,9 @@ export function isAfterFlush({ writes }: Finding): boolean {
 export function planListenerScope(plan: Plan, handler: Located, findings: readonly Finding[]): ScopePlan | null {
   const { file, node: fn } = handler;
   const effects = traceBody(plan.code, handler).filter(isEffect);
-  const firstWithEffect = bodyOf(fn).findIndex((statement) => effects.some((step) => contains(statement, rootOf(step).node)));
+  const firstWithEffect = bodyOf(fn).findIndex((statement) =>
+    effects.some((step) => contains(statement, rootOf(step).node)),
+  );
   const region = toRegion(file, fn, bodyOf(fn).slice(firstWithEffect));
   if (region === null) return null;
   const steps = traceRegion(plan.code, region);

@@ -43,7 +43,11 @@ const JOINED =
   'The messages are now stored in the transaction that is already open, and sent after its commit. A failed send is logged, not thrown.';
 
 /** Puts a scope around the writes and publishes of a handler that holds them all in one transaction. */
-export function planOneTransaction(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+export function planOneTransaction(
+  plan: Plan,
+  findings: HandlerFindings,
+  method: ScopeMethod = 'dualPublish',
+): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
   if (handler === null) return blocked(plan, renderSnippet(findings));

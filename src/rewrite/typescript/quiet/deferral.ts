@@ -176,8 +176,11 @@ function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTr
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;
   if (flow.reader !== null || step.bus.transport === 'nest') {
-    const { jobIdReads, doubtfulUses, realAnswerUses, isReturned, observesError } = findResultUses(code, step, { isInBlock: block !== null });
-    if (jobIdReads.length + doubtfulUses.length + realAnswerUses.length > 0 || isReturned || observesError) return false;
+    const { jobIdReads, doubtfulUses, realAnswerUses, isReturned, observesError } = findResultUses(code, step, {
+      isInBlock: block !== null,
+    });
+    if (jobIdReads.length + doubtfulUses.length + realAnswerUses.length > 0 || isReturned || observesError)
+      return false;
   }
   const sites = levelsOf({ frame: step.frame, node: step.call }).map(({ node }) => node);
   return findExpectation(code, sites, () => true) === null;

@@ -71,7 +71,12 @@ function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expr
 }
 
 /** Prefers the client's Nest token, then code that returns the client, and otherwise asks for it. */
-function locateInjectedClient(state: PlanState, step: PublishStep, receiver: Bound, origin: ts.Expression): RouteClient {
+function locateInjectedClient(
+  state: PlanState,
+  step: PublishStep,
+  receiver: Bound,
+  origin: ts.Expression,
+): RouteClient {
   const { code, verdict, span } = state;
   const tokenPerClass = findTokens(code, receiver).map((token) => toRouteToken(code, token));
   const known = tokenPerClass.filter((token): token is RouteToken => token !== 'unknown');

@@ -178,7 +178,8 @@ function fits(route: NewRoute, { file, content }: NewFile, text: string): boolea
     hasClient &&
     (route.heldClient === undefined || text.includes(route.heldClient)) &&
     findSpecifiers(content).every((specifier) => text.includes(specifier)) &&
-    (present.destinations.includes(ANY_STRING) || route.destinations.every((each) => present.destinations.includes(each)))
+    (present.destinations.includes(ANY_STRING) ||
+      route.destinations.every((each) => present.destinations.includes(each)))
   );
 }
 

@@ -57,7 +57,12 @@ function reportsSuccess({ bus, repeated }: PublishStep): boolean {
 }
 
 /** Returns the first place in a callback for which the stand-in will not do. */
-function findRealAnswerUse(code: Code, callback: FunctionNode, frame: TraceFrame, standIn: StandIn): ts.Node | undefined {
+function findRealAnswerUse(
+  code: Code,
+  callback: FunctionNode,
+  frame: TraceFrame,
+  standIn: StandIn,
+): ts.Node | undefined {
   const walk = new ResultWalk(code, standIn);
   // The first parameter is the error.
   for (const parameter of callback.parameters.slice(1)) walk.followVariable(parameter, frame, WHOLE_RESULT);

@@ -117,7 +117,8 @@ export function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   const returnsValue = block.statements.some((each) =>
     findIn(each, (node) => ts.isReturnStatement(node) && node.expression !== undefined),
   );
-  const callerFlow = returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
+  const callerFlow =
+    returnsValue && site !== null && parent !== null ? flowOf({ frame: parent, node: site }, true) : null;
   // `captureCall` gives a promise, also where the block returns an observable.
   const isSubscribed = callerFlow !== null && callerSubscribes(step);
   return { ...flow, reader: callerFlow?.reader ?? (isSubscribed ? step : null) };

@@ -30,7 +30,9 @@ export function separateModes(
   const routes = planRoutes(state, [...originalModes.keys()]);
   const canWrap = (step: PublishStep): boolean => {
     const top = findHandlerCall(step);
-    const isUniform = [...originalModes].every(([other, mode]) => mode === originalModes.get(step) || !isUnder(other, top));
+    const isUniform = [...originalModes].every(
+      ([other, mode]) => mode === originalModes.get(step) || !isUnder(other, top),
+    );
     return isUniform && !(top === step && isMoved(step)) && fitsInCallback(top);
   };
   const rivalsOf = oncePerObject(({ route }: RoutedPublishes) =>
@@ -42,7 +44,8 @@ export function separateModes(
     if (rival === undefined) continue;
     const top = findHandlerCall(step);
     const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, top)));
-    if (canWrap(step) && !rivals.some((each) => own.includes(each))) wrapInSendAs(state, step, originalModes.get(step), own);
+    if (canWrap(step) && !rivals.some((each) => own.includes(each)))
+      wrapInSendAs(state, step, originalModes.get(step), own);
     else {
       state.verdict.refuse(
         'route-conflict',

@@ -116,7 +116,8 @@ export class ResultWalk {
     if (ts.isIdentifier(name))
       return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, held));
     for (const element of [...name.elements].filter(ts.isBindingElement)) {
-      if (element.dotDotDotToken || held.as === 'container') this.followVariable(element, at, { ...CONTAINER, isField: true });
+      if (element.dotDotDotToken || held.as === 'container')
+        this.followVariable(element, at, { ...CONTAINER, isField: true });
       else if (ts.isObjectBindingPattern(name))
         this.read((element.propertyName ?? element.name).getText(), element, at, held);
       else if (held.lists === 0) this.markNeeded(element);
