@@ -74,7 +74,7 @@ export function readSend(
   const isInTransaction = isUncommitted && !keepsPhantoms;
   // An earlier rewrite has captured it, or the relay repeats the call as a whole.
   const needsNoBlock = step.isCaptured || step.bus === callBusRewriter;
-  const block = needsNoBlock ? null : chooseBlock(state, step, isInTransaction);
+  const block = needsNoBlock ? null : chooseQuietBlock(state, step, isInTransaction);
   const statements = block === null ? [] : [...block.setUp, ...block.statements];
   const isPart = (each: TraceStep): boolean =>
     isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
@@ -136,7 +136,7 @@ function runsBeside({ frame, node }: Level, later: Level): boolean {
 }
 
 /** A block moves the client's set-up down to its call, so nothing with an effect may stand between the two. */
-function chooseBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
+function chooseQuietBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
   const block = chooseBlock(state, step);
   if (block !== null && throwsAtOnce(step, block)) return withGuard(state, step, block);
   if (block !== null) {
