@@ -3,7 +3,9 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { compilerFlags, v8Flags } from './scripts/v8-flags.mjs';
+import { servicesPool } from './test/services-pool.js';
 import { SlowestFirst } from './test/slowest-first.js';
+import { endToEnd } from './test/suites.js';
 
 const keeper = 'test/services/setup.ts';
 
@@ -28,6 +30,9 @@ const fromBuild: Plugin = {
 };
 const server = { deps: { external: [/[\\/]dist[\\/](?:src|codemods)[\\/]/] } };
 
+/** Node reads these certificates at each start, which triples its time. Only the tests' installs get them back. */
+const env = { NODE_EXTRA_CA_CERTS: '', OUTBOXIFY_TEST_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '' };
+
 /** Files with cases that only the long tests run; see test/repetitions.ts. */
 const repeated = globSync('test/*/*.test.ts', { cwd: root }).filter((file) =>
   readFileSync(path.join(root, file), 'utf8').includes("'../repetitions.js'"),
@@ -42,6 +47,7 @@ export default defineConfig({
         plugins: [fromBuild],
         test: {
           name: 'core',
+          env,
           server,
           execArgv: v8Flags,
           isolate: false,
@@ -51,7 +57,7 @@ export default defineConfig({
           testTimeout: 240_000,
           hookTimeout: 300_000,
           include: ['test/**/*.test.ts', 'packages/runtime/test/*.test.ts'],
-          exclude: ['test/services/**', 'test/long/**', '**/node_modules/**'],
+          exclude: ['test/services/**', 'test/long/**', ...endToEnd, '**/node_modules/**'],
           globalSetup: [keeper],
           provide: { postgres: 'postgres-embedded' },
         },
@@ -60,15 +66,19 @@ export default defineConfig({
         plugins: [fromBuild],
         test: {
           name,
+          env,
           server,
-          // Each file gets a process of its own, which lives about as long as a run of the compiler.
+          pool: servicesPool,
+          isolate: false,
+          setupFiles: ['test/services/prepare-worker.ts'],
+          // Many of these processes live about as long as a run of the compiler.
           execArgv: compilerFlags,
           // These tests often wait for a server, so three at once suit two cores.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },
           testTimeout: 360_000,
           hookTimeout: 480_000,
-          include: [`test/${name}/**/*.test.ts`, ...(name === 'long' ? repeated : [])],
+          include: [`test/${name}/**/*.test.ts`, ...(name === 'long' ? repeated : endToEnd)],
           globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper],
           provide: { postgres: 'postgres' as const, isLong: name === 'long' },
         },

@@ -86,3 +86,4 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test -- test/plan test/core test/report test/workspace test/scan test/pack
+      - run: npm run test:services -- test/pack

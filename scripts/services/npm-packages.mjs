@@ -16,6 +16,8 @@ export function installKept(args) {
   const name = `npm-${createHash('sha256').update(args.join()).digest('hex').slice(0, 12)}`;
   return keptTool(name, async (cwd) => {
     writeFileSync(path.join(cwd, 'package.json'), '{ "private": true }\n');
-    await run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', ...args], { cwd });
+    // Tests run without the machine's extra certificates; see vitest.config.ts.
+    const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.OUTBOXIFY_TEST_CA_CERTS ?? process.env.NODE_EXTRA_CA_CERTS };
+    await run('npm', ['install', '--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps', ...args], { cwd, env });
   });
 }

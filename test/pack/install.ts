@@ -27,6 +27,7 @@ export const userEnvironment: NodeJS.ProcessEnv = {
     .split(path.delimiter)
     .filter((folder) => !/node_modules[\\/]\.bin$/.test(folder))
     .join(path.delimiter),
+  NODE_EXTRA_CA_CERTS: process.env['OUTBOXIFY_TEST_CA_CERTS'],
   npm_config_prefer_offline: 'true',
   npm_config_audit: 'false',
   npm_config_fund: 'false',

@@ -1,0 +1,32 @@
+import path from 'node:path';
+import picomatch from 'picomatch';
+
+/** End-to-end tests outside test/services. They start git, npm or other programs, and run with the service tests. */
+export const endToEnd = [
+  'test/{guest,oracle,release,update,wizard}/*.test.ts',
+  'test/cli/{bin,encodings,first-commit,floor,gates,hostile-names,linked,plan,proofs,pull-requests,rewrite-projects}.test.ts',
+  'test/codemods/{command,standalone}.test.ts',
+  'test/database/{schema-check,shared-library,shared-runtime,status}.test.ts',
+  'test/pack/pack.test.ts',
+  'test/templates/{javascript-service,lint,relay-command}.test.ts',
+];
+
+/**
+ * These run commands and compilers, so loading and warming up would take most of their time. Tests that run a relay or a
+ * broker's client in their own process are left out: only the end of that process stops all that they have started.
+ */
+const isSharing = picomatch([
+  ...endToEnd,
+  'test/services/{migration,oracle,own,prove,release,schema,shared,symfony}*.test.ts',
+  'test/services/{async-listener,biome,decorator,default-form,doctrine,failed-sends,failure-choices,floor}.test.ts',
+  'test/services/{generated-code-compiles,history,mongodb,mongodb-operations,mongodb-typeorm,mongoose-5}.test.ts',
+  'test/services/{older-compilers,publish-shapes,recovery-clients,recovery-offers,repeated-calls}.test.ts',
+  'test/services/relay-{back-pressure,fifo,parts,purge,standalone,start}.test.ts',
+  'test/services/{runtime-package,tests-for-users,tutorial-symfony,two-connections,type-stripping}.test.ts',
+  'test/services/{typeorm-transactional,unawaited-work,wizard}.test.ts',
+]);
+
+/** Whether a file of the service tests or the long tests runs in a process that other files use too. */
+export function sharesWorker(file: string): boolean {
+  return isSharing(path.relative(path.dirname(import.meta.dirname), file).replaceAll(path.sep, '/'));
+}
