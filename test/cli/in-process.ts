@@ -2,11 +2,15 @@ import { vi } from 'vitest';
 import { runCommandLine } from '../../dist/src/cli/main.js';
 import type { RunOptions, RunResult } from './run.js';
 import { analysingOnce } from '../analyse-once.js';
+import { temporaryProject } from '../project.js';
 import '../no-fsync.js';
 import '../parse-once.js';
 
 /** `main`: the command line of the sources, for a test that mocks one of them. */
 type Options = Pick<RunOptions, 'cwd' | 'env'> & { readonly main?: typeof runCommandLine };
+
+/** The caches of temporary projects would pile up in the user's own folder. */
+const XDG_CACHE_HOME = temporaryProject({});
 
 let previous: Promise<unknown> = Promise.resolve();
 
@@ -25,7 +29,7 @@ async function run(args: readonly string[], { cwd, env, main = runCommandLine }:
   const stdout = capture(process.stdout);
   const stderr = capture(process.stderr);
   try {
-    process.env = { PATH: original.env['PATH'], ...env };
+    process.env = { PATH: original.env['PATH'], XDG_CACHE_HOME, ...env };
     process.chdir(cwd ?? original.cwd);
     const code = await analysingOnce(() => main([process.execPath, 'outboxify', ...args]));
     return { code, stdout: stdout.text(), stderr: stderr.text() };

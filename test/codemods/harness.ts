@@ -9,9 +9,9 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { scratchFolder } from '../../scripts/scratch-folder.mjs';
 import { analyse } from '../../src/analysis/analyse.js';
 import type { Finding, Subscriber } from '../../src/core/finding.js';
 import { prepareInbox, prepareRewrite, type Prepared } from '../../src/rewrite/execute.js';
@@ -104,7 +104,7 @@ export function createProject(
   variant: Variant,
   withTypes: boolean,
 ): { readonly folder: string; readonly input: Tree; remove(): void } {
-  const folder = mkdtempSync(path.join(os.tmpdir(), 'outboxify-codemod-'));
+  const folder = mkdtempSync(path.join(scratchFolder(), 'outboxify-codemod-'));
   const input = new Map([...base, ...readTree(path.join(fixture.folder, 'input'))]);
   const written = new Map(
     [...input].map(([file, text]) => [file, file.endsWith('.ts') ? variants[variant](text) : text]),

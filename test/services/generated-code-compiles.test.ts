@@ -181,7 +181,7 @@ interface EveryOrm {
   readonly esm?: boolean;
   /** Those of the first folder. Publishers are the same for every ORM, so the others get them in the long tests only. */
   readonly transports?: readonly RelayTransport[];
-  readonly orms?: readonly (typeof everyOrm)[number][];
+  readonly orms: readonly (typeof everyOrm)[number][];
 }
 
 const everyOrm = ['typeorm', 'sequelize', 'kysely', 'knex', 'drizzle', 'prisma', 'pg', 'mysql2'] as const;
@@ -197,12 +197,7 @@ function databasesOf(orm: (typeof everyOrm)[number]): ('postgresql' | 'mariadb')
 }
 
 /** A folder for each ORM or driver and database, in one project; answers its folder. */
-function placeEveryOrm(
-  { name, compilerOptions, esm = false, transports = ['amqp'], orms = everyOrm }: EveryOrm = {
-    name: 'every-orm',
-    compilerOptions: nestStarter,
-  },
-): string {
+function placeEveryOrm({ name, compilerOptions, esm = false, transports = ['amqp'], orms }: EveryOrm): string {
   const root = path.join(directory, name);
   const style = { importExtension: esm ? '.js' : '', quotes: 'single' } as const;
   const stacks = orms.flatMap((orm) => databasesOf(orm).map((database) => ({ orm, database })));
@@ -236,11 +231,14 @@ describe('the generated code', () => {
   });
 
   it('compiles and passes the linter for every ORM and driver, with a relay that stands by itself', async () => {
-    const root = placeEveryOrm();
+    // Other cases have TypeORM, Prisma, Knex and pg.
+    const orms = isLong() ? everyOrm : (['sequelize', 'kysely', 'drizzle'] as const);
+    const root = placeEveryOrm({ name: 'every-orm', compilerOptions: nestStarter, orms });
     const { program, problems } = check(root);
     expect(problems).toEqual([]);
     const pattern = `${root}/*/source/outbox/{,relay/}{database,rows,open-database,main,test-database,join}.ts`;
-    expect(await lint(program, pattern)).toEqual({ count: overThirty, problems: [] });
+    const count: unknown = expect.toSatisfy((files: number) => files > 4 * orms.length);
+    expect(await lint(program, pattern)).toEqual({ count, problems: [] });
   });
 
   // Without these checks, `bind`, `call` and `null` give `any`, which is then implicit.

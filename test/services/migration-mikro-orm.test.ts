@@ -118,9 +118,9 @@ function scriptsIn(root: string): readonly string[] {
 }
 
 const cases: readonly Case[] = [
-  { major: 6, dialect: 'mariadb', form: 'decorators' },
   { major: 7, dialect: 'postgresql', form: 'define', isListed: true },
   ...repetitions<Case>(
+    { major: 6, dialect: 'mariadb', form: 'decorators' },
     { major: 5, dialect: 'postgresql', form: 'decorators' },
     { major: 7, dialect: 'sqlite', form: 'schema' },
     { major: 5, dialect: 'mariadb', form: 'schema' },

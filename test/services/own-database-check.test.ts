@@ -68,11 +68,11 @@ const passed = {
 describe("the check on a team's database", () => {
   it.for<Stack>([
     ['typeorm', 'mariadb', 'cjs'],
-    ['prisma', 'postgresql', 'cjs'],
     ['drizzle', 'postgresql', 'esm'],
-    ['mikro-orm', 'postgresql', 'cjs', 'mikro-orm-6'],
     ['mongoose', 'mongodb', 'cjs', 'mongodb-6'],
     ...repetitions<Stack>(
+      ['prisma', 'postgresql', 'cjs'],
+      ['mikro-orm', 'postgresql', 'cjs', 'mikro-orm-6'],
       ['typeorm', 'postgresql', 'esm'],
       ['prisma', 'mariadb', 'esm'],
       ['drizzle', 'mariadb', 'cjs'],

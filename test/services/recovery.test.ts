@@ -23,8 +23,8 @@ const prismas = client.available ? [prisma(client.url)] : [];
 
 // Kysely and Drizzle join the pool of their driver, and MikroORM joins Knex.
 const onSamePools = repetitions(drizzle(), kysely(), mikroOrm(6));
-for (const stack of [pg, typeorm(), knex, sequelize, ...prismas, drizzle(true), ...onSamePools])
+for (const stack of [pg, typeorm(), ...prismas, drizzle(true), ...repetitions(knex, sequelize), ...onSamePools])
   describeRecovery(stack, 'postgresql', postgres);
 for (const stack of [mysql2, ...repetitions(...prismas, typeorm(), knex, sequelize)])
   describeRecovery(stack, 'mariadb', mariadb);
-for (const stack of [mongodb(6), mongoose(9)]) describeRecovery(stack, 'mongodb', mongo);
+for (const stack of [mongodb(6), ...repetitions(mongoose(9))]) describeRecovery(stack, 'mongodb', mongo);

@@ -13,26 +13,12 @@ import { renderStandalone } from '../templates/render.js';
 import { freePort } from './relay-kit.js';
 import { transpile } from '../transpile.js';
 
-type Stack = Pick<ServiceConfig, 'orm'> & { readonly database: 'postgresql' | 'mariadb' };
+export type Stack = Pick<ServiceConfig, 'orm'> & { readonly database: 'postgresql' | 'mariadb' };
 
 const ends: (() => unknown)[] = [];
 afterAll(async () => {
   for (const end of ends.splice(0).reverse()) await end();
 });
-
-/** Every way by which a relay that stands by itself opens its database. */
-export const stacks = [
-  { orm: 'typeorm', database: 'postgresql' },
-  { orm: 'pg', database: 'postgresql' },
-  { orm: 'kysely', database: 'postgresql' },
-  { orm: 'knex', database: 'mariadb' },
-  { orm: 'sequelize', database: 'mariadb' },
-  { orm: 'kysely', database: 'mariadb' },
-  { orm: 'mysql2', database: 'mariadb' },
-  { orm: 'prisma', database: 'postgresql' },
-  { orm: 'drizzle', database: 'mariadb' },
-  { orm: 'mikro-orm', database: 'postgresql' },
-] as const satisfies readonly Stack[];
 
 /** A database with the outbox, or without it, dropped when the tests of the file are done; answers its address. */
 export async function createOutbox(

@@ -1,11 +1,28 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { buildAlone, createOutbox, openDoor, stacks, startAlone, storeEvent } from './relay-alone.js';
+import { repetitions } from '../repetitions.js';
+import { buildAlone, createOutbox, openDoor, startAlone, storeEvent, type Stack } from './relay-alone.js';
 import { eventually } from './relay-kit.js';
 import { service } from './service.js';
 
 const [postgres, mariadb, rabbitmq] = [await service('postgres'), await service('mariadb'), await service('rabbitmq')];
+
+/** Every way by which a relay that stands by itself opens its database. */
+const stacks: readonly Stack[] = [
+  { orm: 'typeorm', database: 'postgresql' },
+  { orm: 'pg', database: 'postgresql' },
+  { orm: 'knex', database: 'mariadb' },
+  { orm: 'mysql2', database: 'mariadb' },
+  ...repetitions<Stack>(
+    { orm: 'kysely', database: 'postgresql' },
+    { orm: 'sequelize', database: 'mariadb' },
+    { orm: 'kysely', database: 'mariadb' },
+    { orm: 'prisma', database: 'postgresql' },
+    { orm: 'drizzle', database: 'mariadb' },
+    { orm: 'mikro-orm', database: 'postgresql' },
+  ),
+];
 
 describe.each(stacks)('a relay that stands by itself, through $orm on $database', ({ orm, database }) => {
   const server = database === 'postgresql' ? postgres : mariadb;

@@ -21,18 +21,17 @@ const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
   service('prisma'),
 ]);
 const prismas = client.available ? [prisma(client.url)] : [];
-const builders = [objection, sequelize, drizzle(), kysely()];
+const builders = [objection, drizzle(), kysely()];
 
 // test/database/scope.test.ts has TypeORM, Knex and pg on PostgreSQL. scope-joined.test.ts runs the same drivers on the other
-// versions, and mysql2 on MariaDB.
+// versions, and those of Sequelize and Prisma.
 for (const stack of [
   ...builders,
   mikroOrm(7),
-  ...prismas,
-  ...repetitions(typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)),
+  ...repetitions(sequelize, ...prismas, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)),
 ])
   describeDriver(stack, 'postgresql', postgres);
-for (const stack of [mysql2, ...repetitions(mikroOrm(7), ...prismas, ...builders, typeorm(), knex)])
+for (const stack of [mysql2, ...repetitions(mikroOrm(7), ...prismas, sequelize, ...builders, typeorm(), knex)])
   describeDriver(stack, 'mysql', mysql);
 // Only Prisma differs between the two: it has savepoints on MariaDB.
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mariadb', mariadb);

@@ -13,7 +13,6 @@ import { createPool as createCallbackPool } from 'mysql2';
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { Sequelize } from 'sequelize';
-import ts from 'typescript';
 import { DataSource } from 'typeorm';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
@@ -75,7 +74,7 @@ const orms: readonly {
   },
   {
     name: 'knex',
-    dialects: ['postgresql', 'mysql', ...repetitions('mariadb'), 'sqlite'],
+    dialects: ['postgresql', ...repetitions('mysql', 'mariadb', 'sqlite')],
     async connect(url, dialect) {
       const database =
         dialect === 'sqlite'
@@ -91,7 +90,7 @@ const orms: readonly {
   },
   {
     name: 'kysely',
-    dialects: ['postgresql', 'mysql', ...repetitions('mariadb'), 'sqlite'],
+    dialects: ['postgresql', ...repetitions('mysql', 'mariadb', 'sqlite')],
     async connect(url, dialect) {
       const server = (): KyselyDialect =>
         dialect === 'postgresql'
@@ -110,7 +109,7 @@ const orms: readonly {
   },
   {
     name: 'sequelize',
-    dialects: ['postgresql', 'mysql', ...repetitions('mariadb')],
+    dialects: ['postgresql', ...repetitions('mysql', 'mariadb')],
     async connect(url, dialect) {
       const database = new Sequelize(url, { dialect: dialect === 'postgresql' ? 'postgres' : 'mysql', logging: false });
       const ended = await database.transaction();
@@ -172,7 +171,7 @@ const orms: readonly {
   },
   {
     name: 'drizzle',
-    dialects: ['postgresql', 'mysql', ...repetitions('mariadb')],
+    dialects: ['postgresql', ...repetitions('mysql', 'mariadb')],
     async connect(url, dialect) {
       const pool = dialect === 'postgresql' ? new pg.Pool({ connectionString: url }) : createPool(url);
       const database = pool instanceof pg.Pool ? drizzlePostgres(pool) : drizzleMysql(pool);
@@ -186,7 +185,7 @@ const orms: readonly {
   },
   {
     name: 'prisma',
-    dialects: prisma.available ? ['postgresql', 'mysql', 'mariadb'] : [],
+    dialects: prisma.available ? ['postgresql', ...repetitions('mysql', 'mariadb')] : [],
     async connect(url, dialect) {
       const load = createRequire(path.join(prisma.url, 'package.json'));
       const { hostname: host, port, username: user, password, pathname } = new URL(url);
@@ -214,11 +213,11 @@ const orms: readonly {
       };
     },
   },
-  ...[5, 6, 7].map((major) => ({
+  ...[...repetitions(5, 6), 7].map((major) => ({
     name: `mikro-orm ${major}`,
     dialects:
       major === 7
-        ? (['postgresql', 'mysql', ...repetitions('mariadb')] as const)
+        ? (['postgresql', ...repetitions('mysql', 'mariadb')] as const)
         : (['postgresql', ...repetitions('mariadb')] as const),
     async connect(url: string, dialect: Dialect): Promise<Connected> {
       const driver = createRequire(path.resolve(`test/tools/mikro-orm-${major}/package.json`)).resolve(
@@ -259,7 +258,7 @@ const orms: readonly {
   },
   {
     name: 'mysql2',
-    dialects: ['mysql', 'mariadb'],
+    dialects: ['mysql', ...repetitions('mariadb')],
     async connect(url) {
       const pool = createPool(url);
       const outside = await pool.getConnection();
@@ -329,7 +328,7 @@ async function generated(orm: string, dialect: Dialect) {
   for (const { file, content: text } of files) {
     writeFileSync(
       path.join(folder, file.replace(/ts$/, 'js')),
-      transpile(text, { compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 } }),
+      transpile(text, { compilerOptions: { module: 'esnext', target: 'es2022' } }),
     );
   }
   writeFileSync(path.join(folder, 'package.json'), '{"type":"module"}');

@@ -2,7 +2,6 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { repetitions } from '../repetitions.js';
 import { php, Shop, type ShopOptions } from './symfony-runtime/shop.js';
 import { isHere, type Dialect } from './target.js';
 
@@ -38,9 +37,7 @@ return static function (Symfony\Component\DependencyInjection\Loader\Configurato
   );
 }
 
-type Project = readonly [name: string, dialect: Dialect, options: ShopOptions];
-
-const projects: readonly Project[] = [
+const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
   ['PHP configuration', 'postgresql', { prepare: toPhpConfig }],
   [
     'no resource for the outbox folder',
@@ -64,7 +61,7 @@ const projects: readonly Project[] = [
       },
     },
   ],
-  ...repetitions<Project>(['MySQL', 'mysql', {}]),
+  ['MySQL', 'mysql', {}],
   ['SQLite', 'sqlite', {}],
 ];
 
