@@ -64,7 +64,7 @@ describe('the README', () => {
     expect(bare(stdout)).toContain(bare(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)[0]));
   });
 
-  test("shows the tutorial's proof, which a service test runs", () => {
+  test("shows the tutorial's proof, which a long test runs", () => {
     expect(read('docs/tutorial.md')).toContain(/^.*same statements.*$/m.exec(read('README.md'))[0]);
   });
 
