@@ -12,6 +12,7 @@ const SLOWEST = [
   'services/generated-code-compiles',
   'services/oracle-php',
   'pack/pack',
+  'scan/robustness',
   'services/publisher-kafka',
   'services/scope-joined',
   'services/relay-broker-down',
@@ -27,7 +28,6 @@ const SLOWEST = [
   'services/relay-poison',
   'codemods/codemods',
   'scan/fixtures',
-  'scan/robustness',
   'scan/mutations',
 ];
 

@@ -1,13 +1,15 @@
 import path from 'node:path';
 import picomatch from 'picomatch';
 
-/** End-to-end tests outside test/services. They start git, npm or other programs, and run with the service tests. */
+/** These run many commands, other programs or large scans, so `npm test` leaves them to the service tests. */
 export const endToEnd = [
   'test/{guest,oracle,release,update,wizard}/*.test.ts',
-  'test/cli/{bin,encodings,first-commit,floor,gates,hostile-names,linked,plan,proofs,pull-requests,rewrite-projects}.test.ts',
-  'test/codemods/{command,standalone}.test.ts',
+  'test/cli/{bin,encodings,first-commit,floor,gates,hostile-names,join,linked,plan,pool-choice}.test.ts',
+  'test/cli/{proofs,pull-requests,rewrite-projects,symfony-code}.test.ts',
+  'test/codemods/{command,explicit-flow,readable-diffs,risks,small-diffs,standalone,undo}.test.ts',
   'test/database/{schema-check,shared-library,shared-runtime,status}.test.ts',
   'test/pack/pack.test.ts',
+  'test/scan/{after-edit,cut-short,robustness}.test.ts',
   'test/templates/{javascript-service,lint,relay-command}.test.ts',
 ];
 
