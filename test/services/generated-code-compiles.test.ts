@@ -231,7 +231,7 @@ describe('the generated code', () => {
   });
 
   it('compiles and passes the linter for every ORM and driver, with a relay that stands by itself', async () => {
-    // Other cases have TypeORM, Prisma, Knex and pg.
+    // Other cases have TypeORM, Prisma and pg, and runtime-package.test.ts has Knex.
     const orms = isLong() ? everyOrm : (['sequelize', 'kysely', 'drizzle'] as const);
     const root = placeEveryOrm({ name: 'every-orm', compilerOptions: nestStarter, orms });
     const { program, problems } = check(root);
@@ -241,10 +241,11 @@ describe('the generated code', () => {
     expect(await lint(program, pattern)).toEqual({ count, problems: [] });
   });
 
-  // Without these checks, `bind`, `call` and `null` give `any`, which is then implicit.
-  it('compiles with noImplicitAny alone', () => {
+  // Without these checks, `bind`, `call` and `null` give `any`, which is then implicit. older-compilers.test.ts has
+  // these options without the packages' typings.
+  it.runIf(isLong())('compiles with noImplicitAny alone', () => {
     const compilerOptions = { ...nestStarter, strict: false, noImplicitAny: true, exactOptionalPropertyTypes: false };
-    const orms = ['knex', ...repetitions('sequelize', 'drizzle')] as const;
+    const orms = ['knex', 'sequelize', 'drizzle'] as const;
     expect(problemsOf(placeEveryOrm({ name: 'implicit-any', compilerOptions, orms }))).toEqual([]);
   });
 

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp, type RelayProcess } from './relay-app.js';
 import { eventually, freePort, statusCounts, storeEvents } from './relay-kit.js';
@@ -113,25 +113,29 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
     expect((await dataSource.query('SELECT max(attempts) AS most FROM outbox')) as unknown).toEqual([{ most: 1 }]); // the one without an answer
   });
 
-  it('loses nothing with two relays that are killed again and again while events are stored', async () => {
-    const kills = 6;
-    let relays: [RelayProcess, RelayProcess] = [app.start(env), app.start(env)];
-    const storing = Promise.all([storeEvents(dataSource, 400), storeEvents(dataSource, 400, 'order.paid')]);
-    for (let kill = 0; kill < kills; kill += 1) {
-      const [victim, other] = relays;
-      await started(victim);
-      await sleep(20 + 35 * kill);
-      victim.child.kill('SIGKILL');
-      await victim.ended;
-      relays = [other, app.start(env)];
-    }
-    const ids = (await storing).flat();
-    await drain(800);
-    expect(await Promise.all(relays.map(terminate))).toEqual([0, 0]);
-    const times = await arrivals();
-    expect(times.size).toBe(ids.length);
-    expect(duplicatesIn(times)).toBeLessThanOrEqual(kills * batchSize);
-  }, 120_000);
+  it.runIf(isLong())(
+    'loses nothing with two relays that are killed again and again while events are stored',
+    async () => {
+      const kills = 6;
+      let relays: [RelayProcess, RelayProcess] = [app.start(env), app.start(env)];
+      const storing = Promise.all([storeEvents(dataSource, 400), storeEvents(dataSource, 400, 'order.paid')]);
+      for (let kill = 0; kill < kills; kill += 1) {
+        const [victim, other] = relays;
+        await started(victim);
+        await sleep(20 + 35 * kill);
+        victim.child.kill('SIGKILL');
+        await victim.ended;
+        relays = [other, app.start(env)];
+      }
+      const ids = (await storing).flat();
+      await drain(800);
+      expect(await Promise.all(relays.map(terminate))).toEqual([0, 0]);
+      const times = await arrivals();
+      expect(times.size).toBe(ids.length);
+      expect(duplicatesIn(times)).toBeLessThanOrEqual(kills * batchSize);
+    },
+    120_000,
+  );
 
   it('publishes each event once with two relays that live', async () => {
     const relays = [app.start(env), app.start(env)];

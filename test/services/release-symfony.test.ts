@@ -82,7 +82,7 @@ const lacksServices = !php.available || !rabbitmq.available || !database.availab
 
 describe
   .skipIf(lacksServices)
-  .each([symfonyRelease, ...repetitions(thirdSymfonyRelease, fourthSymfonyRelease), fifthSymfonyRelease])(
+  .each([...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease), fifthSymfonyRelease])(
   'the Symfony project of $version',
   (release) => {
     it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
