@@ -7,7 +7,9 @@ import mongoose from 'mongoose';
 import mysql from 'mysql2/promise';
 import { globSync } from 'tinyglobby';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { npm, run } from '../pack/install.js';
+import { packRuntime } from '../../src/workspace/pack-runtime.js';
+import { tarball } from '../cli/tarball.js';
+import { run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
 import {
@@ -155,7 +157,8 @@ async function createDatabase(server: string, url: URL): Promise<Database> {
 
 const rabbitmq = await service('rabbitmq');
 const packed = temporaryProject({});
-beforeAll(async () => void (await npm(['pack', path.resolve('packages/runtime')], packed)));
+// This builds in a copy. pack.test.ts may be reading the repository's folder meanwhile.
+beforeAll(async () => void (await packRuntime(packed, tarball)));
 
 function unpack(root: string): string {
   const folder = path.join(root, 'node_modules/@outboxify/runtime');
