@@ -9,6 +9,8 @@ export interface Section {
   readonly lines: readonly string[];
   /** Preformatted lines below them, not quoted. */
   readonly block?: readonly string[];
+  /** Advice for the reviewer, which says nothing about the commit. */
+  readonly isForReview?: boolean;
 }
 
 /** What a commit and its pull request say about a change. */
@@ -38,7 +40,8 @@ export function quoteProse(text: string, quote: Quote): string {
 }
 
 export function commitMessage({ subject, sections }: Description): string {
-  const parts = filled(sections(oneLine)).map(({ title, lines, block = [] }) =>
+  const lasting = filled(sections(oneLine)).filter(({ isForReview }) => isForReview !== true);
+  const parts = lasting.map(({ title, lines, block = [] }) =>
     [`${title}:`, ...lines.map(wrapItem), ...block.map((line) => `    ${oneLine(line)}`.trimEnd())].join('\n'),
   );
   return [oneLine(subject), ...parts].join('\n\n');

@@ -65,6 +65,7 @@ export function missingProofSection(subject: string, earlier: ProofState | undef
       'This change had no proof when it was made. To add one, on its branch:',
     ],
     block: [proveCommand(subject), publishCommand(subject)],
+    isForReview: earlier === undefined,
   };
 }
 

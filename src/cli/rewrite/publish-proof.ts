@@ -117,7 +117,9 @@ function withProof(rewrite: Description, proof: ProofState): Description {
     sections(quote) {
       const sections = rewrite.sections(quote);
       const at = sections.findIndex(({ title }) => title === PROOF_TITLE);
-      return sections.toSpliced(at < 0 ? sections.length : at, 1, proofSection(proof, quote));
+      const section = proofSection(proof, quote);
+      // The last section says how to roll back.
+      return at < 0 ? sections.toSpliced(-1, 0, section) : sections.with(at, section);
     },
   };
 }
