@@ -308,7 +308,8 @@ function preview(
   }
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
-    const changes = toChanges(workspace, result.edits, result.newFiles).map((each) => breakLongLines(workspace, each));
+    const plain = toChanges(workspace, result.edits, result.newFiles);
+    const changes = plain.map((each) => explainOptions(workspace, breakLongLines(workspace, each)));
     return { possible: true, reasons: [], protection: result.protection, patch: toPatch(changes) };
   } catch (error) {
     return { possible: false, reasons: [toRefusal(error, subject)], patch: '' };

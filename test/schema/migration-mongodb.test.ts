@@ -50,7 +50,7 @@ describe('migrations of MongoDB', () => {
     expect(common.howToMigrate).toBe("run the migration with 'migrate-mongo up'");
     expect(textOf(common, 'db/changes/20250615150640-create_outbox.js')).toBe(`module.exports = {
   async up(db) {
-    // The first index finds unsent events; the second removes sent events.
+    // The first index finds unsent events; the second removes sent ones.
     await db.collection('outbox').createIndex({ status: 1, occurred_at: 1, available_at: 1 }, { name: 'idx_outbox_status_time' });
     await db.collection('outbox').createIndex({ sent_at: 1 }, { name: 'ttl_outbox_sent', expireAfterSeconds: 14 * 24 * 60 * 60 });
   },

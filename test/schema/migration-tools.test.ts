@@ -451,7 +451,7 @@ describe('the text', () => {
         {
           "migrations/20250615150640_create_outbox.js": "/** @param {import("knex").Knex} knex */
         exports.up = async function (knex) {
-          // The index finds unsent events.
+          // The index finds unsent rows.
           await knex.raw(\`
             CREATE TABLE outbox (
               id binary(16) NOT NULL,

@@ -138,7 +138,7 @@ describe('the migration of the outbox', () => {
         name = 'CreateOutbox1750000000000';
 
         public async up(queryRunner: QueryRunner): Promise<void> {
-          // The index finds unsent events. Rows live for seconds, so vacuum often.
+          // The index finds unsent rows. They are short-lived: vacuum often.
           await queryRunner.query(\`
             CREATE TABLE "outbox" (
               "id" uuid NOT NULL,
@@ -188,7 +188,7 @@ describe('the migration of the outbox', () => {
       '',
       'export class CreateOutbox1750000000000 implements MigrationInterface {',
       '    async up(queryRunner: QueryRunner): Promise<void> {',
-      '        // The index finds unsent events. Rows live for seconds, so vacuum often.',
+      '        // The index finds unsent rows. They are short-lived: vacuum often.',
       '        await queryRunner.query(`',
     ]);
   });

@@ -23,7 +23,7 @@ import { withSettings } from '../../scaffold/node/settings.js';
 
 const notes: Readonly<Record<TableRole, NewCollection['notes']>> = {
   outbox: {
-    up: 'The first index finds unsent events; the second removes sent events.',
+    up: 'The first index finds unsent events; the second removes sent ones.',
     down: 'Events that were not published yet are lost with the collection.',
   },
   inbox: {

@@ -237,7 +237,7 @@ function refused(...refusals: readonly Reason[]): MigrationPlan {
 /** Why a table is as it is, and what its end means. */
 const notes: Readonly<Record<TableRole, NewMigration['notes']>> = {
   outbox: {
-    up: 'The index finds unsent events.',
+    up: 'The index finds unsent rows.',
     down: 'Events that were not published yet are lost with the table.',
   },
   inbox: {
@@ -246,7 +246,7 @@ const notes: Readonly<Record<TableRole, NewMigration['notes']>> = {
   },
 };
 
-const vacuumed = 'The index finds unsent events. Rows live for seconds, so vacuum often.';
+const vacuumed = 'The index finds unsent rows. They are short-lived: vacuum often.';
 
 function migrationOf({ config: { tables }, role, name, now }: MigrationRequest, table: NewTable): NewMigration {
   const { dialect } = table.options;

@@ -31,7 +31,9 @@ export function findObstacle(
   const verdict = new Verdict({});
   checkSharedConnection({ ...state, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
-  const cause = moved.firstCause() ?? traced.firstCause() ?? verdict.firstCause();
+  // A question about the move is no obstacle: the owner is asked once the scope is chosen.
+  const unmovable = moved.reasons.length > 0 ? moved.firstCause() : undefined;
+  const cause = unmovable ?? traced.firstCause() ?? verdict.firstCause();
   if (cause !== undefined) return cause;
   // The code's own transaction is as open as it was.
   if (state.span.isInTransaction === true) return null;
