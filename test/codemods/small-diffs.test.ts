@@ -46,7 +46,7 @@ test('rounds share a scope only if an event needs a write from outside its round
   expect(await stages()).toEqual(Object.keys(handlers).map((name) => `${name} dual-publish`));
   const divided = read('src/loans.js')
     .split('exports.')
-    .filter((text) => /of flag\) \{\s*await withOutbox/.test(text));
+    .filter((text) => /of flag\) \{\s*(?:\/\/.*\s*)?await withOutbox/.test(text));
   expect(divided.map((text) => text.split(' ')[0])).toEqual(['own', 'closed']);
 });
 
