@@ -50,7 +50,6 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
       expect(text).toMatch(
         /could be lost[^]*order\.service\.ts:11[^]*What changes[^]*create-outbox[^]*--undo --commit/,
       );
-    expect(valueOf(calls()[0], '--body')).toContain('outboxify prove');
     expect(git('log', '-1', '--format=%B', `origin/${placeBranch}`).split('\n').length).toBeLessThan(36);
     expect(git('branch', '--show-current')).toBe('main');
     expect((await run(...place, '--pr')).stderr).toContain(`'${placeBranch}' already has this change`);

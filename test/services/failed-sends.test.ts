@@ -34,7 +34,10 @@ async function runRewritten({ packages, head, handlers, released, script, env })
   if (released !== undefined) {
     const current = read('src/loans.js');
     const start = current.indexOf(`exports.${released} =`);
-    const older = current.slice(start).replace(/,\s*\/\/.*\s*recover: true/, '');
+    const older = current
+      .slice(start)
+      .replace(/ *\/\/ Recovery sends.*\n/, '')
+      .replace(/,\s*recover: true/, '');
     write('src/loans.js', current.slice(0, start) + older.replace(/sendAs\('recovered', \(\) => (.*)\);/, '$1;'));
     expect(JSON.parse(await agree(released))).toMatchObject({ outcome: 'written' });
     expect(read('src/loans.js')).toBe(current);
