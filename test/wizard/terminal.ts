@@ -63,7 +63,8 @@ export function onTerminal(args: readonly string[], cwd: string, env: Readonly<R
       await terminal.until(`✔ ${question}`);
     },
     async until(text) {
-      const deadline = Date.now() + 40_000;
+      // On a busy machine, the wizard can take a minute to reach its first menu.
+      const deadline = Date.now() + 240_000;
       for (;;) {
         const found = shown.indexOf(text, position);
         if (found >= 0) {
