@@ -28,6 +28,8 @@ const project = new Project({
     esModuleInterop: true,
     declaration: true,
     noCheck: true,
+    // Otherwise the emitter works out the type of every property access, to look for members of a `const enum`.
+    isolatedModules: true,
   },
 });
 
