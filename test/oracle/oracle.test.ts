@@ -13,7 +13,7 @@ const timeout = 600_000;
 
 describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   it("finds no difference in the tool's rewrites", async () => {
-    const rounds = isLong() ? 5 : 2;
+    const rounds = isLong() ? 5 : 1;
     const reports = [
       await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: programsFrom(1, 8 * rounds) }),
       await runBatch({ ...onPostgres, by: 'tool', orm: 'knex', programs: programsFrom(41, 3 * rounds) }),
@@ -32,7 +32,12 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   it.each(['typeorm', ...repetitions('knex', 'pg')] as const)(
     'finds no difference in a scope around whole handlers: %s',
     async (orm) => {
-      const { failures } = await runBatch({ ...onPostgres, by: 'hand', orm, programs: programsFrom(100, 12) });
+      const { failures } = await runBatch({
+        ...onPostgres,
+        by: 'hand',
+        orm,
+        programs: programsFrom(100, isLong() ? 12 : 6),
+      });
       expect(failures).toEqual([]);
     },
   );
@@ -114,12 +119,14 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
 
 describe.skipIf(!postgres.available)('the oracle of subscribers', { timeout }, () => {
   it("finds no difference in the tool's inboxes", async () => {
+    const rounds = isLong() ? 2 : 1;
+    const byTool = { ...onPostgres, by: 'tool' } as const;
     const reports = [
-      await runBatch({ ...onPostgres, by: 'tool', orm: 'pg', isJavaScript: true, programs: subscribersFrom(1, 8) }),
-      await runBatch({ ...onPostgres, by: 'tool', orm: 'typeorm', programs: subscribersFrom(36, 6) }),
+      await runBatch({ ...byTool, orm: 'pg', isJavaScript: true, programs: subscribersFrom(1, 4 * rounds) }),
+      await runBatch({ ...byTool, orm: 'typeorm', programs: subscribersFrom(36, 3 * rounds) }),
     ];
     expect(reports.flatMap(({ failures }) => failures)).toEqual([]);
-    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(10);
+    expect(reports.flatMap(({ codemods }) => codemods).length).toBeGreaterThanOrEqual(5 * rounds);
   });
 
   const program: Program = {

@@ -1,4 +1,4 @@
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, test } from 'vitest';
 import { toMongodbTarget } from '../../src/cli/database.js';
@@ -17,10 +17,14 @@ async function run(cwd, ...args) {
 async function runtimeOf(files) {
   const cwd = temporaryProject(files);
   cpSync('fixtures/apps/tickets', cwd, { recursive: true });
-  symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
+  // With the compiler too, each command would check the types of the whole run time.
+  mkdirSync(path.join(cwd, 'node_modules'));
+  symlinkSync(path.resolve('node_modules/prettier'), path.join(cwd, 'node_modules/prettier'), 'junction');
   await run(cwd, 'migration', 'outbox');
   await run(cwd, 'migration', 'inbox');
   await run(cwd, 'relay', '--transport', 'bullmq', '--force', 'test');
+  // The formatter does run, on the team's files.
+  expect(readFileSync(path.join(cwd, 'src/outbox/routes.ts'), 'utf8').includes(';\n')).toBe(!('.prettierrc' in files));
   return Object.fromEntries(readTree(path.join(cwd, 'src/outbox/runtime')));
 }
 

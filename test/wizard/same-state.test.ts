@@ -68,7 +68,9 @@ test('back from a new branch, scripts are neither analysed nor planned again', a
 
 test('a set-up whose commit a hook rejects leaves nothing behind', async () => {
   const cwd = temporaryProject(orderProject);
-  const { env, git } = createRepository(cwd);
+  const { env, git, bin } = createRepository(cwd);
+  // A real install would fetch all of the project's packages. This one only leaves a lock file, which has to go again.
+  writeFileSync(path.join(bin, 'npm'), "#!/bin/sh\necho '{}' > package-lock.json\n", { mode: 0o755 });
   writeFileSync(path.join(cwd, '.git/hooks/commit-msg'), '#!/bin/sh\necho rejected >&2; exit 1\n', { mode: 0o755 });
   const wanted = ['set-up'];
   vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message, choices }) => {
