@@ -1,4 +1,10 @@
-/** Facts about a function's syntax that the tracer needs and that do not depend on the call path. Memoized across findings. */
+/**
+ * Reads the parts of a function that the tracer visits. It calls them actions: calls, `new Promise`, `throw`, `await`
+ * and `yield`.
+ *
+ * The tracer enters one function many times, once for each call path and handler. What is the same on every path, such
+ * as a call's callee or a function's decorators, is computed here and memoized.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -27,7 +33,10 @@ import { findChain, isInvocation } from './queries.js';
 import { otherDecoratorsOf } from './scope-decorator.js';
 import { isRejection } from './uses.js';
 
-/** True for an action: a call, `new Promise`, `throw`, `await` or `yield`. Only these can become steps of a trace, or lead to steps. */
+/**
+ * True for an action: a call, `new Promise`, `throw`, `await` or `yield`. Only these can become steps of a trace, or
+ * lead to steps.
+ */
 function isAction(node: ts.Node): boolean {
   return (
     isInvocation(node) ||
@@ -39,37 +48,44 @@ function isAction(node: ts.Node): boolean {
   );
 }
 
-function isDefinition(node: ts.Node): boolean {
+function isDeclarationOrType(node: ts.Node): boolean {
   return ts.isFunctionLike(node) || ts.isClassLike(node) || ts.isTypeNode(node);
 }
 
 /** Returns the outermost actions below a node, skipping nested functions, classes and types. */
-export const actionsBelow = outlineOf(isAction, isDefinition);
+export const actionsBelow = outlineOf(isAction, isDeclarationOrType);
 
 /** Returns the outermost actions in a node, or the node itself if it is an action. */
 export const actionsIn = oncePerObject((node: ts.Node): readonly ts.Node[] => {
-  if (isDefinition(node)) return [];
+  if (isDeclarationOrType(node)) return [];
   return isAction(node) ? [node] : actionsBelow(node);
 });
 
-/** Returns a call's callee and effects (`call`), its ORM query (`chain`), and the name of the outboxify function that it runs (`generated`). */
+/**
+ * Returns what the tracer needs to know of any call: its callee and effects (`call`), the ORM query that it ends
+ * (`chain`, or null), and the name of the outboxify function that it runs (`generated`, or null).
+ */
 export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTemplateExpression) => {
-  const isContinued =
+  const isPromiseMethod =
     ts.isCallExpression(node) && (/^(?:then|catch|finally)$/.test(methodOf(node)) || continuesPromise(code, node));
   return {
     call: code.resolved(node),
-    chain: isContinued ? null : findChain(code, node),
+    chain: isPromiseMethod ? null : findChain(code, node),
     generated: code.generatedName(node),
     /** The actions in its callee and its arguments. */
     operands: actionsBelow(node),
+    /** It is `reject(…)` or `Promise.reject(…)`, which counts as a `throw`. */
     isRejected: isRejection(node),
   };
 });
 
 /**
- * For a call of non-project code: `runnable` lists the arguments that it may call, and `asserts` says that its purpose
- * is to throw. `usual` is its role as an external step, such as 'timer', before the call stack is considered; null if
- * it stays in process.
+ * Describes a call of a library or of unresolved code.
+ * - `asserts`: its purpose is to throw, as that of `assert(…)` is.
+ * - `usual`: its role as an outside call, such as 'timer', before the call stack is considered. Null if it stays in the
+ *   process.
+ * - `hasEffects`: the analysis saw a read, a write or a publish below it.
+ * - `runnable`: the arguments that it may call, without a `waitFor(…)` around them.
  */
 export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
@@ -82,11 +98,11 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     return mayBeCalled ? [{ index, written: callback }] : [];
   });
   const role = continuesPromise(code, node) ? null : externalRole(node, call);
-  const isLocal =
+  const staysInProcess =
     role === 'other' &&
     ((call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '')) ||
       (!hasEffects && isListValue(node) && effectOfCall(code, node) === 'unknown'));
-  return { asserts: isAssertion(node), usual: isLocal ? null : role, hasEffects, runnable };
+  return { asserts: isAssertion(node), usual: staysInProcess ? null : role, hasEffects, runnable };
 });
 
 /** True for a function that does nothing but log or measure. */
@@ -96,6 +112,7 @@ export function onlyLogs({ body }: FunctionNode): boolean {
   return body !== undefined && actionsIn(body).every(isLog) && findIn(body, changesState) === undefined;
 }
 
+/** Returns the decorators of a function that matter to a transaction around its call. */
 export const readDecorators = oncePerObject((fn: FunctionNode) => ({
   isTransactional: decoratorsOf(fn).some((each) => each.getText() === '@Transactional()'),
   /** The first decorator that changes when, or in which transaction, the function runs. */

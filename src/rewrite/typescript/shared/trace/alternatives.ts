@@ -1,6 +1,11 @@
 /**
- * Evaluates an expression, such as a topic name, to the set of strings that it can be. A `Bound` is an expression with
- * the call frame that binds its parameters to arguments.
+ * Evaluates an expression, such as the topic of a publish, to all strings that it can be. A route has to list the
+ * destinations of its event, and the source often computes them:
+ *
+ *     const topic = isPaid ? 'orders.paid' : `orders.${state}`;   // 'orders.paid' and 'orders.*'
+ *
+ * constants.ts resolves an expression to one value. This file adds branches, concatenation, `let` variables and more
+ * ways to define a constant. A `Bound` is an expression with the call frame that binds its parameters to arguments.
  */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -16,7 +21,10 @@ import { resolveTopLevel } from './top-level.js';
 const MAX_DEPTH = 8;
 const MAX_ALTERNATIVES = 12;
 
-/** Returns each string that an expression can be, with `*` for unknown parts: `(paid ? 'a.' : 'b.') + id` gives `a.*` and `b.*`. */
+/**
+ * Returns each string that an expression can be, with `*` for unknown parts: `(paid ? 'a.' : 'b.') + id` gives `a.*`
+ * and `b.*`.
+ */
 export function toPatterns(code: Code, bound: Bound | null, depth = 0): readonly string[] {
   if (bound === null || depth > MAX_DEPTH) return ['*'];
   // Memoized, because repeated `topic = topic + suffix` would otherwise take exponential time.
@@ -31,8 +39,9 @@ function findPatterns(code: Code, bound: Bound, depth: number): readonly string[
   const { node, frame } = followFurther(code, bound);
   const patternsOf = (part: ts.Expression): readonly string[] => toPatterns(code, { node: part, frame }, depth + 1);
   const concat = (parts: readonly (readonly string[])[]): readonly string[] =>
-    parts.reduce((heads, tails) => limited(heads.flatMap((head) => tails.map((tail) => head + tail))), ['']);
-  if (ts.isConditionalExpression(node)) return limited([...patternsOf(node.whenTrue), ...patternsOf(node.whenFalse)]);
+    parts.reduce((heads, tails) => dedupeOrWiden(heads.flatMap((head) => tails.map((tail) => head + tail))), ['']);
+  if (ts.isConditionalExpression(node))
+    return dedupeOrWiden([...patternsOf(node.whenTrue), ...patternsOf(node.whenFalse)]);
   if (ts.isTemplateExpression(node))
     return concat([
       [node.head.text],
@@ -41,12 +50,12 @@ function findPatterns(code: Code, bound: Bound, depth: number): readonly string[
   if (ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.PlusToken)
     return concat([patternsOf(node.left), patternsOf(node.right)]);
   const values = ts.isIdentifier(node) ? assignedValues(node) : [];
-  if (values.length > 0) return limited(values.flatMap(patternsOf));
+  if (values.length > 0) return dedupeOrWiden(values.flatMap(patternsOf));
   return [toPattern(code, { node, frame })];
 }
 
 /** Deduplicates patterns. Returns just `*` if one of them is `*`, or if there are too many. */
-function limited(patterns: readonly string[]): readonly string[] {
+function dedupeOrWiden(patterns: readonly string[]): readonly string[] {
   const all = [...new Set(patterns.map((each) => each.replace(/\*+/g, '*')))];
   return all.includes('*') || all.length > MAX_ALTERNATIVES ? ['*'] : all;
 }
@@ -69,21 +78,24 @@ function assignedValues(name: ts.Identifier): readonly ts.Expression[] {
   return values;
 }
 
-/** Resolves an expression to its definition like `follow`, and also through CommonJS, namespaces, destructuring, `freeze` and class constants. */
+/**
+ * Resolves an expression to its definition like `follow`, and also through CommonJS, namespaces, destructuring,
+ * `freeze` and class constants.
+ */
 export function followFurther(code: Code, bound: Bound, depth = 0): Bound {
   const value = follow(code, bound);
-  const next = depth > MAX_DEPTH ? null : followOnce(code, value, depth + 1);
+  const next = depth > MAX_DEPTH ? null : followOneStep(code, value, depth + 1);
   return next === null ? value : followFurther(code, next, depth + 1);
 }
 
-/** Returns a property of an object, or an export of a module. */
+/** Returns the value of a property of an object, or of an export of a module. Null if it has no single known value. */
 export function fieldOf(code: Code, object: Bound, name: string, depth = 0): Bound | null {
   const value = followFurther(code, object, depth);
-  const source = moduleOf(code, value.node);
+  const source = findImportedFile(code, value.node);
   if (source === null) return propertyOf(code, value, name);
-  const [assigned, again] = exportsIn(source, name);
+  const [assigned, second] = exportsIn(source, name);
   if (assigned !== undefined) {
-    const isFixed = again === undefined && isAtTop(assigned);
+    const isFixed = second === undefined && isTopLevelAssignment(assigned);
     return isFixed ? { node: assigned, frame: null } : null;
   }
   const whole = wholeExportOf(source);
@@ -94,7 +106,11 @@ export function fieldOf(code: Code, object: Bound, name: string, depth = 0): Bou
   return { node: declaration.name, frame: null };
 }
 
-function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | null {
+/**
+ * Resolves one `Object.freeze(…)`, property access or destructured `const`. Returns null if the node is none of these,
+ * or its value is unknown.
+ */
+function followOneStep(code: Code, { node, frame }: Bound, depth: number): Bound | null {
   if (ts.isCallExpression(node) && node.expression.getText() === 'Object.freeze')
     return node.arguments[0] === undefined ? null : { node: node.arguments[0], frame };
   if (ts.isPropertyAccessExpression(node))
@@ -108,7 +124,10 @@ function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | 
   return fieldOf(code, { node: owner.initializer, frame }, (element.propertyName ?? element.name).getText(), depth);
 }
 
-/** Resolves a `private readonly` field read on `this`, or a `static readonly` one read on the class. No subclass can override these. */
+/**
+ * Resolves a `private readonly` field read on `this`, or a `static readonly` one read on the class. No subclass can
+ * override these.
+ */
 function classConstantOf(node: ts.PropertyAccessExpression): Bound | null {
   const owner = ts.findAncestor(node, ts.isClassLike);
   const member = owner?.members.filter(ts.isPropertyDeclaration).find(({ name }) => name.getText() === node.name.text);
@@ -125,8 +144,11 @@ function classConstantOf(node: ts.PropertyAccessExpression): Bound | null {
   return { node: member.initializer, frame: null };
 }
 
-/** Returns the project file behind `require('./topics')`, or behind the `topics` of `import * as topics`. Otherwise null. */
-function moduleOf(code: Code, node: ts.Expression): ts.SourceFile | null {
+/**
+ * Returns the project file behind `require('./topics')`, or behind the `topics` of `import * as topics`. Otherwise
+ * null.
+ */
+function findImportedFile(code: Code, node: ts.Expression): ts.SourceFile | null {
   const source = node.getSourceFile();
   if (ts.isIdentifier(node)) {
     const imported = findVariable(node, node.text) === null ? importOf(code, source, node.text) : null;
@@ -148,13 +170,14 @@ function exportsIn(source: ts.SourceFile, name: string): readonly ts.Expression[
 
 /** Returns the value of a file's only `module.exports = …`, if that is a top-level statement. */
 function wholeExportOf(source: ts.SourceFile): Bound | null {
-  const [only, other] = assignmentsIn(source, ['module.exports']);
-  if (only === undefined || other !== undefined) return null;
-  if (!isAtTop(only)) return null;
+  const [only, second] = assignmentsIn(source, ['module.exports']);
+  if (only === undefined || second !== undefined) return null;
+  if (!isTopLevelAssignment(only)) return null;
   return { node: unwrap(only), frame: null };
 }
 
-function isAtTop(value: ts.Expression): boolean {
+/** True for the `value` of a statement `target = value` at the top level of its file. */
+function isTopLevelAssignment(value: ts.Expression): boolean {
   return ts.isSourceFile(value.parent.parent.parent) && isPlainAssignment(value.parent);
 }
 

@@ -1,4 +1,12 @@
-/** Detects work that a span (the statements moved into a transaction) starts but does not await. Unless it publishes, it can follow the commit. */
+/**
+ * Detects background work: a call that starts queries or publishes, and that nothing awaits.
+ *
+ *     await orders.insert(order);
+ *     void rebuildReport();        // still runs when the transaction has ended
+ *
+ * The tracer records such a call as one outside call with the role 'background', so that the rewrite can keep it out of
+ * the transaction. A `Level` is a syntax node in one call frame.
+ */
 import type { Finding, Publish, Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -23,34 +31,41 @@ export function leadsTo(node: ts.Node, effect: Write | Publish): boolean {
 }
 
 /**
- * True if a call with a discarded result starts queries or publishes that the transaction should not await: its steps (`inner`) include a
- * timer or remote call, a promise is lost, or tracing it gave a refusal (`hasRefusal`). A call of registered listeners also counts.
+ * True if the transaction should not wait for a call whose result is discarded. `inner` are the steps that the call
+ * runs, and `hasRefusal` says that tracing them gave a refusal.
+ *
+ * All of its queries and publishes must be unawaited. It must also run a timer or an outside call, have a promise that
+ * cannot be followed, or have been refused. A call of registered listeners needs only one query, publish or outside
+ * call.
  */
 export function isBackgroundWork(code: Code, call: Level, inner: readonly TraceStep[], hasRefusal: boolean): boolean {
   const { node, frame } = call;
   if (inner.length === 0 || !ts.isCallExpression(node)) return false;
   const use = useOf(node);
-  const work = inner.filter((step) => isQuery(step) || isPublish(step));
+  const queriesAndPublishes = inner.filter((step) => isQuery(step) || isPublish(step));
   if (use.kind !== 'discarded' || use.node !== node || isReliedOn(call)) return false;
-  if (callsListeners(code, node, frame)) return work.length > 0 || inner.some(({ kind }) => kind === 'external');
-  if (work.length === 0) return false;
+  if (callsListeners(code, node, frame))
+    return queriesAndPublishes.length > 0 || inner.some(({ kind }) => kind === 'external');
+  if (queriesAndPublishes.length === 0) return false;
   if (code.resolved(node)?.callee.kind !== 'project' && !CALLBACK_RUNNERS.test(methodOf(node))) return false;
-  // `true`: these steps return promises. `detached` and `lost` are the places where such a promise is dropped, with or
-  // without a way to wait for it.
-  const flows = work.map((step) => flowOf(step, true));
-  const isHere = (level: Level | null): boolean => level?.frame === call.frame && isUnder(level, call);
-  if (!flows.every(({ detached, lost }) => [...detached, lost].some(isHere))) return false;
+  // `detached` and `lost` are the places where a step's promise is dropped, with or without a way to wait for it.
+  const flows = queriesAndPublishes.map((step) => flowOf(step, true));
+  const isInThisCall = (level: Level | null): boolean => level?.frame === call.frame && isUnder(level, call);
+  if (!flows.every(({ detached, lost }) => [...detached, lost].some(isInThisCall))) return false;
   return hasRefusal || inner.some(({ kind }) => kind === 'external') || flows.some(({ lost }) => lost !== null);
 }
 
-/** True if the call cannot be deferred: it may settle a `new Promise`, or a flag like `this.started = true` would be wrong after a rollback. */
+/**
+ * True if a call cannot move behind the commit. It may settle a `new Promise`, or its function sets shared state, such
+ * as `this.started = true`, that would be wrong if a rollback skipped the call.
+ */
 export function isReliedOn(call: Level): boolean {
   const { fn } = call.frame;
   const isShared = (target: ts.Expression): boolean =>
     target.getText().startsWith('this.') ||
     (ts.isIdentifier(target) && !isInside(findVariable(target, target.text) ?? fn.parent, fn));
-  const marksStart = (node: ts.BinaryExpression): boolean => isShared(node.left) && !isInside(node, call.node);
-  return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || assignmentsOf(fn).some(marksStart);
+  const setsSharedState = (node: ts.BinaryExpression): boolean => isShared(node.left) && !isInside(node, call.node);
+  return levelsOf(call).some(({ frame }) => frame.kind === 'executor') || assignmentsOf(fn).some(setsSharedState);
 }
 
 /** True if, without `call`, every event is still published and still has a write to commit with. */
@@ -67,6 +82,7 @@ export function isDeferredAlready(code: Code, write: Write): boolean {
   return [write, ...write.path].some(({ span }) => ts.findAncestor(code.callAt(span) ?? undefined, isDeferral));
 }
 
+/** Returns the calls that the tracer has recorded as background work. */
 export function backgroundCalls(steps: readonly TraceStep[]): readonly ts.Node[] {
   return steps.flatMap((step) => (step.kind === 'external' && step.role === 'background' ? step.node : []));
 }

@@ -1,20 +1,26 @@
 /**
- * Recognises Bluebird's additions to a promise, by syntax: they are also on a global `Promise`, and on what Sequelize 4 and 5,
- * Knex 0.20 and Bookshelf return.
+ * Recognises the methods that Bluebird adds to promises, so that the tracer can follow a chain such as this one:
+ *
+ *     return Order.create(order).tap((row) => publish(row));
+ *
+ * A link is one method call in such a chain. Links are recognised by syntax and not by an import of Bluebird, because
+ * its promises may also replace the global `Promise`, and Sequelize 4 and 5, Knex 0.20 and Bookshelf return them.
  * @see http://bluebirdjs.com/docs/api-reference.html
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 
-/** Links (methods in a promise chain) that take one argument, and whose names suggest that the receiver is a promise. */
+/**
+ * Links (methods in a promise chain) that take one argument, and whose names suggest that the receiver is a promise.
+ */
 const LINKS = /^(?:tap|spread|return|thenReturn|mapSeries)$/;
 /** Links that run their callback for each element. Arrays and collections have most of these names too. */
 const ITERATIONS = /^(?:map|mapSeries|each|filter|reduce)$/;
 const NATIVE_LINKS = /^(?:then|catch|finally)$/;
 /** Calls that return a promise of the rows that they have written. */
 const BULK_WRITES = /^(?:bulkCreate|returning)$/;
-const CLASS = /^(?:(?:\w+\.)?Promise|[bB]luebird|BPromise|BluebirdPromise)$/;
+const PROMISE_CLASS = /^(?:(?:\w+\.)?Promise|[bB]luebird|BPromise|BluebirdPromise)$/;
 /** `_(list).map(…).tap(…)` is lodash's. */
 const LODASH_CHAIN = /^(?:_|lodash|chain)\s*[.(]/;
 
@@ -28,7 +34,7 @@ export function readMethodCall(node: ts.Node): { readonly receiver: ts.Expressio
 export function findStaticName(node: ts.Node): string | null {
   const method = readMethodCall(node);
   if (method === null || ts.isCallExpression(method.receiver)) return null;
-  if (!CLASS.test(method.receiver.getText())) return null;
+  if (!PROMISE_CLASS.test(method.receiver.getText())) return null;
   return method.name;
 }
 
@@ -72,7 +78,9 @@ export function isPromise(node: ts.Expression): boolean {
   return findStaticName(node) !== null || isBluebirdLink(node);
 }
 
-/** False for a module such as `_` or `async`, and for a field. */
+/**
+ * True for the result of a call and for a local variable. False for a module such as `_` or `async`, and for a field.
+ */
 function mayBePromise(node: ts.Expression): boolean {
   if (ts.isCallOrNewExpression(node)) return !LODASH_CHAIN.test(node.getText());
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse].map(unwrap).some(mayBePromise);

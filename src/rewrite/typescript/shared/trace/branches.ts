@@ -1,11 +1,21 @@
-/** Decides whether two steps of a trace exclude each other. A `Level` is a node together with the call frame in which it runs. */
+/**
+ * Decides whether two steps of a trace exclude each other. A trace lists the steps of all branches in one sequence, so
+ * a step that comes later in the list need not run after an earlier one:
+ *
+ *     if (isDraft) return drafts.insert(order);
+ *     await queue.add('placed', order);          // never follows that insert
+ *
+ * A `Level` is a syntax node together with the call frame in which it runs.
+ */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { countComparison } from './limits.js';
 import { ancestorsOf, sharesLoop, type TraceFrame, type Level } from './trace.js';
 
-/** Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none. */
+/**
+ * Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none.
+ */
 export function commonFrameOf(first: Level, second: Level): readonly [Level, Level] | null {
   countComparison(first.frame);
   let { frame: one, node: inOne } = first;
@@ -29,7 +39,10 @@ function depthOf(frame: TraceFrame): number {
   return depth;
 }
 
-/** True if `second` provably cannot run after `first` in one execution, as in the two branches of an `if`. False when unsure. */
+/**
+ * True if `second` provably cannot run after `first` in one execution, as in the two branches of an `if`. False when
+ * unsure.
+ */
 export function cannotFollow(first: Level, second: Level): boolean {
   if (sharesLoop(first, second)) return false;
   const meeting = commonFrameOf(first, second);
@@ -41,19 +54,20 @@ export function cannotFollow(first: Level, second: Level): boolean {
 /** Memoizes `excludes`: many pairs of steps go through the same two call sites. */
 const knownExclusions = oncePerPair((_frame: TraceFrame, _first: ts.Node) => new Map<ts.Node, boolean>());
 
+/** Like `cannotFollow`, for two nodes of one frame. */
 function excludes(one: Level, other: Level): boolean {
-  const around = [one.node, ...ancestorsOf(one)];
+  const enclosing = [one.node, ...ancestorsOf(one)];
   const isInOtherBranch = (node: ts.Node): boolean =>
     (ts.isIfStatement(node) && isInside(one.node, node.thenStatement) && isInside(other.node, node.elseStatement)) ||
     (ts.isConditionalExpression(node) && isInside(one.node, node.whenTrue) && isInside(other.node, node.whenFalse));
-  if (around.some(isInOtherBranch)) return true;
+  if (enclosing.some(isInOtherBranch)) return true;
   // A block that ends in `return` or `throw` skips `other`, unless a `try` lets an error continue to `other`.
   const isCaught = (node: ts.Node): boolean =>
     ts.isTryStatement(node) &&
     !isInside(other.node, node.tryBlock) &&
     (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock));
-  if (around.some(isCaught)) return false;
-  return around.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
+  if (enclosing.some(isCaught)) return false;
+  return enclosing.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
 }
 
 /** True if a block (or single statement) always ends in a `return`, `throw` or `break` that skips `node`. */

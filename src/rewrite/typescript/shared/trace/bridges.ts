@@ -1,7 +1,12 @@
 /**
- * A bridge is a listener that forwards an in-process event to a broker:
- * `@OnEvent('paid') forward(e) { this.client.emit('paid', e) }`. A finding is a publish that the scan has paired with
- * writes. The `deliveries` of an emit are its events, each with its name (`destination`) and listeners.
+ * Finds the listeners that the tracer has to enter when a handler reaches its broker through an in-process event. The
+ * listener that forwards the event is called a bridge:
+ *
+ *     this.events.emit('paid', order);                              // in the handler
+ *     @OnEvent('paid') forward(e) { this.client.emit('paid', e); }  // the bridge
+ *
+ * To capture the bridge's publish, the emit has to run in the transaction, and with it all other listeners of that
+ * event.
  */
 import type { Finding, ResolvedCall } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
@@ -11,7 +16,10 @@ import type { Verdict } from '../../../engine/verdict.js';
 import type { Code } from './code.js';
 import { describe } from './trace.js';
 
-/** Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners cannot be followed. */
+/**
+ * Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners
+ * cannot be followed.
+ */
 export function findBridgeListeners(
   code: Code,
   findings: readonly Finding[],
@@ -26,23 +34,27 @@ export function findBridgeListeners(
   );
   if (bridgeSpans.length === 0) return null;
   const handler = findings[0]?.handler ?? null;
-  const published = code.context.analysis.result.findings
+  const publishedEvents = code.context.analysis.result.findings
     .filter(
       (each) => handler !== null && isSameSpan(each.handler.span, handler.span) && isSameSpan(each.publish.span, span),
     )
     .map(({ publish }) => publish.destination);
-  const relevant = deliveries.filter(
+  // An emit has one delivery for each event that it may publish: the event's name (`destination`) and its listeners.
+  const bridgedEvents = deliveries.filter(
     ({ destination, listeners }) =>
-      published.includes(destination) ||
+      publishedEvents.includes(destination) ||
       listeners.some((listener) => bridgeSpans.some((inner) => isWithin(inner, listener.span))),
   );
   const sagas = code.project.filesMentioning('@Saga(', code.context.service.root);
   const isHeardBySaga = (name: string): boolean => sagas.some((file) => code.project.source(file)?.text.includes(name));
-  // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the listeners.
-  if (relevant.some(({ destination }) => destination === null || isHeardBySaga(destination)))
+  // A null destination is an event of unknown name. Nest's sagas subscribe through RxJS, so they are not among the
+  // listeners.
+  if (bridgedEvents.some(({ destination }) => destination === null || isHeardBySaga(destination)))
     verdict.refuse('bridge', {
       cause: `Not all listeners of ${describe(node)} can be followed, and they would run before the commit.`,
       advice: 'Publish to the broker in the handler itself.',
     });
-  return relevant.flatMap(({ listeners }) => listeners).flatMap((listener) => code.functionAt(listener.span) ?? []);
+  return bridgedEvents
+    .flatMap(({ listeners }) => listeners)
+    .flatMap((listener) => code.functionAt(listener.span) ?? []);
 }

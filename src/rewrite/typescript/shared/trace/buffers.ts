@@ -1,4 +1,11 @@
-/** Detects a publish that sends a batch collected across requests, as in `this.pending.push(e)` … `send(this.pending.splice(0))`. */
+/**
+ * Detects a publish that sends a batch collected across requests:
+ *
+ *     this.pending.push(event);
+ *     if (this.pending.length >= 100) await producer.sendBatch(this.pending.splice(0));
+ *
+ * Such a publish cannot be captured: the batch holds messages of other requests, and this request's may stay behind.
+ */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingFunction, findIn, isAssignment, walk } from '../../../../editing/ast.js';
@@ -9,7 +16,11 @@ import type { TraceFrame, PublishStep } from './trace.js';
 const FILLS = /^(?:push|unshift|add|set)$/;
 const DRAINS = /^(?:splice|shift|pop|clear|delete)$/;
 
-/** Returns the array or map from which a publish takes its messages, if it outlives the request and is both filled and drained. */
+/**
+ * Returns the array or map from which a publish takes its messages, if it outlives the request and is both filled and
+ * drained. Otherwise null. The search goes backwards from the publish's arguments, through local variables and the
+ * arguments of its callers.
+ */
 export function findBuffer({ call, frame }: PublishStep): ts.Node | null {
   const seen = new Set<ts.Node>();
   const search = (root: ts.Node, at: TraceFrame): ts.Node | null => {
@@ -61,7 +72,10 @@ const namesIn = oncePerObject((root: ts.Node): readonly ts.Node[] => {
   return names;
 });
 
-/** Returns where a frame's parameters come from: the call's arguments, or for a callback the callee, such as `list.forEach`. */
+/**
+ * Returns where a frame's parameters come from: the call's arguments, or for a callback the callee, such as
+ * `list.forEach`.
+ */
 function parameterSources(site: ts.Expression, { kind }: TraceFrame): readonly ts.Node[] {
   if (!ts.isCallExpression(site)) return [];
   return kind === 'call' ? site.arguments : [site.expression];
@@ -79,20 +93,23 @@ function outlivesRequest(owner: ts.ClassLikeDeclaration, call: ts.Node): boolean
   );
 }
 
-/** True if functions in `root`, constructors aside, both add to the variable or field named `text` and remove from it or reset it. */
+/**
+ * True if functions in `root`, constructors aside, both add to the variable or field named `text` and remove from it or
+ * reset it.
+ */
 const isBuffer = oncePerPair((root: ts.Node, text: string): boolean => {
   if (!root.getText().includes(`${text}.`)) return false;
-  const has = (test: (node: ts.Node) => boolean): boolean =>
+  const occursInFunction = (test: (node: ts.Node) => boolean): boolean =>
     findIn(
       root,
       (node) =>
         test(node) && enclosingFunction(node) !== null && !ts.isConstructorDeclaration(enclosingFunction(node) ?? node),
     ) !== undefined;
-  const calls =
+  const usesMethod =
     (methods: RegExp) =>
     (node: ts.Node): boolean =>
       ts.isPropertyAccessExpression(node) && methods.test(node.name.text) && node.expression.getText() === text;
   const isReset = (node: ts.Node): boolean =>
     ts.isBinaryExpression(node) && isAssignment(node) && [text, `${text}.length`].includes(node.left.getText());
-  return has(calls(FILLS)) && (has(calls(DRAINS)) || has(isReset));
+  return occursInFunction(usesMethod(FILLS)) && (occursInFunction(usesMethod(DRAINS)) || occursInFunction(isReset));
 });

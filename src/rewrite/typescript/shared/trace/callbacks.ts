@@ -1,8 +1,13 @@
 /**
- * Classifies how library functions, such as `then`, `map` and `pRetry`, run the callbacks that they are passed. The
- * result is a `FrameKind`: 'then' and 'map' pass the callback's promise on, 'for-each' drops it, and 'catch' runs after
- * a failure. `code.isJoined` means that the service's pool is passed to `joinPool`, so that its queries join the open
- * transaction without an edit.
+ * Tells how a library function runs the callback that it is passed. The tracer cannot read the library, but has to know
+ * whether a query in the callback ends before the transaction does. The answer is a `FrameKind`:
+ *
+ *     promise.then(save);   // 'then': the call returns the callback's promise
+ *     orders.map(save);     // 'map': it returns them all
+ *     orders.forEach(save); // 'for-each': it drops them
+ *
+ * `code.isJoined` means that the service's pool is passed to `joinPool`, so that its queries join the open transaction
+ * without an edit.
  */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -16,13 +21,16 @@ import { findChain } from './queries.js';
 import { levelsOf, type TraceFrame, type FrameKind } from './trace.js';
 import { useOf } from './uses.js';
 
+/** Methods of arrays and of lodash that call back at once, and do not pass the callback's promise on. */
 const ITERATORS = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;
-const RETRIES = /^(?:async-retry|p-retry|promise-retry)$/;
+const RETRY_PACKAGES = /^(?:async-retry|p-retry|promise-retry)$/;
 /** Functions that run their callback at once, in a logging or tracing context, and return its result. */
 const CONTEXTS =
   /^(?:(?:node:)?async_hooks:run|nestjs-pino(?:\/storage)?:run|newrelic:start(?:BackgroundTransaction|Segment)|@sentry\/\w+:(?:startSpan|withScope))$/;
 
-/** Returns how a function outside the project runs the callback at an argument position, or null if that is not known. */
+/**
+ * Returns how a function outside the project runs the callback at an argument position, or null if that is not known.
+ */
 export function callbackKind(code: Code, node: ts.CallExpression, index: number): FrameKind | null {
   const call = code.resolved(node);
   const method = methodOf(node);
@@ -36,9 +44,10 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
   const staticName = module === 'bluebird' ? method : (findStaticName(node) ?? '');
   if (code.isJoined && isIterationName(staticName)) return 'map';
   if (code.isJoined && /^(?:try|attempt|join)$/.test(staticName)) return 'then';
-  if (module !== null && RETRIES.test(module)) return 'retry';
+  if (module !== null && RETRY_PACKAGES.test(module)) return 'retry';
   if (method === 'startActiveSpan' || CONTEXTS.test(`${module ?? ''}:${method}`)) return 'call';
-  // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call back later.
+  // Only arrays, an ORM's rows and lodash-like packages call back at once. Another library's `map` or `each` may call
+  // back later.
   const isOnRows = module !== null && findOrmRewriter(module) !== undefined;
   if (module !== null && !isOnRows && !/^(?:lodash|underscore|ramda)/.test(module)) return null;
   if (method === 'map' || method === 'flatMap' || node.expression.getText() === 'Array.from') return 'map';
@@ -46,7 +55,10 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
   return 'for-each';
 }
 
-/** True for a link of Bluebird. On a query that nothing has awaited, `map` and `each` are such links too. */
+/**
+ * True for a method that Bluebird adds to a promise, such as `tap`. On a Sequelize or Knex query that nothing has
+ * awaited, `map` and `each` are such methods too.
+ */
 export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
   // Only a joined pool keeps the async context through Bluebird.
   if (!code.isJoined) return false;
@@ -60,7 +72,10 @@ export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
   );
 }
 
-/** True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait for its promise. */
+/**
+ * True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait
+ * for its promise.
+ */
 export function isIteration(site: ts.Expression): boolean {
   return (
     (ts.isCallExpression(site) && /^(?:forEach|filter|find|some|every|reduce)$/.test(methodOf(site))) ||
@@ -80,8 +95,9 @@ const COMBINATORS =
   /^(?:p-(?:map|map-series|each-series|filter|reduce|times):\w*|async:(?:each|forEach|map|filter|times)\w*|@supercharge\/promise-pool:process)$/;
 
 /**
- * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has `joinPool`:
- * `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns `unawaited` for any other call.
+ * Classifies how an awaited library call runs its callback, whose queries join the transaction if the pool has
+ * `joinPool`: `awaited`, or `unknown` if it may hold a lock or share a queue with other requests. Returns `unawaited`
+ * for any other call.
  */
 export function awaitedCallback(
   node: ts.CallExpression,

@@ -1,11 +1,20 @@
-/** Recognises a publish on a broker's client. `capture(bus, client)` and `captureCall`, from an earlier rewrite, divert it to the outbox. */
+/**
+ * Recognises a publish on the client of a broker that stacks/buses.ts lists, and builds its step of the trace. An
+ * earlier rewrite may already have captured the call, that is, diverted its message to the outbox:
+ *
+ *     queue.add('placed', order);
+ *     capture(bullmqBus, queue).add('placed', order);
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, unwrap } from '../../../../editing/ast.js';
 import { findBusRewriter } from '../stacks/buses.js';
 import type { Code } from './code.js';
 import type { TraceFrame, PublishStep, TraceStep } from './trace.js';
 
-/** Returns the step for a publish on a known broker client, or null. `node` is the call itself, or the `captureCall` around it. */
+/**
+ * Returns the step for a publish on a known broker client, or null. `node` is the call itself, or the `captureCall`
+ * around it.
+ */
 export function findClientPublish(
   code: Code,
   call: ts.CallExpression,
@@ -33,7 +42,9 @@ function bareClient(code: Code, expression: ts.Expression): ts.Expression {
   return inner === undefined ? expression : bareClient(code, inner);
 }
 
-/** True if a condition mentions the publish's client or its connection state, as `!this.channel` and `isConnected` do. */
+/**
+ * True if a condition mentions the publish's client or its connection state, as `!this.channel` and `isConnected` do.
+ */
 export function testsClientState({ client }: PublishStep, condition: ts.Node): boolean {
   const text = unwrap(client).getText();
   const isMatch = (node: ts.Node): boolean =>

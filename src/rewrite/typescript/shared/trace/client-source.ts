@@ -1,4 +1,13 @@
-/** Rebuilds the expression that creates a handler's broker client, for a route file: the generated code that says where to resend a message. */
+/**
+ * Writes the expression by which generated code can get at a client that a handler uses. The relay runs outside the
+ * handler, so a route file cannot say `this.client`. It needs an import, a look-up in Nest, or a copy of the code that
+ * creates the client:
+ *
+ *     constructor(@Inject(ORDERS) private client: ClientProxy) {}   // this.client becomes find(ORDERS)
+ *     private sqs = new SQSClient({ region });                      // this.sqs becomes new SQSClient({ region })
+ *
+ * `importOf`, which tells where a top-level name comes from, is used by other resolvers too.
+ */
 import { applyEdits } from '../../../../core/edit.js';
 import { getOrMake, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -11,14 +20,16 @@ import { injectionsOf } from './constants.js';
 import { fileOf } from './trace.js';
 
 const GLOBALS = /^(?:process|undefined|Number|String|Boolean|JSON|parseInt|URL)$/;
+/** Decorators of the classes that Nest instantiates and injects into. */
 export const NEST_CLASSES = /^(?:Injectable|Controller|Resolver|Processor|(?:Command|Query|Events)Handler)$/;
 /** Stands for any use of an object other than a member access, such as passing it on. */
 const OTHER_USE = '(other use)';
 const MAX_DEPTH = 6;
 
 /**
- * Returns an expression that yields the same client in a route file, or null if there is none. It may use imports, exported
- * constants, and `find(token)` for what Nest injects. The handler's file imports the route, so the route cannot import it.
+ * Returns an expression that yields the same client in a route file, or null if there is none. It may use imports,
+ * exported constants, and `find(token)` for what Nest injects. The handler's file imports the route, so the route
+ * cannot import it.
  */
 export function findClientSource(code: Code, client: ts.Expression, handlerFile: string): ClientSource | null {
   const imports = new Map<string, RouteImport>();
@@ -30,7 +41,8 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     return true;
   };
 
-  // Each helper below returns source text for the route file, or null. `isWhole`: the member is the client itself, not a part of its options.
+  // Each `render…` function returns source text for the route file, or null if the value is out of its reach.
+  // `isWhole`: the member is the client itself, not a part of its options.
   const renderInjected = (
     member: ts.ParameterDeclaration | ts.PropertyDeclaration,
     isWhole: boolean,
@@ -48,7 +60,7 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
   };
 
   const renderField = (node: ts.PropertyAccessExpression, depth: number): string | null => {
-    const member = memberOf(node);
+    const member = findFieldDeclaration(node);
     if (member === undefined) return null;
     const options = injectionsOf(node).find(({ expression }) => expression.getText() === 'Client')?.arguments[0];
     if (options !== undefined) {
@@ -81,6 +93,7 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
     return render(value, depth + 1);
   };
 
+  /** Copies an expression, with each name and each field of `this` replaced by what the route file can use. */
   const render = (root: ts.Expression, depth: number): string | null => {
     if (depth > MAX_DEPTH || findIn(root, (node) => isFunctionNode(node) || ts.isAwaitExpression(node))) return null;
     const parts: [ts.Node, string | null][] = [];
@@ -98,7 +111,7 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
       file: '',
       start: node.getStart() - root.getStart(),
       end: node.end - root.getStart(),
-      text: inPlaceOf(node, text ?? ''),
+      text: toReplacement(node, text ?? ''),
     }));
     const text = applyEdits(root.getText(), edits);
     return ts.isBinaryExpression(root) || ts.isConditionalExpression(root) ? `(${text})` : text;
@@ -110,12 +123,14 @@ export function findClientSource(code: Code, client: ts.Expression, handlerFile:
 }
 
 /** Returns the replacement for a node, expanding a shorthand property: `{ url }` becomes `{ url: text }`. */
-function inPlaceOf(node: ts.Node, text: string): string {
+function toReplacement(node: ts.Node, text: string): string {
   const needsKey = ts.isShorthandPropertyAssignment(node.parent) && text !== node.getText();
   return needsKey ? `${node.getText()}: ${text}` : text;
 }
 
-/** True if evaluating `value` again gives an equivalent object, that is, the code does no further setup on `reference`. */
+/**
+ * True if evaluating `value` again gives an equivalent object, that is, the code does no further setup on `reference`.
+ */
 function needsNoSetup(reference: ts.Expression, value: ts.Expression): boolean {
   if (findIn(value, ts.isCallOrNewExpression) === undefined) return true;
   const members = new Set<string>();
@@ -144,7 +159,9 @@ function runsAtStart(value: ts.Expression): boolean {
   return isUnconditional && (ts.isConstructorDeclaration(fn) || fn.name?.getText() === 'onModuleInit');
 }
 
-function memberOf(field: ts.PropertyAccessExpression): ts.ParameterDeclaration | ts.PropertyDeclaration | undefined {
+function findFieldDeclaration(
+  field: ts.PropertyAccessExpression,
+): ts.ParameterDeclaration | ts.PropertyDeclaration | undefined {
   const members = [...(ts.findAncestor(field, ts.isClassLike)?.members ?? [])];
   return [
     ...members.filter(ts.isPropertyDeclaration),
@@ -163,18 +180,21 @@ function assignmentsTo(field: ts.PropertyAccessExpression): readonly ts.Expressi
 
 /** Returns a member's Nest injection token: the argument of `@Inject`, or the type of an undecorated parameter. */
 export function tokenOf(member: ts.ParameterDeclaration | ts.PropertyDeclaration): ts.Node | null {
-  const [decorator, other] = (ts.getDecorators(member) ?? []).map(({ expression }) => expression);
+  const [decorator, secondDecorator] = (ts.getDecorators(member) ?? []).map(({ expression }) => expression);
   if (decorator === undefined) {
     const type = ts.isParameter(member) ? member.type : undefined;
     return type !== undefined && ts.isTypeReferenceNode(type) ? type.typeName : null;
   }
-  const isInject = other === undefined && ts.isCallExpression(decorator) && decorator.expression.getText() === 'Inject';
+  const isInject =
+    secondDecorator === undefined && ts.isCallExpression(decorator) && decorator.expression.getText() === 'Inject';
   const token = isInject ? decorator.arguments[0] : undefined;
   if (token === undefined || ts.isCallExpression(token)) return null;
   return token;
 }
 
-/** Returns the import that another file needs to use the top-level `name` of `source`, or null if it cannot be imported. */
+/**
+ * Returns the import that another file needs to use the top-level `name` of `source`, or null if it cannot be imported.
+ */
 export function importOf(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
   return getOrMake(knownImports(code.project, source), name, () => findImport(code, source, name));
 }
@@ -184,31 +204,32 @@ const knownImports = oncePerPair(
 );
 
 function findImport(code: Code, source: ts.SourceFile, name: string): RouteImport | null {
-  const from = (specifier: ts.Expression | undefined, exported: string): RouteImport | null => {
+  const toImport = (specifier: ts.Expression | undefined, exported: string): RouteImport | null => {
     if (specifier === undefined || !ts.isStringLiteralLike(specifier)) return null;
     const file = code.project.resolve(specifier.text, fileOf(source));
     if (file === null) return specifier.text.startsWith('.') ? null : { name, exported, package: specifier.text };
+    // A relative path or a path alias names a file. Any other specifier that resolves is imported as a package.
     if (/^[./#~]|^src\//.test(specifier.text)) return { name, exported, file };
     return { name, exported, package: specifier.text };
   };
   for (const { importClause, moduleSpecifier } of source.statements.filter(ts.isImportDeclaration)) {
     const bindings = importClause?.namedBindings;
-    if (importClause?.name?.text === name) return from(moduleSpecifier, 'default');
+    if (importClause?.name?.text === name) return toImport(moduleSpecifier, 'default');
     if (bindings !== undefined && ts.isNamespaceImport(bindings) && bindings.name.text === name)
-      return from(moduleSpecifier, '*');
+      return toImport(moduleSpecifier, '*');
     const named = bindings !== undefined && ts.isNamedImports(bindings) ? bindings.elements : [];
     const element = [...named].find((each) => each.name.text === name);
-    if (element !== undefined) return from(moduleSpecifier, element.propertyName?.text ?? name);
+    if (element !== undefined) return toImport(moduleSpecifier, element.propertyName?.text ?? name);
   }
   const declaration = findVariable(source, name);
   const variable = declaration === null ? undefined : ts.findAncestor(declaration, ts.isVariableDeclaration);
   if (declaration === null || variable === undefined) return null;
   const value = variable.initializer;
   if (value !== undefined && isRequire(value)) {
-    if (declaration === variable) return from(value.arguments[0], '*');
+    if (declaration === variable) return toImport(value.arguments[0], '*');
     const isFlat = ts.isBindingElement(declaration) && declaration.parent === variable.name;
     if (!isFlat) return null;
-    return from(value.arguments[0], declaration.propertyName?.getText() ?? name);
+    return toImport(value.arguments[0], declaration.propertyName?.getText() ?? name);
   }
   const isConstant = (variable.parent.flags & ts.NodeFlags.Const) !== 0;
   const isExported =

@@ -1,4 +1,12 @@
-/** Finds which client Nest injects into a field such as `this.client`, and resolves the class hierarchies needed for that. */
+/**
+ * Finds the token under which Nest injects a broker's client, so that the relay can ask Nest for the same client. The
+ * publish is often in a base class, and the token in a subclass:
+ *
+ *     abstract class Publisher { constructor(protected client: ClientProxy) {} }
+ *     class Orders extends Publisher { constructor(@Inject(ORDERS) client: ClientProxy) { super(client); } }
+ *
+ * The functions that resolve class hierarchies for this are at the end. A lineage is a class followed by its ancestors.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, isAssignment, unwrap, walk } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -12,7 +20,7 @@ type Class = ts.ClassLikeDeclaration;
 
 const MAX_DEPTH = 8;
 
-const classesOf = oncePerService((code: Code, _key: null): readonly Class[] =>
+const findAllClasses = oncePerService((code: Code, _key: null): readonly Class[] =>
   findInSources(code, /\bclass /, ts.isClassDeclaration),
 );
 
@@ -25,10 +33,10 @@ export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.E
   const isField = ts.isPropertyAccessExpression(node) && node.expression.kind === ts.SyntaxKind.ThisKeyword;
   const owner = ts.findAncestor(node, ts.isClassLike);
   if (!isField || owner === undefined || depth > MAX_DEPTH) return [null];
-  const { known, made } = receiverOf(code, owner, frame);
+  const { known, made } = inferClassOfThis(code, owner, frame);
   const classes = made === null ? [known, ...subclassesOf(code, known)].filter((each) => !isAbstract(each)) : [known];
   const tokens = classes.flatMap((each) => {
-    const source = sourceOf(lineageOf(code, each), node.name.text);
+    const source = findFieldSource(lineageOf(code, each), node.name.text);
     if (source === null) return [null];
     if (made === null || !ts.isParameter(source)) return [injectedToken(source)];
     const argument = ts.isNewExpression(made.node) ? argumentFor(made.node, source) : undefined;
@@ -37,16 +45,19 @@ export function findTokens(code: Code, client: Bound, depth = 0): readonly (ts.E
   return tokens.length === 0 ? [null] : tokens;
 }
 
-/** Infers from the call stack the most specific class of `this` (`known`), and the `new` that created it (`made`), if visible. */
-function receiverOf(
+/**
+ * Infers from the call stack the most specific class of `this` (`known`), and the `new` that created it (`made`), if
+ * visible.
+ */
+function inferClassOfThis(
   code: Code,
   owner: Class,
   start: TraceFrame | null,
 ): { readonly known: Class; readonly made: Bound | null } {
   let known = owner;
-  const narrow = (other: Class | undefined): boolean => {
-    const isSubclass = other !== undefined && lineageOf(code, other).includes(known);
-    if (isSubclass) known = other;
+  const narrow = (candidate: Class | undefined): boolean => {
+    const isSubclass = candidate !== undefined && lineageOf(code, candidate).includes(known);
+    if (isSubclass) known = candidate;
     return isSubclass;
   };
   for (let frame = start; frame !== null && frame.site !== null; frame = frame.parent) {
@@ -74,42 +85,50 @@ function receiverOf(
 
 type Member = ts.ParameterDeclaration | ts.PropertyDeclaration;
 
-/** Returns the declaration that supplies a field's value: a property, or a parameter of the most derived constructor. */
-function sourceOf(lineage: readonly Class[], field: string): Member | null {
+/**
+ * Returns the declaration that supplies a field's value: a property, or a parameter of the most derived constructor.
+ */
+function findFieldSource(lineage: readonly Class[], field: string): Member | null {
   const assigned = lineage.flatMap((each) => assignmentsTo(each, field));
   const declared = lineage
     .flatMap(membersOf)
     .find((each) => each.name.getText() === field && (ts.isParameter(each) || injectedToken(each) !== null));
-  const [value, other] = assigned;
-  if (other !== undefined) return null;
+  const [value, secondValue] = assigned;
+  if (secondValue !== undefined) return null;
   if (value === undefined) {
     if (declared === undefined) return null;
     return ts.isParameter(declared) ? followSuperCalls(lineage, declared) : declared;
   }
-  const parameter = parameterOf(value);
+  const parameter = findConstructorParameter(value);
   const isUnconditional = parameter !== null && value.parent.parent.parent.parent === parameter.parent;
   if (isUnconditional && (declared === undefined || declared === parameter))
     return followSuperCalls(lineage, parameter);
   return null;
 }
 
-/** Follows a base constructor's parameter through each subclass's `super(…)` to the most derived constructor. Null if one does not forward it. */
+/**
+ * Follows a base constructor's parameter through each subclass's `super(…)` to the most derived constructor. Null if
+ * one does not forward it.
+ */
 function followSuperCalls(lineage: readonly Class[], start: ts.ParameterDeclaration): ts.ParameterDeclaration | null {
-  const below = lineage.slice(0, lineage.indexOf(start.parent.parent as Class)).reverse();
+  const subclasses = lineage.slice(0, lineage.indexOf(start.parent.parent as Class)).reverse();
   let parameter: ts.ParameterDeclaration | null = start;
-  for (const { body } of below.flatMap(({ members }) => members.filter(ts.isConstructorDeclaration))) {
+  for (const { body } of subclasses.flatMap(({ members }) => members.filter(ts.isConstructorDeclaration))) {
     const call = body?.statements
       .flatMap((each) =>
         ts.isExpressionStatement(each) && ts.isCallExpression(each.expression) ? each.expression : [],
       )
       .find(({ expression }) => expression.kind === ts.SyntaxKind.SuperKeyword);
     const argument: ts.Expression | undefined = call && parameter ? argumentFor(call, parameter) : undefined;
-    parameter = argument === undefined ? null : parameterOf(argument);
+    parameter = argument === undefined ? null : findConstructorParameter(argument);
   }
   return parameter;
 }
 
-/** Returns the argument that a call passes for a parameter. Undefined if there is none, or if a spread hides the positions. */
+/**
+ * Returns the argument that a call passes for a parameter. Undefined if there is none, or if a spread hides the
+ * positions.
+ */
 export function argumentFor(
   call: ts.CallExpression | ts.NewExpression,
   parameter: ts.ParameterDeclaration,
@@ -118,7 +137,7 @@ export function argumentFor(
   return call.arguments[parameter.parent.parameters.indexOf(parameter)];
 }
 
-function parameterOf(value: ts.Expression): ts.ParameterDeclaration | null {
+function findConstructorParameter(value: ts.Expression): ts.ParameterDeclaration | null {
   const name = unwrap(value);
   const declaration = ts.isIdentifier(name) ? findVariable(name, name.text) : null;
   if (declaration === null || !ts.isParameter(declaration)) return null;
@@ -135,6 +154,7 @@ function assignmentsTo(owner: Class, field: string): readonly ts.Expression[] {
   return values;
 }
 
+/** Returns the fields of a class: its properties, and its parameter properties such as `private client`. */
 export function membersOf({ members }: Class): readonly Member[] {
   const parameters = members.filter(ts.isConstructorDeclaration).flatMap((each) => [...each.parameters]);
   return [
@@ -161,8 +181,9 @@ export function lineageOf(code: Code, node: Class, depth = 0): readonly Class[] 
   return parent === undefined ? [node] : [node, ...lineageOf(code, parent, depth + 1)];
 }
 
+/** Returns the direct and indirect subclasses in the service's sources. */
 export const subclassesOf = oncePerView((code, base: Class): readonly Class[] =>
-  classesOf(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base)),
+  findAllClasses(code, null).filter((each) => each !== base && lineageOf(code, each).includes(base)),
 );
 
 /** Resolves an identifier to a class. Behind a barrel file, this works only if the class name is unique. */
@@ -175,7 +196,7 @@ export function classNamed(code: Code, name: ts.Node): Class | undefined {
   const exported = imported.exported === undefined || imported.exported === 'default' ? name.text : imported.exported;
   const direct = 'file' in imported ? declaredIn(code.project.source(imported.file), exported) : undefined;
   if (direct !== undefined) return direct;
-  const [only, other] = classesOf(code, null).filter((each) => each.name?.text === exported);
-  if (other !== undefined) return undefined;
+  const [only, namesake] = findAllClasses(code, null).filter((each) => each.name?.text === exported);
+  if (namesake !== undefined) return undefined;
   return only;
 }

@@ -1,4 +1,10 @@
-/** `Code` gives the tracer and the rules the project's syntax trees, with the callee and the effects that the analysis found for each call. */
+/**
+ * `Code` is how the tracer and the rules read the project. The analysis describes calls and functions by their ranges
+ * in a file (`Span`), whereas a rewrite works on TypeScript's syntax nodes. `Code` translates between the two: from a
+ * call node to its callee and effects, from a range to its node, and from a function to its callers.
+ *
+ * The indexes for that are built on first use, and shared by all instances.
+ */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
@@ -14,6 +20,9 @@ import { outboxesOnSamePool } from '../../../../workspace/shared-pools.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { fileOf, rangeOf } from './trace.js';
 
+/** The generated files that define the functions which rewritten code calls. */
+const API_FILES = /(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/;
+
 const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
 
 const callsByEnd = oncePerPair((analysis: Analysis, file: string) =>
@@ -27,7 +36,8 @@ const callersByCallee = oncePerObject((analysis: Analysis) => {
   return groupBy(edges, ({ callee }) => callee.file);
 });
 
-const resolverOf = oncePerObject((analysis: Analysis) =>
+/** Returns a memoized function from a call node to the analysis's record of it, or null if there is none. */
+const getCallResolver = oncePerObject((analysis: Analysis) =>
   oncePerObject(
     (node: ts.Node) =>
       callsByEnd(analysis, fileOf(node))
@@ -36,7 +46,7 @@ const resolverOf = oncePerObject((analysis: Analysis) =>
   ),
 );
 
-const functionsOf = oncePerObject((project: Project) =>
+const getFunctionFinder = oncePerObject((project: Project) =>
   oncePerObject((span: Span) => {
     const source = project.source(span.file);
     if (source === null) return null;
@@ -47,7 +57,10 @@ const functionsOf = oncePerObject((project: Project) =>
 /** Returns one empty object per project, analysis and settings. Only its identity is used, as `Code.view`. */
 const viewsOf = oncePerObject((_: Project) => oncePerPair((_analysis: Analysis, _settings: string) => ({})));
 
-/** Memoizes `find` per `Code.view`, so for all rewrites planned in a service. It must not depend on a call frame, a user's answer or an option. */
+/**
+ * Memoizes `find` per `Code.view`, so for all rewrites planned in a service. It must not depend on a call frame, a
+ * user's answer or an option.
+ */
 export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (code: Code, key: Key) => Fact {
   const factsOf = oncePerObject((_: object) => new Map<Key, Fact>());
   return (code, key) => {
@@ -65,7 +78,10 @@ export function oncePerView<Key, Fact>(find: (code: Code, key: Key) => Fact): (c
 export class Code {
   readonly project: Project;
 
-  /** True if the service passes its pool to the generated `joinPool`, so that queries join the open transaction without an edit. */
+  /**
+   * True if the service passes its pool to the generated `joinPool`, so that queries join the open transaction without
+   * an edit.
+   */
   readonly isJoined: boolean;
 
   /** Cache key for `oncePerView`, shared by all instances with the same project, analysis and settings. */
@@ -77,7 +93,10 @@ export class Code {
   private readonly resolve: (node: ts.Node) => ResolvedCall | null;
   private readonly generatedFolders: readonly string[];
 
-  /** `hasScope`: whether the rewrite wraps code in `withOutbox` or `withInbox`. Without such a scope, `joinPool` has no effect. */
+  /**
+   * `hasScope`: whether the rewrite wraps code in `withOutbox` or `withInbox`. Without such a scope, `joinPool` has no
+   * effect.
+   */
   constructor(
     readonly context: CodemodContext,
     hasScope = false,
@@ -87,8 +106,8 @@ export class Code {
     const { workspace, service, analysis } = context;
     this.isJoined = hasScope && isJoined(workspace, service);
     this.project = projectOf(workspace);
-    this.functionAt = functionsOf(this.project);
-    this.resolve = resolverOf(analysis);
+    this.functionAt = getFunctionFinder(this.project);
+    this.resolve = getCallResolver(analysis);
     this.generatedFolders = [
       service.outbox,
       ...context.services.filter(sharesRuntime).flatMap(({ runtime }) => runtime ?? []),
@@ -107,6 +126,7 @@ export class Code {
     );
   }
 
+  /** Returns a `Code` whose sources include the files that the service imports from the rest of the repository. */
   withLibraries(service = this.context.service): Code {
     return new Code({ ...this.context, service }, this.isJoined, true);
   }
@@ -131,17 +151,20 @@ export class Code {
     return edges.flatMap(({ call }) => this.callAt(call.span) ?? []);
   }
 
-  /** If a call runs a function that outboxify generated, such as `withOutbox` or `enlist`, returns that function's name. Otherwise null. */
+  /**
+   * If a call runs a function that outboxify generated, such as `withOutbox` or `enlist`, returns that function's name.
+   * Otherwise null.
+   */
   generatedName(node: ts.Node): string | null {
     const callee = this.resolved(node)?.callee;
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
     if (fn === undefined) return null;
     if (!this.isGenerated(fn.file)) return null;
-    if (!/(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/.test(fn.file))
-      return null;
+    if (!API_FILES.test(fn.file)) return null;
     return fn.name;
   }
 
+  /** True for a file of outboxify's own code, in a folder that this service uses. */
   isGenerated(file: string): boolean {
     return this.generatedFolders.some((folder) => file.startsWith(folder));
   }

@@ -1,6 +1,7 @@
 /**
- * Shortens a trace, the list of steps that some code runs: a helper such as `notify(user)` that makes three HTTP calls
- * becomes one external step, with those calls as its `parts`.
+ * Merges the outside calls of a helper into one step of the trace. If `notify(user)` makes three HTTP calls and neither
+ * queries nor publishes, the rewrite can ask about that one call and move it as a whole. The three calls become the
+ * step's `parts`.
  */
 import type { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
@@ -11,7 +12,12 @@ import { effectsOf, isCallOnLocalValue, isReadEffect } from './outside-effects.j
 import { isPublish, isQuery, type ExternalStep, type TraceFrame, type TraceStep } from './trace.js';
 import { useOf } from './uses.js';
 
-/** Returns a call's traced steps (`inner`), merged into one external step (a call that may leave the process) if none queries or publishes. */
+/**
+ * Returns the steps to record for the call `node`, given those that were traced inside it (`inner`):
+ * - `inner` unchanged, if one of them queries, publishes or starts background work, or if none is an outside call;
+ * - `inner` without its outside calls, if the helper only computes a value;
+ * - otherwise one external step.
+ */
 export function collapseSteps(
   code: Code,
   inner: readonly TraceStep[],
@@ -22,9 +28,10 @@ export function collapseSteps(
   const roles = inner.filter((step) => step.kind === 'external').map(({ role }) => role);
   // A 'background' step starts queries that nothing awaits. Merging would lose that role.
   if (roles.length === 0 || roles.includes('background')) return inner;
-  // A synchronous helper whose result is used at once, as in `const total = sum(rows)`, starts no work: its external steps are dropped.
+  // A synchronous helper whose result is used at once, as in `const total = sum(rows)`, starts no work: its external
+  // steps are dropped.
   const { kind, isStarted } = useOf(node);
-  const isPlainValue = (step: TraceStep): boolean => {
+  const isSynchronous = (step: TraceStep): boolean => {
     if (step.kind === 'await') return false;
     if (step.kind !== 'external') return true;
     if (isAsync(step.frame.fn)) return false;
@@ -36,15 +43,18 @@ export function collapseSteps(
   const changesOutside = (step: TraceStep): boolean =>
     step.kind === 'external' &&
     (step.role === 'answer' || effectsOf(code, step).some((each) => each !== 'unknown' && !isReadEffect(each)));
-  const isValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(hasKnownEffect));
-  if (isValue && inner.every(isPlainValue) && !inner.some(changesOutside))
+  const isUsedAsValue = (kind === 'value' && !isStarted) || (isListValue(node) && !inner.some(hasKnownEffect));
+  if (isUsedAsValue && inner.every(isSynchronous) && !inner.some(changesOutside))
     return inner.filter((step) => step.kind !== 'external');
   const role = mergeRoles(roles);
   const parts = inner.flatMap((step) => (step.kind === 'external' ? (step.parts ?? step.node) : []));
   return [{ kind: 'external', role, node, frame, parts }];
 }
 
-/** Returns 'broker' if the calls only connect or disconnect, perhaps with timers. Otherwise the first role of the list below that occurs. */
+/**
+ * Returns 'broker' if the calls only connect or disconnect, perhaps with timers. Otherwise the first role of the list
+ * below that occurs.
+ */
 function mergeRoles(roles: readonly ExternalStep['role'][]): ExternalStep['role'] {
   const onlyConnects = roles.includes('broker') && roles.every((role) => role === 'broker' || role === 'timer');
   if (onlyConnects) return 'broker';

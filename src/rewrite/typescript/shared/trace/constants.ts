@@ -1,4 +1,10 @@
-/** Constant propagation on syntax trees: resolves names and properties to the expressions that define them. */
+/**
+ * Constant propagation on syntax trees: resolves a name or a property to the expression that defines it. A parameter
+ * resolves to its argument in the given call frame, so a shared helper has a different value for each caller:
+ *
+ *     const send = (topic) => producer.send({ topic });   // `topic` resolves to 'orders'
+ *     send(Topics.Orders);                                // with enum Topics { Orders = 'orders' }
+ */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import { assignedNames, findVariable } from '../../../../editing/scope.js';
@@ -17,7 +23,9 @@ const MAX_DEPTH = 12;
 /** The pattern of a string of which nothing is known. */
 export const ANY_STRING = '*';
 
-/** Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`. */
+/**
+ * Returns the string that an expression evaluates to, with `*` for each unknown part: `order.${kind}` gives `order.*`.
+ */
 export function toPattern(code: Code, bound: Bound | null, depth = 0): string {
   if (bound === null || depth > MAX_DEPTH) return '*';
   const { node, frame } = follow(code, bound);
@@ -34,7 +42,10 @@ export function isFixedPattern(pattern: string): boolean {
   return !pattern.includes('*');
 }
 
-/** Follows constants, parameters, imports, enum members and properties of literals to the expression that gives the value. */
+/**
+ * Follows constants, parameters, imports, enum members and properties of literals to the expression that gives the
+ * value.
+ */
 export function follow(code: Code, { node: wrapped, frame }: Bound, depth = 0): Bound {
   const node = unwrap(wrapped);
   const next = depth > MAX_DEPTH ? null : followOnce(code, { node, frame }, depth + 1);
@@ -42,12 +53,15 @@ export function follow(code: Code, { node: wrapped, frame }: Bound, depth = 0): 
 }
 
 function followOnce(code: Code, { node, frame }: Bound, depth: number): Bound | null {
-  if (ts.isIdentifier(node)) return variableOf(code, node, frame);
+  if (ts.isIdentifier(node)) return resolveVariable(code, node, frame);
   if (!ts.isPropertyAccessExpression(node)) return null;
   return propertyOf(code, { node: node.expression, frame }, node.name.text, depth);
 }
 
-/** Returns the value of a property of an object literal, or of an enum member. Null if unknown, or if a later spread may override it. */
+/**
+ * Returns the value of a property of an object literal, or of an enum member. Null if unknown, or if a later spread may
+ * override it.
+ */
 export function propertyOf(code: Code, object: Bound, name: string, depth = 0): Bound | null {
   const { node, frame } = follow(code, object, depth);
   // `new SendMessageCommand({ … })` of the AWS SDK: read the property from its input.
@@ -66,8 +80,11 @@ export function propertyOf(code: Code, object: Bound, name: string, depth = 0): 
   return { node: member.initializer, frame: null };
 }
 
-/** Returns the initializer of a `const`, or the argument passed for a parameter that is never reassigned. Otherwise null. */
-function variableOf(code: Code, name: ts.Identifier, frame: TraceFrame | null): Bound | null {
+/**
+ * Returns the initializer of a `const`, or the argument passed for a parameter that is never reassigned. Otherwise
+ * null.
+ */
+function resolveVariable(code: Code, name: ts.Identifier, frame: TraceFrame | null): Bound | null {
   const declaration = findVariable(name, name.text) ?? resolveTopLevel(code, fileOf(name), name.text);
   if (declaration === null) return null;
   if (ts.isParameter(declaration)) {

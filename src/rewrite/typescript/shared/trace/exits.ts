@@ -1,4 +1,8 @@
-/** Finds the jumps out of a list of statements, which need care when those statements move into a callback. */
+/**
+ * Finds the exits of a list of statements: each `return`, `break` and `continue` that leaves it. When the statements
+ * move into the callback of a scope, a `return` would leave only that callback, and a `break` would not compile, so the
+ * rewrite has to carry each exit over. For that it also has to know whether a `return` passes on a promise.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isInside, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -49,38 +53,42 @@ export function returnsPromise(code: Code, exit: Exit): boolean {
   return ts.isReturnStatement(exit) && exit.expression !== undefined && mayBePromise(code, exit.expression, []);
 }
 
-/** Guesses whether a value is a promise. `helpers` are the callees followed so far; inside one, a value of unknown origin counts as a promise. */
-function mayBePromise(code: Code, expression: ts.Expression, helpers: readonly ts.Node[]): boolean {
+/**
+ * Guesses whether a value is a promise. `enteredFunctions` are the callees followed so far; inside one, a value of
+ * unknown origin counts as a promise.
+ */
+function mayBePromise(code: Code, expression: ts.Expression, enteredFunctions: readonly ts.Node[]): boolean {
   const node = unwrap(expression);
-  const test = (inner: ts.Expression): boolean => mayBePromise(code, inner, helpers);
+  const test = (inner: ts.Expression): boolean => mayBePromise(code, inner, enteredFunctions);
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse].some(test);
   if (ts.isBinaryExpression(node))
     return /^(?:&&|\|\||\?\?|,|=)$/.test(node.operatorToken.getText()) && [node.left, node.right].some(test);
   if (ts.isNewExpression(node)) return /Promise$|^Bluebird$/.test(node.expression.getText());
-  if (ts.isCallExpression(node)) return isPromise(node) || callMayBePromise(code, node, helpers);
+  if (ts.isCallExpression(node)) return isPromise(node) || callMayBePromise(code, node, enteredFunctions);
   if (ts.isIdentifier(node)) {
     const value = findVariable(node, node.text)?.initializer;
     if (value !== undefined && value.end <= node.pos) return test(value);
-    return helpers.length > 0 && node.text !== 'undefined';
+    return enteredFunctions.length > 0 && node.text !== 'undefined';
   }
   const isMember = ts.isPropertyAccessExpression(node) || ts.isElementAccessExpression(node);
-  return ts.isTaggedTemplateExpression(node) || (isMember && helpers.length > 0);
+  return ts.isTaggedTemplateExpression(node) || (isMember && enteredFunctions.length > 0);
 }
 
-function callMayBePromise(code: Code, node: ts.CallExpression, helpers: readonly ts.Node[]): boolean {
+function callMayBePromise(code: Code, node: ts.CallExpression, enteredFunctions: readonly ts.Node[]): boolean {
   const callee = code.resolved(node)?.callee;
   const text = node.expression.getText();
   if (/^(?:Promise|Bluebird)\./.test(text)) return true;
   if (isContinuation(methodOf(node))) return true;
   if (findChain(code, node) !== null) return true;
-  // Any library call may return a promise, except those on the HTTP response or on a class or global such as `JSON`, conversions and `next`.
+  // Any library call may return a promise, except those on the HTTP response or on a class or global such as `JSON`,
+  // conversions and `next`.
   if (callee?.kind !== 'project')
     return !/^(?:(?:res|response|reply|[A-Z]\w*)\.|(?:String|Number|Boolean|next)$)/.test(text);
   return callee.functions.some(({ span }) => {
     const fn = code.functionAt(span);
-    if (fn?.body === undefined || isAsync(fn) || helpers.includes(fn)) return true;
+    if (fn?.body === undefined || isAsync(fn) || enteredFunctions.includes(fn)) return true;
     const values = ts.isBlock(fn.body) ? findExits(fn, [fn.body]).flatMap(returnedValuesOf) : [fn.body];
-    return values.some((value) => mayBePromise(code, value, [...helpers, fn]));
+    return values.some((value) => mayBePromise(code, value, [...enteredFunctions, fn]));
   });
 }
 

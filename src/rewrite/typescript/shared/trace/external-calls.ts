@@ -1,8 +1,16 @@
 /**
- * Guesses, from names and from how the result is used, whether a call into a library or unknown code has an effect
- * outside the process. The answer is a role: 'timer', 'broker' (connects, declares a queue or closes), 'queue' (removes
- * messages), 'answer' (acknowledges a message or answers a request) or 'other'. `isSetUp` is about calls that only
- * configure a client, which have no role.
+ * Guesses whether a call of a library or of unresolved code is an outside call: one whose effect others can observe,
+ * and that a rollback cannot undo. Types are often missing, so the guess rests on names and on how the result is used.
+ * The answer is a role, or null for a call that stays in the process:
+ *
+ *     setTimeout(retry, 100);         // 'timer'
+ *     await channel.assertQueue(q);   // 'broker': connects, declares or closes
+ *     await queue.remove(jobId);      // 'queue': takes messages out of the broker
+ *     res.json(order);                // 'answer': answers a request or acknowledges a message
+ *     await axios.post(url, order);   // 'other'
+ *     logger.info('placed');          // null
+ *
+ * `externalRole` applies its tests in order, and the first that matches decides. The rest of the file is those tests.
  */
 import { inProcessPackages, setUpMethods } from '../../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
@@ -15,6 +23,7 @@ import { isNewPromise } from './bluebird.js';
 import { levelsOf, type ExternalStep, type TraceFrame } from './trace.js';
 import { isContinuation, useOf } from './uses.js';
 
+/** Built-in objects and functions that have no effect outside the process, logging aside. */
 const GLOBALS =
   /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|Promise|Reflect|Symbol|Intl|console|parseInt|parseFloat|isNaN|structuredClone|encodeURI(?:Component)?|decodeURI(?:Component)?|clear(?:Timeout|Interval|Immediate)|isFinite|atob|btoa|performance|resolve|reject|require|super)\b/;
 /** Only a broker's client has these methods, so the type of the receiver need not be known. */
@@ -23,6 +32,7 @@ const TIMERS = /^(?:setTimeout|setImmediate|setInterval|queueMicrotask|process\.
 /** Methods of built-in objects that are called for their effect on the object. */
 const MUTATORS =
   /^(?:push|unshift|pop|shift|splice|sort|reverse|fill|forEach|map|assign|append|set(?:UTC)?(?:Milliseconds|Hours|Minutes|Seconds|Date|Time|Month|FullYear))$/;
+/** Matches a callee whose receiver is named like a tracer or a metric, as in `this.metrics.increment`. */
 const TELEMETRY =
   /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|\w*(?:[cC]ounter|[hH]istogram|[gG]auge|[pP]rofiler))\??\./;
 /** Methods of meters, tracers and error reporters, whatever they are called on. */
@@ -33,10 +43,11 @@ const VALIDATION = /^(?:validate(?:Async|OrReject|Sync)?|(?:safeP|p)arse(?:Async
 /** Methods of the role 'answer': they acknowledge a message, or complete a request. */
 const ANSWER_METHODS =
   /^(?:ack|nack|nak|term|reject|commitOffsets?(?:IfNecessary)?|resolveOffset|(?:complete|abandon|deadLetter)Message|done|next|callback|cb)$/;
+/** Matches a callee that starts at a variable named like an HTTP response. */
 const RESPONSES = /^(?:res|response|reply|ctx\.redirect)\b/;
 const RESPONSE_ENDS = /^(?:jsonp?|send(?:Status|File)?|end|redirect|render|download)$/;
 
-/** Returns the call's role (see `ExternalStep`), such as 'timer' for `setTimeout` or 'other' for `axios.post`. Null if it has no outside effect. */
+/** Returns the role of an outside call, or null if the call stays in the process. */
 export function externalRole(node: ts.CallExpression, call: ResolvedCall | undefined): ExternalStep['role'] | null {
   const text = node.expression.getText();
   const method = methodOf(node);
@@ -45,7 +56,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
   if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
-  if (isSettler(node.expression)) return null;
+  if (isResolveOrReject(node.expression)) return null;
   // A method of a built-in array, map or string.
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
   // 'database' is the analysis's placeholder module for a row whose model it could not determine.
@@ -65,16 +76,18 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   if (kind !== 'awaited' && sendsResponse(node, callee)) return 'answer';
   // A result that is used at once, as in `const total = sum(rows)`, is taken to be computed in the process.
   if (kind === 'value' && !isStarted) {
-    const startsWork = text === 'fetch' || isAwaitedLater(node) || isRequest(node, call);
+    const startsWork = text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call);
     return startsWork ? 'other' : null;
   }
   if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;
   if (isBrokerSetUp) return 'broker';
+  // A call on the handler's own response, other than a change in memory such as `res.locals.items.push(…)`.
   const isResponse =
     RESPONSES.test(text) && !isAwaitedResult(node) && !(/^\w+\.\w+\./.test(text) && MUTATORS.test(method));
   const readsBody = /^(?:json|text|arrayBuffer|blob)$/.test(method) && node.arguments.length === 0;
   // `response.json()` needs no question: the user is already asked about the HTTP request.
   if (readsBody && isAwaitedResult(node) && /^\w+\.\w+$/.test(text)) return null;
+  // A header is not sent before the response is.
   if (isResponse && /^\w+\.(?:setHeader|header|type|location)$/.test(text)) return null;
   const isAnswerMethod = ANSWER_METHODS.test(method) && !isIteratorOrUpload(node, callee);
   if (isAnswerMethod || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
@@ -85,7 +98,9 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   return 'other';
 }
 
-/** True for `iterator.next()` and `upload.done()`, which only share their names with the callbacks `next` and `done`. */
+/**
+ * True for `iterator.next()` and `upload.done()`, which only share their names with the callbacks `next` and `done`.
+ */
 function isIteratorOrUpload(call: ts.CallExpression, callee: ResolvedCall['callee']): boolean {
   const text = call.expression.getText();
   const method = methodOf(call);
@@ -95,8 +110,8 @@ function isIteratorOrUpload(call: ts.CallExpression, callee: ResolvedCall['calle
   return method === 'done' && /upload|lib-storage/i.test(origin);
 }
 
-/** True for a parameter of a promise's executor. */
-function isSettler(callee: ts.Expression): boolean {
+/** True for a parameter of the callback of `new Promise`, whatever its name. */
+function isResolveOrReject(callee: ts.Expression): boolean {
   const parameter = ts.isIdentifier(callee) ? findVariable(callee, callee.text) : null;
   return parameter !== null && ts.isParameter(parameter) && isNewPromise(parameter.parent.parent);
 }
@@ -112,6 +127,7 @@ function sendsResponse(call: ts.CallExpression, callee: ResolvedCall['callee']):
   return setsStatus || (isNamed && call.arguments.length > 0 && isOnParameter(call));
 }
 
+/** True if a call starts at a parameter or a destructured name, as `res.send(…)` does in `(req, res) => …`. */
 function isOnParameter(call: ts.CallExpression): boolean {
   const variable = findVariable(call, /^\w*/.exec(call.getText())?.[0] ?? '');
   return variable !== null && (ts.isParameter(variable) || ts.isBindingElement(variable));
@@ -122,7 +138,10 @@ function isAbortTimer(node: ts.Node): boolean {
   return /^setTimeout\(\s*\(\) => [{\s]*\w+\.abort\(\)[;\s}]*,/.test(node.getText());
 }
 
-/** True if a call only makes or configures a client. In a promise's executor, a listener is how the code waits. */
+/**
+ * True if a call only creates or configures a client, as `client.on('error', log)` does. Inside a `new Promise` none
+ * counts, because there a listener is how the code waits.
+ */
 export function isSetUp(call: ts.CallExpression): boolean {
   const { kind, isStarted } = useOf(call);
   const isInPromise = ts.findAncestor(
@@ -141,7 +160,10 @@ export function isSetUp(call: ts.CallExpression): boolean {
   );
 }
 
-/** True if a call's promise goes to `Promise.race` or `Promise.any`, or is awaited through a variable that has other uses too. */
+/**
+ * True if a call's promise goes to `Promise.race` or `Promise.any`, or is awaited through a variable that has other
+ * uses too.
+ */
 function isAwaitedLater({ parent }: ts.CallExpression): boolean {
   if (ts.isArrayLiteralExpression(parent))
     return ts.isCallExpression(parent.parent) && /^Promise\.(?:race|any)$/.test(parent.parent.expression.getText());
@@ -151,19 +173,22 @@ function isAwaitedLater({ parent }: ts.CallExpression): boolean {
   );
 }
 
-/** True if a callback returns the call's result to an array method that uses it as a plain value, as in `list.filter(x => check(x))`. */
+/**
+ * True if a callback returns the call's result to an array method that uses it as a plain value, as in
+ * `list.filter(x => check(x))`.
+ */
 export function isListValue(call: ts.Node): boolean {
   const fn = enclosingFunction(call);
   const use = useOf(call);
   if (fn === null || isAsync(fn) || use.kind !== 'returned' || use.isStarted) return false;
-  const host = fn.parent;
-  if (!ts.isCallExpression(host)) return false;
-  const { kind, isStarted } = useOf(host);
+  const arrayCall = fn.parent;
+  if (!ts.isCallExpression(arrayCall)) return false;
+  const { kind, isStarted } = useOf(arrayCall);
   if (isStarted || kind === 'awaited') return false;
-  if (/^(?:filter|find(?:Last)?(?:Index)?|some|every|sort|(?:sort|group|key|uniq)By)$/.test(methodOf(host)))
+  if (/^(?:filter|find(?:Last)?(?:Index)?|some|every|sort|(?:sort|group|key|uniq)By)$/.test(methodOf(arrayCall)))
     return true;
   const mayAwaitList = (node: ts.Node): boolean =>
-    node.end >= host.end &&
+    node.end >= arrayCall.end &&
     (node.kind === ts.SyntaxKind.AwaitKeyword ||
       (ts.isAwaitExpression(node) && !ts.isCallExpression(node.expression)) ||
       (ts.isCallExpression(node) && /^(?:all|allSettled|race|any)$/.test(methodOf(node))));
@@ -171,15 +196,18 @@ export function isListValue(call: ts.Node): boolean {
   const root = findVariable(call, /^[\w$]*/.exec(call.getText())?.[0] ?? '');
   const isOnClient = /^[\w$]+\./.test(call.getText()) && (root === null || enclosingFunction(root) !== fn);
   return (
-    /^(?:map|flatMap)$/.test(methodOf(host)) &&
+    /^(?:map|flatMap)$/.test(methodOf(arrayCall)) &&
     !isOnClient &&
-    (kind === 'value' || isListValue(host)) &&
-    findIn(enclosingFunction(host) ?? host, mayAwaitList) === undefined
+    (kind === 'value' || isListValue(arrayCall)) &&
+    findIn(enclosingFunction(arrayCall) ?? arrayCall, mayAwaitList) === undefined
   );
 }
 
-/** True for an HTTP call such as `axios.get(…)`, which is sent even if not awaited. In a chain, only the last call counts. */
-function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boolean {
+/**
+ * True for an HTTP call such as `axios.get(…)`, which is sent even if not awaited. In a chain, only the last call
+ * counts.
+ */
+function isHttpRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boolean {
   return (
     call?.callee.kind === 'external' &&
     /^(?:axios|got|ky|undici|needle)$/.test(call.callee.module) &&
@@ -188,7 +216,10 @@ function isRequest(node: ts.CallExpression, call: ResolvedCall | undefined): boo
   );
 }
 
-/** True if the receiver holds an awaited result, as in `const response = await client.get()`, so it is not the handler's own response. */
+/**
+ * True if the receiver holds an awaited result, as in `const response = await client.get()`, so it is not the handler's
+ * own response.
+ */
 function isAwaitedResult(call: ts.CallExpression): boolean {
   const name = /^\w*/.exec(call.getText())?.[0] ?? '';
   const variable = findVariable(call, name);
@@ -197,7 +228,10 @@ function isAwaitedResult(call: ts.CallExpression): boolean {
   return values.length > 0 && values.every((value) => ts.isAwaitExpression(unwrap(value)));
 }
 
-/** Packages that can return their argument or a wrapper of it, as `promisify(send)` does, so that their results may have effects. */
+/**
+ * Packages that can return their argument or a wrapper of it, as `promisify(send)` does, so that their results may have
+ * effects.
+ */
 const WRAPPERS =
   /^(?:node:)?(?:lodash|ramda|underscore|fp-ts|rxjs|util|async|bluebird|p-|promise-|nestjs-|@nestjs|config)/;
 const MAX_ASSIGNMENTS = 4;
@@ -230,7 +264,10 @@ export function isAssertion({ expression }: ts.CallExpression): boolean {
   return /^(?:assert(?:\.\w+)*|invariant|(?:this\.)?(?:ctx|context)\.(?:throw|assert))$/.test(expression.getText());
 }
 
-/** True for `resolve(…)` of a `new Promise` around the code that moves into the transaction: it lets the handler's caller continue. */
+/**
+ * True for `resolve(…)` of a `new Promise` around the code that moves into the transaction: it lets the handler's
+ * caller continue.
+ */
 export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: TraceFrame): boolean {
   if (!ts.isIdentifier(expression)) return false;
   const parameter = findVariable(expression, expression.text);
@@ -252,14 +289,19 @@ export function methodOf({ expression }: ts.CallExpression): string {
   return callee.text;
 }
 
-/** True for `list.push(x)` on any receiver, and for `set`, `add` and `delete` only on a variable, since a field may be a cache's client. */
+/**
+ * True for `list.push(x)` on any receiver, and for `set`, `add` and `delete` only on a variable, since a field may be a
+ * cache's client.
+ */
 function isLocalMutation({ expression }: ts.CallExpression, method: string): boolean {
   const isOnVariable = ts.isPropertyAccessExpression(expression) && ts.isIdentifier(expression.expression);
   const isStore = /cache|redis|store|client|queue|session/i.test(expression.getText());
   return MUTATORS.test(method) || (isOnVariable && !isStore && /^(?:set|add|delete|clear)$/.test(method));
 }
 
-/** Guesses whether a returned, unresolved call yields a promise, from the function's return type and the method name. */
+/**
+ * Guesses whether a returned, unresolved call yields a promise, from the function's return type and the method name.
+ */
 function mayReturnPromise(node: ts.CallExpression): boolean {
   const fn = enclosingFunction(node);
   if (fn?.type !== undefined && !isAsync(fn) && !/Promise|Observable|any/.test(fn.type.getText())) return false;
@@ -269,7 +311,10 @@ function mayReturnPromise(node: ts.CallExpression): boolean {
   return !builtInMethods.test(methodOf(node)) || (isOnField && /^find\w+/.test(methodOf(node)));
 }
 
-/** True for a call such as `this.logger.info(…)` or `console.log(…)`, judged by the names of the method and the receiver. */
+/**
+ * True for a call such as `this.logger.info(…)` or `console.log(…)`, judged by the names of the method and the
+ * receiver.
+ */
 export function isLogging(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return false;

@@ -1,7 +1,12 @@
 /**
- * Follows a query or other step up its call stack to the span (the statements moved into a transaction): who awaits,
- * catches and reads it. A `Level` is a node in one call frame. `waitFor(promise)` is the generated function that makes
- * the transaction wait for a promise.
+ * Follows the promise of a query or another step up its call stack, and reports who awaits it, who catches its error
+ * and who reads its result. A transaction must not end before its queries have, and a swallowed error changes what
+ * commits.
+ *
+ *     orders.forEach(async (order) => { await save(order); });   // `forEach` drops the callback's promise
+ *
+ * The walk ends at the span, the statements that the rewrite wraps. A `Level` is a syntax node in one call frame.
+ * `waitFor(promise)` is the generated function that makes the transaction wait for a promise.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -16,14 +21,19 @@ import { findExecutor } from './query-callbacks.js';
 import { ancestorsOf, isInFailurePath, levelsOf, type TraceFrame, type Level, type TraceStep } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
 
-/** A call whose promise is dropped. `callback` is set if a callback's promise is dropped, as in `list.forEach(async …)`. */
+/**
+ * A call whose promise is dropped. `callback` is set if a callback's promise is dropped, as in `list.forEach(async …)`.
+ */
 export interface Detached extends Level {
   readonly callback?: ts.Node;
 }
 
 /** How a step's promise, error and result propagate up the call stack to the span. */
 export interface Flow {
-  /** Unawaited calls that `waitFor` can make the transaction wait for, by wrapping the call, its `forEach` or `map` callback, or a listener's body. */
+  /**
+   * Unawaited calls that `waitFor` can make the transaction wait for, by wrapping the call, its `forEach` or `map`
+   * callback, or a listener's body.
+   */
   readonly detached: readonly Detached[];
   /** Where the promise is dropped or passed on in a way that cannot be followed. */
   readonly lost: Level | null;
@@ -35,7 +45,10 @@ export interface Flow {
   readonly reader: Level | null;
 }
 
-/** `startsAsPromise`: true if the step returns a promise, as a query does; false if it returns or throws synchronously. */
+/**
+ * Returns the flow of a step. `startsAsPromise` is true if the step returns a promise, as a query does, and false if it
+ * returns or throws synchronously.
+ */
 export function flowOf(step: Level, startsAsPromise: boolean): Flow {
   return startsAsPromise ? flowOfPromise(step) : flowOfValue(step);
 }
@@ -43,29 +56,35 @@ export function flowOf(step: Level, startsAsPromise: boolean): Flow {
 const flowOfPromise = oncePerObject((step: Level) => followFlow(step, true));
 const flowOfValue = oncePerObject((step: Level) => followFlow(step, false));
 
+/**
+ * Visits the step and then each call that leads to it, innermost first. At each level it first looks at what the
+ * function does with the value, and then at how that function was run: by a call, by `forEach`, as a listener.
+ */
 function followFlow(step: Level, startsAsPromise: boolean): Flow {
   const detached: Detached[] = [];
   const swallowers: Level[] = [];
   let lost: Level | null = null;
   let reader: Level | null = null;
   let isUnawaited = false;
+  // True while the step's completion and error travel in a promise, which the current level has to await or return.
   let isPromise = startsAsPromise;
   // True while each function on the way returns the step's result to its caller.
   let hasResult = true;
-  /** Whether the work has already started. `waitFor` would start a lazy query. */
+  // Whether the work has already started. `waitFor` would start a lazy query.
   let isRunning = 'isLazy' in step && step.isLazy === false;
-  // Set when a callback pushes the promise onto a list: the use of that list, which replaces the use of the `forEach` at the next level.
-  let gathered: Use | null = null;
+  // Set when a callback pushes the promise onto a list: the use of that list, which replaces the use of the `forEach`
+  // at the next level.
+  let listUse: Use | null = null;
   for (const level of levelsOf(step)) {
     const { frame } = level;
-    const use = cutAtChainEnd(frame.chain, gathered ?? useIn(level));
-    gathered = isPromise ? gatheredAfter(frame, use) : null;
-    if (gathered !== null) {
+    const use = cutAtChainEnd(frame.chain, listUse ?? useIn(level));
+    listUse = isPromise ? findUseOfPromiseList(frame, use) : null;
+    if (listUse !== null) {
       swallowers.push(...use.swallowers.map((node) => ({ frame, node })));
       if (hasResult && use.isRead) reader ??= level;
       continue;
     }
-    const kind = kindIn(frame, use);
+    const kind = useKindInFrame(frame, use);
     if (hasResult) {
       const resultUse = kind === 'awaited' && use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
       if (use.isRead || resultUse === 'value' || (resultUse === 'returned' && frame.parent === null)) reader ??= level;
@@ -83,11 +102,12 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
     // Once the promise is dropped, its error no longer propagates.
     isPromise = isAsync(frame.fn) || (isPromise && kind === 'returned') || !runsAtOnce(frame);
     if (frame.parent === null || frame.site === null) continue;
+    // The rest is about the call that runs this frame's function, which may itself catch or drop the promise.
     const site = { frame: frame.parent, node: frame.site };
     if (frame.kind === 'retry' || frame.kind === 'awaited-listener') swallowers.push(site);
     const isList = frame.kind === 'map' && returnsList(frame.site);
     // `list.map(async …)` whose promises reach no awaited `Promise.all`.
-    const isUnawaitedList = isList && isRunning && !isGathered(site);
+    const isUnawaitedList = isList && isRunning && !isListAwaited(site);
     if (frame.kind === 'for-each' || frame.kind === 'listener' || isUnawaitedList) {
       const callback = frame.argument ?? frame.fn;
       const isTracked = useOf(callback).kind === 'tracked' || isWrappedInWaitFor(frame.fn);
@@ -109,14 +129,14 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
 }
 
 /** Returns where the span awaits the list that a callback of `forEach` fills with promises, or null. */
-function gatheredAfter({ fn, site, parent }: TraceFrame, use: Use): Use | null {
+function findUseOfPromiseList({ fn, site, parent }: TraceFrame, use: Use): Use | null {
   if (site === null || parent === null) return null;
   if (fn.parent !== site) return null;
   if (!(isForEach(site) || returnsList(site))) return null;
   if (isAsync(fn)) return null;
   const later = useOfList(use, site);
   if (later === null) return null;
-  if (!/^(?:awaited|returned)$/.test(kindIn(parent, later))) return null;
+  if (!/^(?:awaited|returned)$/.test(useKindInFrame(parent, later))) return null;
   return later;
 }
 
@@ -127,13 +147,16 @@ function isKeptInField({ parent }: ts.Node): boolean {
   return ts.isBinaryExpression(parent) && isAssignment(parent) && !ts.isIdentifier(parent.left);
 }
 
-/** Whether a list of promises goes to `Promise.all` or the like, and that is awaited or returned. An `await` of the list waits for nothing. */
-function isGathered({ frame, node }: Level): boolean {
+/**
+ * Whether a list of promises goes to `Promise.all` or the like, and that is awaited or returned. An `await` of the list
+ * waits for nothing.
+ */
+function isListAwaited({ frame, node }: Level): boolean {
   const use = useOf(node);
-  const kind = kindIn(frame, cutAtChainEnd(frame.chain, use));
+  const kind = useKindInFrame(frame, cutAtChainEnd(frame.chain, use));
   if (use.isStarted) return kind === 'awaited' || kind === 'returned' || kind === 'tracked';
   if (kind !== 'returned' || frame.parent === null || frame.site === null) return false;
-  return isGathered({ frame: frame.parent, node: frame.site });
+  return isListAwaited({ frame: frame.parent, node: frame.site });
 }
 
 /** `forEach` calls its callback at once and ignores the result, so `waitFor` can wrap that callback. */
@@ -141,21 +164,30 @@ export function isForEach(site: ts.Expression | null): boolean {
   return site !== null && ts.isCallExpression(site) && methodOf(site) === 'forEach';
 }
 
-/** The frame kinds whose function is called synchronously. The others, such as a `then` callback, always yield a promise. */
+/**
+ * The frame kinds whose function is called synchronously. The others, such as a `then` callback, always yield a
+ * promise.
+ */
 const RUNS_AT_ONCE: ReadonlySet<TraceFrame['kind']> = new Set(['call', 'map', 'for-each', 'listener']);
 
 function runsAtOnce({ kind, site }: TraceFrame): boolean {
   return RUNS_AT_ONCE.has(kind) && (site === null || !isBluebirdIteration(site));
 }
 
-/** Cuts a use off at the end of `chain`, the part of a promise chain that the scope returns. Later links see the whole scope's result or error. */
+/**
+ * Cuts a use off at the end of `chain`, the part of a promise chain that the scope returns. Later links see the whole
+ * scope's result or error.
+ */
 function cutAtChainEnd(chain: ts.Node | undefined, use: Use): Use {
   if (chain === undefined || !isInside(chain, use.node)) return use;
   return { ...use, kind: 'returned', node: chain, swallowers: use.swallowers.filter((each) => isInside(each, chain)) };
 }
 
-/** Returns a use's kind, corrected for the frame: 'value' if the use is outside the span, 'returned' if it resolves the executor's promise. */
-function kindIn(frame: TraceFrame, use: Use): Use['kind'] {
+/**
+ * Returns a use's kind, corrected for the frame: 'value' if the use is outside the span, 'returned' if it resolves the
+ * executor's promise.
+ */
+function useKindInFrame(frame: TraceFrame, use: Use): Use['kind'] {
   // The promise is kept in a variable, and awaited only after the span.
   if (frame.statements?.some((statement) => isInside(use.node, statement)) === false) return 'value';
   const executor = use.kind === 'discarded' ? findExecutor(frame) : null;

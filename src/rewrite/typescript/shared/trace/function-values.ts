@@ -1,6 +1,13 @@
 /**
- * Resolves a callee or an argument to the functions that it can be in one call frame. `frame.kind === 'call'` means
- * that the frame's function was called directly, and not as a library's callback, so `frame.site` shows its arguments.
+ * Resolves a callee or an argument to the functions that it can be on the current call stack. The analysis merges all
+ * callers of a helper, so it lists every callback that anyone passes. The tracer must enter only this caller's:
+ *
+ *     const withRetry = (work) => work();   // the analysis lists both callbacks for `work()`
+ *     withRetry(() => save(order));
+ *     withRetry(() => sendMail(user));
+ *
+ * `frame.kind === 'call'` means that the frame's function was called directly, and not as a library's callback, so
+ * `frame.site` shows its arguments.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -25,6 +32,7 @@ export function functionsOf(code: Code, value: ts.Expression, frame: TraceFrame)
     .filter((fn) => !ts.isGetAccessor(fn));
 }
 
+/** Returns the parameter that an expression names, or null if it is anything else. */
 export const parameterOf = oncePerObject((expression: ts.Expression): ts.ParameterDeclaration | null => {
   const node = unwrap(expression);
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
@@ -59,7 +67,7 @@ export function calleesOf(
 ): readonly FunctionNode[] {
   const { expression } = call;
   if (parameterOf(expression) !== null) {
-    if (isSkipped(code, call, frame)) return [];
+    if (isGuardedByOmittedArgument(code, call, frame)) return [];
     const bound = functionsOf(code, expression, frame);
     if (bound.length > 0 || isOmitted(code, expression, frame)) return bound;
   }
@@ -68,7 +76,7 @@ export function calleesOf(
 }
 
 /** True for `work(outer)` in `outer ? work(outer) : db.transaction(work)` if the current caller omits `outer`. */
-function isSkipped(code: Code, call: ts.CallExpression, frame: TraceFrame): boolean {
+function isGuardedByOmittedArgument(code: Code, call: ts.CallExpression, frame: TraceFrame): boolean {
   const [outer] = call.arguments;
   const isGuard = (node: ts.Node): boolean => {
     if (ts.isIfStatement(node))
@@ -86,26 +94,32 @@ export function callsListeners(code: Code, call: ts.CallExpression, frame: Trace
   return calleeFunctions(code, call).some(isRegistered) && !comesFromCaller(code, call.expression, frame);
 }
 
-/** True if the callee comes from a caller's argument. Any other, such as an element of a listener list, may be any function ever stored there. */
+/**
+ * True if the callee comes from a caller's argument. Any other, such as an element of a listener list, may be any
+ * function ever stored there.
+ */
 function comesFromCaller(code: Code, callee: ts.Expression, frame: TraceFrame): boolean {
   let base = follow(code, { node: callee, frame }).node;
   while (ts.isPropertyAccessExpression(base) || ts.isElementAccessExpression(base)) base = unwrap(base.expression);
   const declaration = ts.isIdentifier(base) ? findVariable(base, base.text) : null;
   if (declaration === null) return false;
-  const holder = ts.findAncestor(declaration, (each) => ts.isParameter(each) || ts.isVariableDeclaration(each));
+  const holder = ts.findAncestor(declaration, (node) => ts.isParameter(node) || ts.isVariableDeclaration(node));
   if (holder === undefined || !ts.isParameter(holder)) return false;
-  for (let each: TraceFrame | null = frame; each !== null; each = each.parent)
-    if (each.fn === holder.parent) return each.kind === 'call';
+  for (let current: TraceFrame | null = frame; current !== null; current = current.parent)
+    if (current.fn === holder.parent) return current.kind === 'call';
   // The parameter belongs to a function that has already returned, such as a decorator that wraps methods.
   return true;
 }
 
-/** False only for an inline callback written in a function that is not on the call stack, which therefore belongs to another caller. */
+/**
+ * False only for an inline callback written in a function that is not on the call stack, which therefore belongs to
+ * another caller.
+ */
 function mayBePassedOnStack(fn: FunctionNode, frame: TraceFrame): boolean {
   if (!ts.isCallExpression(fn.parent) || !fn.parent.arguments.includes(fn as ts.Expression)) return true;
   if (ts.findAncestor(fn.parent, isFunctionNode) === undefined) return true;
-  for (let each: TraceFrame | null = frame; each !== null; each = each.parent)
-    if (fileOf(each.fn) === fileOf(fn) && isInside(fn, each.fn)) return true;
+  for (let current: TraceFrame | null = frame; current !== null; current = current.parent)
+    if (fileOf(current.fn) === fileOf(fn) && isInside(fn, current.fn)) return true;
   return false;
 }
 

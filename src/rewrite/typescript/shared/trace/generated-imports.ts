@@ -1,4 +1,11 @@
-/** Lets rewritten code import from the folder that outboxify generates in a service. The entry file is that folder's `index`. */
+/**
+ * Lets rewritten code import from the folder that outboxify generates in a service:
+ *
+ *     import { capture, withOutbox } from './outbox';
+ *
+ * It writes the specifier, and adds what the folder lacks: exports of its `index` (the entry file), and the files
+ * behind them.
+ */
 import type { ServiceConfig } from '../../../../core/config.js';
 import { applyEdits, type Edit } from '../../../../core/edit.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
@@ -14,7 +21,10 @@ import type { TableRole } from '../../../../sql/tables.js';
 import type { Workspace } from '../../../../workspace/workspace.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 
-/** Returns the import specifier of a generated file. Drops `/index`, unless a file named like the folder would shadow it. */
+/**
+ * Returns the import specifier of a generated file. Drops `/index`, unless a file named like the folder would shadow
+ * it.
+ */
 export function generatedSpecifier(project: Project, source: ts.SourceFile, from: string, target: string): string {
   const full = specifierOf(project, from, target, source).replace(/\.js\.js$/, '.js');
   const specifier = isCommonJs(source) ? full.replace(/\.js$/, '') : full;
@@ -32,7 +42,10 @@ export function entryEdits(workspace: Workspace, service: ServiceConfig, wanted:
   );
 }
 
-/** Adds the files and exports, such as `store`, that the explicit form (events stored by a direct call) needs at its first use in a service. */
+/**
+ * Adds the files and exports, such as `store`, that the explicit form (events stored by a direct call) needs at its
+ * first use in a service.
+ */
 export function withExplicitCode(
   result: CodemodResult,
   { workspace, service, tables }: CodemodContext,
@@ -42,7 +55,8 @@ export function withExplicitCode(
   const wanted = explicitExports[role];
   const files = renderSupportFiles(workspace, service, tables, ...wanted.map(({ stem }) => `${stem}.ts`));
   const routes = role === 'outbox' ? renderMissingRoutes(workspace, service) : [];
-  const filled = routes.map(({ file, content }) => ({
+  // A routes file that does not exist yet cannot be edited, so its edits are applied to the text that is generated.
+  const routesWithEdits = routes.map(({ file, content }) => ({
     file,
     content: applyEdits(
       content,
@@ -53,6 +67,6 @@ export function withExplicitCode(
   return {
     ...result,
     edits: [...edits, ...entryEdits(workspace, service, wanted)],
-    newFiles: [...(result.newFiles ?? []), ...files, ...filled],
+    newFiles: [...(result.newFiles ?? []), ...files, ...routesWithEdits],
   };
 }

@@ -1,8 +1,11 @@
 /**
- * Recognises queries whose receiver the analysis could not resolve, such as `models.Order.create(…)`, by their method
- * names. `code.isJoined` means that the service's pool is passed to `joinPool`, so that its queries join the open
- * transaction without an edit. A step's `enlistment` says how it joins: through that 'pool', or by an `enlist(…)` that
- * is 'present' or 'needed'.
+ * Recognises a query by its method name, where the analysis could not resolve the receiver:
+ *
+ *     await models[name].update(values, { where: { id } });
+ *
+ * Without this, the call would count as an outside call. A step's `enlistment` says how the query joins the
+ * transaction: through the 'pool', if that is passed to `joinPool` (`code.isJoined`), or by a wrapper `enlist(model)`
+ * that is 'present' or still 'needed'.
  */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -20,11 +23,11 @@ import { isContinuation, useOf } from './uses.js';
 const POSTGRES_CLIENT = /\bpostgres(?:['"]\))?\(/;
 const WRITE_METHODS =
   /^(?:(?:insert|update|delete|replace)(?:One|Many)?|create|upsert|save|destroy|restore|bulk\w+|(?:in|de)crement|find\w*(?:OrCreate|And(?:Update|Replace|Delete))|\$(?:add|set|remove|create))$/;
-const ORM_ON_SQL = /(?:drizzle-orm\/|kysely-)postgres-js/;
+const ORM_ON_POSTGRES_JS = /(?:drizzle-orm\/|kysely-)postgres-js/;
 
 /**
- * Infers a query from a call on a receiver of unknown type, such as a model that a package loads, if the method name
- * belongs to the service's ORM. The user confirms the guess. `enlist(model)`, which joins it to the transaction, leaves other objects unchanged.
+ * Returns the query step for a call whose method belongs to the service's ORM, or null. A step with `isInferred` is a
+ * guess, which `confirmQuery` puts to the user. `enlist(…)` leaves an object that is no model unchanged.
  */
 export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
@@ -32,7 +35,7 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   const callee = unwrap(node.expression);
   if (orm !== undefined && ts.isPropertyAccessExpression(callee) && isOnJoinedSql(code, node))
     return { kind: 'query', node, orm, action: 'write', root: callee.expression, enlistment: 'pool', isLazy: true };
-  if (orm?.id === 'knex' && code.isJoined && isUnresolved(resolved) && isQueryOfRow(node)) {
+  if (orm?.id === 'knex' && code.isJoined && isUnresolved(resolved) && isObjectionRowQuery(node)) {
     const action = OBJECTION_WRITES.test(node.getText()) ? 'write' : 'read';
     return { kind: 'query', node, orm, action, root: callee, enlistment: 'pool', isLazy: true };
   }
@@ -47,7 +50,8 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
   // A write that is passed its own transaction would stay outside the one that the rewrite opens.
   if (isWrite && !code.isJoined && node.arguments.some((each) => /\b(?:transaction|session)\b/.test(each.getText())))
     return null;
-  // A pool passed to `joinPool` takes the statement into the transaction, whether or not the object is known to be a row.
+  // A pool passed to `joinPool` takes the statement into the transaction, whether or not the object is known to be a
+  // row.
   const changesRow = WRITE_METHODS.test(methodOf(node)) && (code.isJoined || isRow(code, root));
   const step = {
     kind: 'query',
@@ -65,8 +69,11 @@ export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict
 
 const OBJECTION_WRITES = /\.(?:insert|upsert|patch|update|del|(?:un)?relate|increment|decrement)\w*\(/;
 
-/** Only Objection's rows have these methods, so the type of the receiver need not be known. */
-function isQueryOfRow(call: ts.CallExpression): boolean {
+/**
+ * True for a chain such as `await row.$query().patch(…)`. Only Objection's rows have these methods, so the type of the
+ * receiver need not be known.
+ */
+function isObjectionRowQuery(call: ts.CallExpression): boolean {
   const { kind, isStarted } = useOf(call);
   if (kind !== 'awaited' && kind !== 'returned' && !isStarted) return false;
   for (let link: ts.Expression = call; ts.isCallExpression(link);) {
@@ -78,14 +85,20 @@ function isQueryOfRow(call: ts.CallExpression): boolean {
   return false;
 }
 
-/** True for a call on an object of unknown origin. The analysis names the module 'database' for a row whose model it has lost track of. */
+/**
+ * True for a call on an object of unknown origin. The analysis names the module 'database' for a row whose model it has
+ * lost track of.
+ */
 export function isUnresolved(call: ResolvedCall | undefined): boolean {
   const callee = call?.callee;
   if (callee?.kind === 'unknown') return callee.isOfLanguage !== true;
   return callee?.kind === 'external' && callee.module === 'database';
 }
 
-/** True for `sql.file(…)` on the service's only Postgres.js client, which must then be the joined client that its ORM uses. */
+/**
+ * True for `sql.file(…)` on the service's only Postgres.js client, which must then be the joined client that its ORM
+ * uses.
+ */
 function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
   const callee = code.resolved(node)?.callee;
   if (!code.isJoined) return false;
@@ -93,7 +106,7 @@ function isOnJoinedSql(code: Code, node: ts.CallExpression): boolean {
   if (callee.module !== 'postgres') return false;
   if (methodOf(node) !== 'file') return false;
   const clients = sourcesWith(code, POSTGRES_CLIENT).flatMap(({ text }) => text.split(POSTGRES_CLIENT).slice(1));
-  return clients.length === 1 && sourcesWith(code, ORM_ON_SQL).length > 0;
+  return clients.length === 1 && sourcesWith(code, ORM_ON_POSTGRES_JS).length > 0;
 }
 
 /** Asks the user whether the receiver of an inferred query is a model, unless it is known to be a row. */
@@ -105,10 +118,12 @@ export function confirmQuery(code: Code, verdict: Verdict, { node, root, orm }: 
   });
 }
 
+/** True for a receiver such as `this.models.Order`, without a call or a `?.`. */
 function isPlainPath(root: ts.Expression): boolean {
   return findIn(root.parent, (each) => ts.isCallOrNewExpression(each) || ts.isOptionalChain(each)) === undefined;
 }
 
+/** Returns `this.models` for `this.models.Order`. One answer covers all queries that start there. */
 function baseNameOf(root: ts.Expression): string {
   return /^(?:this\.)?[\w$]*/.exec(unwrap(root).getText())?.[0] ?? '';
 }

@@ -1,7 +1,10 @@
 /**
- * Recognises a library that is only handed a query of the service, as one for paging is. The tracer counts such a call
- * as a read of the database, and not as an external call. That needs `code.isJoined`: only a pool passed to `joinPool`
- * takes the library's queries into the transaction.
+ * Recognises a library call that only runs a query which the service passes to it:
+ *
+ *     const page = await paginate(options, repository.createQueryBuilder());
+ *
+ * The tracer counts this as a read of the database, and not as an outside call. That needs `code.isJoined`: only a pool
+ * passed to `joinPool` takes the library's queries into the transaction.
  */
 import { isOutsideClient } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
@@ -20,14 +23,14 @@ const PASSES_ROWS_ON =
   /send|upload|export|sync|post|push|publish|stream|write|index|cache|mail|notify|dump|backup|save|insert|update|delete|remove/i;
 const QUERY_TYPE = /^(?:\w+\.)?(?:\w*QueryBuilder|\w*Repository)\b/;
 
-/** True for `await paginate(options, repository.createQueryBuilder())`. */
+/** True for an awaited or returned library call that is passed a query object, and otherwise only plain data. */
 export function isHandedQuery(code: Code, call: ts.CallExpression): boolean {
   if (!code.isJoined || !/^(?:awaited|returned)$/.test(useOf(call).kind)) return false;
   if (!call.arguments.some((argument) => isQueryObject(code, argument))) return false;
   const library = findPackage(code, call);
   if (library === undefined || isOutsideClient(library)) return false;
   if (PASSES_ROWS_ON.test(`${library} ${methodOf(call)}`)) return false;
-  return call.arguments.every((argument) => isQueryObject(code, argument) || isData(code, argument, library));
+  return call.arguments.every((argument) => isQueryObject(code, argument) || isPlainData(code, argument, library));
 }
 
 /** True for a query builder, a repository or a model, as opposed to the rows that one has returned. */
@@ -67,7 +70,7 @@ function findDeclaredType(node: ts.Node): ts.TypeNode | undefined {
 }
 
 /** False for a callback, and for the client of another package, through which the library could reach outside. */
-function isData(code: Code, argument: ts.Expression, library: string): boolean {
+function isPlainData(code: Code, argument: ts.Expression, library: string): boolean {
   const reachesOut = (node: ts.Node): boolean => {
     if (isFunctionNode(node)) return true;
     const isValue = ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node.parent);

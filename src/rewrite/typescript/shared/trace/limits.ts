@@ -1,7 +1,9 @@
 /**
- * Refuses a rewrite that is too costly to check. Only work that no cache can skip is counted, so the order of findings
- * does not matter. A span is the statements that a rewrite wraps in a scope (one transaction), and its steps are the
- * queries, publishes and calls that it runs.
+ * Limits the work that checking one handler may take. Past a limit, the rewrite is refused as 'span-too-large'.
+ *
+ * A span is the statements that a rewrite wraps in a scope, and its steps are the queries, publishes and calls that
+ * they run. Only work that no cache can skip is counted, so a handler gets the same result whichever was planned before
+ * it.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
@@ -9,13 +11,13 @@ import type { HandlerFindings } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { describe, type TraceFrame, type TraceStep } from './trace.js';
 
-/** Of one handler. Each is compared with each of its writes before any span is traced. */
+/** Publishes of one handler. Each is compared with each of its writes before any span is traced. */
 const MAX_PUBLISHES = 200;
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
 /**
- * Steps in a span that holds a write uncommitted. A longer span all but always has a gap (an outside call between write
- * and publish), and the scope then begins later.
+ * Steps in a span that keeps a write uncommitted. A longer span nearly always has an outside call between the write and
+ * the publish (a gap), and the scope then begins later anyway.
  */
 const MAX_HELD_STEPS = 3_000;
 /** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
@@ -45,13 +47,14 @@ export function isTooLarge(error: unknown): error is Refusal {
   return error instanceof Refusal && error.reason.code === 'span-too-large';
 }
 
+/** Counts one comparison of two steps against the trace that `frame` belongs to, and refuses past the limit. */
 export function countComparison(frame: TraceFrame): void {
   const root = rootOf(frame);
   if ((countersOf(root).comparisons += 1) > MAX_COMPARISONS)
     refuseSpan(root, 'has too many branches with queries and calls');
 }
 
-/** Gives another plan on the same trace the whole limit. */
+/** Restarts the count when a cached trace is reused, so that each plan gets the whole limit. */
 export function resetComparisons(frame: TraceFrame): void {
   countersOf(rootOf(frame)).comparisons = 0;
 }

@@ -1,3 +1,12 @@
+/**
+ * Recognises a call on a loader: an object of a library that runs one of the project's queries on behalf of its caller.
+ *
+ *     const users = new DataLoader(findUsers);
+ *     await users.load(id);
+ *
+ * The call looks like any other library call, but it reads the database. If requests share the loader, it can run one
+ * request's query in the transaction of another.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import type { Code } from './code.js';
@@ -5,7 +14,10 @@ import { methodOf } from './external-calls.js';
 import { endsOf } from './origins.js';
 import { rangeOf } from './trace.js';
 
-/** True for a call on a library's loader, cache or batcher that runs the project's queries, as `users.load(id)` of `new DataLoader(findUsers)`. */
+/**
+ * True for a call on a loader, cache or batcher that was created with a function that uses the database. In a service
+ * that depends on `dataloader`, every `load` and `loadMany` counts.
+ */
 export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
@@ -25,7 +37,10 @@ export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
     .some((each) => isFunctionNode(each) && usesDatabase(code, each));
 }
 
-/** True if the created object may run the callback later for its caller. An awaited call has run it already; a worker or server runs it per message. */
+/**
+ * True if the created object may run the callback later for its caller. An awaited call has run it already; a worker or
+ * server runs it per message.
+ */
 function keepsCallback(creation: ts.CallExpression | ts.NewExpression): boolean {
   return !ts.isAwaitExpression(creation.parent) && !/Worker|Consumer|Server|\.map$/.test(creation.expression.getText());
 }

@@ -1,4 +1,12 @@
-/** Finds lookups: reads outside the database that decide if an external call runs or which keys it clears, as in `if (await cache.has(k)) …`. */
+/**
+ * Finds the lookups of an outside call: the reads outside the database that decide whether it runs, or which keys it
+ * clears.
+ *
+ *     if (await cache.has(key)) await cache.del(key);   // `has` is a lookup of `del`
+ *
+ * If a rewrite moved only the `del` behind the commit, it would act on a stale answer. Reads and evictions are
+ * recognised by the words in their method names.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isInside, isStatementList, callsIn } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
@@ -11,9 +19,9 @@ import { findChain } from './queries.js';
 import { indexOf } from './step-index.js';
 import { ancestorsOf, isUnder, levelsOf, type ExternalStep, type Level, type TraceStep } from './trace.js';
 
-const READ =
+const READ_WORDS =
   /\b(?:[hm]?get(?:all)?|has|is|h?exists?|contains|h?keys|[hsz]?scan|smembers|sismember|[lz]range|p?ttl|peek|find|list|read|load|lookup|search|head|check)\b/;
-const DROP = /\b(?:[hm]?del|delete|unlink|remove|[szl]rem|clear|evict|invalidate|purge|expire|forget|bust)\b/;
+const EVICTION_WORDS = /\b(?:[hm]?del|delete|unlink|remove|[szl]rem|clear|evict|invalidate|purge|expire|forget|bust)\b/;
 const CACHE = /cache|redis|keyv|\blru/i;
 
 /** Returns the name of a called function as words: `cache get` for `cacheGet`. */
@@ -37,17 +45,23 @@ export function usesCache(code: Code, step: ExternalStep): boolean {
   return callsOf(step).some((call) => isOnCache(code, call));
 }
 
-/** True if an external step only reads. A read may be stale after the commit, unlike the result of an effect such as a payment. */
+/**
+ * True if an external step only reads. A read may be stale after the commit, unlike the result of an effect such as a
+ * payment.
+ */
 function isRead(code: Code, step: ExternalStep): boolean {
   const reads = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
-    (READ.test(wordsOf(node)) ||
+    (READ_WORDS.test(wordsOf(node)) ||
       (methodOf(node) === 'fetch' && node.arguments.length === 1) ||
       (isOnCache(code, node) && !/set|add|incr/.test(wordsOf(node))));
   return step.role === 'other' && (reads(step.node) || step.parts?.every(reads) === true);
 }
 
-/** True if `call` reads a cache in memory, or an object that `step` also uses. Such reads are synchronous, so the trace has no steps for them. */
+/**
+ * True if `call` reads a cache in memory, or an object that `step` also uses. Such reads are synchronous, so the trace
+ * has no steps for them.
+ */
 function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): boolean {
   const receiverOf = ({ expression }: ts.CallExpression): string | null => {
     if (!ts.isPropertyAccessExpression(expression)) return null;
@@ -60,7 +74,7 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
   const calls = functions.length === 0 ? [call] : functions.flatMap(callsIn);
   return calls.some(
     (each) =>
-      READ.test(wordsOf(each)) &&
+      READ_WORDS.test(wordsOf(each)) &&
       (isOnCache(code, each) || receivers.includes(receiverOf(each) ?? '')) &&
       findChain(code, each) === null,
   );
@@ -69,7 +83,7 @@ function readsMemory(code: Code, call: ts.CallExpression, step: ExternalStep): b
 /** Returns the reads that an external call depends on, in its own function and in its callers, innermost first. */
 export function findLookups(code: Code, steps: readonly TraceStep[], step: ExternalStep): readonly Level[] {
   const { externals } = indexOf(steps);
-  const mayEvict = callsOf(step).some((call) => DROP.test(wordsOf(call)) || isOnCache(code, call));
+  const mayEvict = callsOf(step).some((call) => EVICTION_WORDS.test(wordsOf(call)) || isOnCache(code, call));
   return levelsOf(step).flatMap((level, depth, levels) => {
     const { frame, node } = level;
     // Whether a callback runs depends on the receiver: the list or promise that it is passed to.
@@ -79,15 +93,18 @@ export function findLookups(code: Code, steps: readonly TraceStep[], step: Exter
       .flatMap(callsIn)
       .filter((call) => {
         if (isInside(node, call) || frame.statements?.some((each) => isInside(call, each)) === false) return false;
-        const inner = externals.all.filter((each) => isUnder(each, { frame, node: call }));
-        if (inner.length === 0) return mayEvict && readsMemory(code, call, step);
-        return inner.some((each) => isRead(code, each));
+        const outsideCalls = externals.all.filter((each) => isUnder(each, { frame, node: call }));
+        if (outsideCalls.length === 0) return mayEvict && readsMemory(code, call, step);
+        return outsideCalls.some((each) => isRead(code, each));
       })
       .map((call) => ({ frame, node: call }));
   });
 }
 
-/** Returns the parts of a call that a lookup may feed: the callee if it runs a callback, or else the arguments of a possible eviction. */
+/**
+ * Returns the parts of a call that a lookup may feed: the callee if it runs a callback, or else the arguments of a
+ * possible eviction.
+ */
 function findInputs(node: ts.Node, hasCallback: boolean, mayEvict: boolean): readonly ts.Node[] {
   if (!ts.isCallExpression(node)) return [];
   if (hasCallback) return [node.expression];
@@ -107,6 +124,7 @@ function conditionsOf(level: Level): readonly ts.Node[] {
   );
 }
 
+/** Returns the expression that decides whether, or how often, the rest of a node runs. Undefined if it has none. */
 function conditionOf(node: ts.Node): ts.Node | undefined {
   if (ts.isConditionalExpression(node) || ts.isForStatement(node)) return node.condition;
   if (ts.isBinaryExpression(node))
@@ -117,7 +135,9 @@ function conditionOf(node: ts.Node): ts.Node | undefined {
   return undefined;
 }
 
-/** Returns `start`, and transitively the values assigned to its local variables and the conditions of those assignments. */
+/**
+ * Returns `start`, and transitively the values assigned to its local variables and the conditions of those assignments.
+ */
 function withDependencies(start: readonly ts.Node[], { frame }: Level): ReadonlySet<ts.Node> {
   const found = new Set(start);
   const seen = new Set<ts.Node>();

@@ -1,4 +1,12 @@
-/** Traces an object back to its makers, the expressions that create it: from `this.queue` to `new Queue('mail')`. */
+/**
+ * Traces an object back to its makers, the expressions that create it. The arguments there tell what a later call does
+ * not show, such as the name of a queue:
+ *
+ *     constructor() { this.queue = new Queue('mail'); }   // the maker of `this.queue`
+ *     send(job) { return this.queue.add('send', job); }
+ *
+ * A `Bound` is an expression with the call frame that binds its parameters to arguments.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../../editing/scope.js';
@@ -13,8 +21,9 @@ import { fileOf } from './trace.js';
 const MAX_DEPTH = 6;
 
 /**
- * Returns every expression that may create an object. Follows variables, fields, constructor parameters and the return values
- * of project functions. Where not all values are visible, the result holds the expression at which the search stopped.
+ * Returns every expression that may create an object. Follows variables, fields, constructor parameters and the return
+ * values of project functions. Where not all values are visible, the result holds the expression at which the search
+ * stopped.
  */
 export function makersOf(code: Code, bound: Bound, depth = 0): readonly Bound[] {
   const value = followFurther(code, bound);
@@ -24,7 +33,10 @@ export function makersOf(code: Code, bound: Bound, depth = 0): readonly Bound[] 
   return next.flatMap((node) => makersOf(code, { node, frame }, depth + 1));
 }
 
-/** Returns the library constructor that a `new` finally calls, and its first argument. Follows `super(…)` through project subclasses. */
+/**
+ * Returns the library constructor that a `new` finally calls, and its first argument. Follows `super(…)` through
+ * project subclasses. Null if it ends in the project's own code, or if a spread hides the arguments.
+ */
 export function baseCallOf(
   code: Code,
   creation: ts.CallExpression | ts.NewExpression,
@@ -45,7 +57,7 @@ export function baseCallOf(
     if (call === undefined || args.some((each) => each !== undefined && ts.isSpreadElement(each))) return null;
     const outerArgs = args;
     args = call.arguments.map((each) => {
-      const parameter = parameterNamed(each);
+      const parameter = findConstructorParameter(each);
       return parameter === null ? each : (outerArgs[parameters.indexOf(parameter)] ?? parameter.initializer);
     });
   }
@@ -61,14 +73,17 @@ function isValue(node: Source): node is ts.Expression {
   return node !== 'unknown' && ts.isExpression(node);
 }
 
-/** Returns the immediate sources of a value, such as the branches of `?:` or what a call returns. Empty if there are none to follow. */
+/**
+ * Returns the immediate sources of a value, such as the branches of `?:` or what a call returns. Empty if there are
+ * none to follow.
+ */
 function directSourcesOf(code: Code, node: ts.Expression): readonly Source[] {
   if (ts.isAwaitExpression(node)) return [node.expression];
   if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
-  if (ts.isCallExpression(node)) return calleeFunctions(code, node).flatMap(resultsOf);
+  if (ts.isCallExpression(node)) return calleeFunctions(code, node).flatMap(findReturnedValues);
   if (ts.isPropertyAccessExpression(node))
     return node.expression.kind === ts.SyntaxKind.ThisKeyword ? valuesOfField(code, node) : [];
-  const parameter = parameterNamed(node);
+  const parameter = findConstructorParameter(node);
   if (parameter !== null) return argumentsFor(code, parameter);
   const variable = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   const isPlain = variable !== null && ts.isVariableStatement(variable.parent.parent);
@@ -76,7 +91,7 @@ function directSourcesOf(code: Code, node: ts.Expression): readonly Source[] {
   return valuesOf(code, node).map(bare);
 }
 
-function resultsOf(fn: ts.Node): readonly Source[] {
+function findReturnedValues(fn: ts.Node): readonly Source[] {
   const body = isFunctionNode(fn) ? fn.body : undefined;
   if (body === undefined) return ['unknown'];
   if (!ts.isBlock(body)) return [body];
@@ -87,6 +102,10 @@ function resultsOf(fn: ts.Node): readonly Source[] {
   return results;
 }
 
+/**
+ * Returns every value that `this.field` is given in its class, its ancestors and its subclasses, `null` and `undefined`
+ * aside. Empty for a decorated field, whose value may be injected.
+ */
 function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly Source[] {
   const owner = ts.findAncestor(field, ts.isClassLike);
   if (owner === undefined) return [];
@@ -106,6 +125,7 @@ function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly
   return [...initial, ...assigned].filter((each) => each === 'unknown' || !/^(?:null|undefined)$/.test(each.getText()));
 }
 
+/** Returns all assignments in the service to a property of this name, on any object. */
 const assignmentsOf = oncePerService((code, field: string) =>
   findInSources(code, new RegExp(`\\.${field.replaceAll('$', '\\$')}\\s*[?|]*=[^=]`), ts.isBinaryExpression).filter(
     (each) => isAssignment(each) && ts.isPropertyAccessExpression(each.left) && each.left.name.text === field,
@@ -113,7 +133,7 @@ const assignmentsOf = oncePerService((code, field: string) =>
 );
 
 /** Returns the constructor parameter that an identifier refers to, or null if it is reassigned. */
-function parameterNamed(node: ts.Node): ts.ParameterDeclaration | null {
+function findConstructorParameter(node: ts.Node): ts.ParameterDeclaration | null {
   if (!ts.isIdentifier(node)) return null;
   const found = findVariable(node, node.text);
   if (found === null || !ts.isParameter(found) || !ts.isConstructorDeclaration(found.parent)) return null;
@@ -122,7 +142,10 @@ function parameterNamed(node: ts.Node): ts.ParameterDeclaration | null {
   return found;
 }
 
-/** Returns the arguments for a constructor parameter at every `new`. They are unknown if the class is decorated, extended, renamed or passed on. */
+/**
+ * Returns the arguments for a constructor parameter at every `new`. They are unknown if the class is decorated,
+ * extended, renamed or passed on.
+ */
 function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly Source[] {
   const owner = parameter.parent.parent;
   if (!ts.isClassDeclaration(owner) || owner.name === undefined || decoratorsOf(owner).length > 0) return ['unknown'];
@@ -131,7 +154,7 @@ function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly 
     owner.getSourceFile().text,
   );
   if (isDefault && isImportedUnderAnotherName(code, owner.name)) return ['unknown'];
-  const found = usesOf(code, owner.name.text).flatMap(({ parent }): readonly Source[] => {
+  const found = findUsesOfClass(code, owner.name.text).flatMap(({ parent }): readonly Source[] => {
     if (!ts.isNewExpression(parent) || parent.expression.getText() !== owner.name?.text) return ['unknown'];
     if (parent.arguments?.some(ts.isSpreadElement) === true) return ['unknown'];
     return [argumentFor(parent, parameter) ?? parameter.initializer ?? 'unknown'];
@@ -139,8 +162,11 @@ function argumentsFor(code: Code, parameter: ts.ParameterDeclaration): readonly 
   return found.length === 0 ? ['unknown'] : found;
 }
 
-/** Returns where a class is used as a value, apart from its static members, and from imports and exports under its own name. */
-const usesOf = oncePerService((code, name: string) =>
+/**
+ * Returns where a class is used as a value, apart from its static members, and from imports and exports under its own
+ * name.
+ */
+const findUsesOfClass = oncePerService((code, name: string) =>
   findInSources(code, new RegExp(name.replaceAll('$', '\\$')), ts.isIdentifier).filter((use) => {
     const { parent } = use;
     if (use.text !== name || ts.isClassDeclaration(parent) || ts.isImportClause(parent)) return false;
@@ -148,6 +174,7 @@ const usesOf = oncePerService((code, name: string) =>
       return parent.propertyName !== undefined;
     if (ts.isPropertyAccessExpression(parent))
       return parent.name === use && !/^(?:module\.)?exports$/.test(parent.expression.getText());
+    // The whole statement is an export, such as `module.exports = { Name }` or `export default Name`.
     const isExported = /^(?:(?:module\.)?exports(?:\.\w+)? =|export default) (?:\{[^]*\}|[\w$]+);?$/.test(
       ts.findAncestor(use, ts.isStatement)?.getText() ?? '',
     );

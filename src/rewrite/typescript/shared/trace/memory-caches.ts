@@ -1,4 +1,12 @@
-/** Finds the code that changes a cache in memory: a field, or a variable of a module. */
+/**
+ * Recognises code that clears or fills a cache in memory: a field, or a variable of a module.
+ *
+ *     await users.update(id, values);
+ *     this.cachedUsers.delete(id);
+ *
+ * Inside a transaction, this eviction precedes the commit, so another request can put the old row back. An object is
+ * identified by its source text, here `this.cachedUsers`, which the code below calls the holder.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -7,15 +15,18 @@ import { oncePerView } from './code.js';
 import { methodOf } from './external-calls.js';
 import { rangeOf } from './trace.js';
 
-const EMPTY = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
+const EMPTY_VALUE = /^(?:null|undefined|\{\s*\}|\[\s*\]|new (?:Map|Set)\b.*\(\))$/;
 
-/** For `cache.delete(id)`, `delete cache[id]` or `cache = null` on state that requests share, returns `cache`. Otherwise null. */
+/**
+ * For `cache.delete(id)`, `delete cache[id]` or `cache = null` on state that requests share, returns `cache`. Otherwise
+ * null.
+ */
 export const clearedObjectOf = oncePerObject((node: ts.Node): string | null => {
   if (ts.isCallExpression(node))
     return findSharedHolder(node, /^(.*?)\??\.(?:delete|clear)$/.exec(node.expression.getText())?.[1]);
   if (ts.isDeleteExpression(node)) return findSharedHolder(node, node.expression.getText());
   const isReset =
-    ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY.test(node.right.getText());
+    ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && EMPTY_VALUE.test(node.right.getText());
   if (!isReset) return null;
   return findSharedHolder(node, node.left.getText());
 });
@@ -28,7 +39,10 @@ export const filledObjectOf = oncePerObject((node: ts.Node): string | null => {
   return findSharedHolder(node, node.left.getText());
 });
 
-/** Returns the object that `target` names or indexes, if it starts at `this`, a module's variable or a capitalised name that is no variable. */
+/**
+ * Returns the object that `target` names or indexes, if it starts at `this`, a module's variable or a capitalised name
+ * that is no variable.
+ */
 function findSharedHolder(node: ts.Node, target: string | undefined): string | null {
   // For `this.cache[id]`, `holder` is `this.cache` and `name` is `this`.
   const [, holder, name] = /^(([\w$]+)[\w$#.?]*)(?:\[|$)/.exec(target ?? '') ?? [];
@@ -39,7 +53,10 @@ function findSharedHolder(node: ts.Node, target: string | undefined): string | n
   return holder;
 }
 
-/** Returns the functions that fill the object that `eviction` clears, and read the database without writing. If any exist, it caches rows. */
+/**
+ * Returns the functions that fill the object that `eviction` clears, and read the database without writing. If any
+ * exist, it caches rows.
+ */
 export const findFillers = oncePerView((code, eviction: ts.Node): readonly FunctionNode[] => {
   const holder = clearedObjectOf(eviction) ?? filledObjectOf(eviction) ?? '';
   const fills = (node: ts.Node): boolean => {

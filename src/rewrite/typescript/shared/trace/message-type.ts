@@ -1,3 +1,8 @@
+/**
+ * Finds the `type` option of a subscriber's inbox: the one type of message that the subscriber receives.
+ *
+ *     @EventPattern('order.placed')   // type: 'order.placed'
+ */
 import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, type FunctionNode } from '../../../../editing/ast.js';
@@ -6,8 +11,8 @@ import { takesMessageType } from '../../../../scaffold/legacy/flat-features.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 
 /**
- * Returns the type of the messages that a subscriber gets: its one event pattern or routing key. Returns null for a queue,
- * a wildcard or a list, which stand for several types, and if the service's inbox is too old to take a type.
+ * Returns the type of the messages that a subscriber gets: its one event pattern or routing key. Returns null for a
+ * queue, a wildcard or a list, which stand for several types, and if the service's inbox is too old to take a type.
  */
 export function findMessageType(
   { destination }: Subscriber,

@@ -1,6 +1,6 @@
 /**
- * Finds queries and publishes that the scan saw below a library call, and that the tracer could not follow, as through
- * `fn.apply(…)`.
+ * Cross-checks the tracer against the scan. The scan may see a query or a publish below a call that the tracer cannot
+ * follow, such as `fn.apply(…)`. The rewrite would overlook that effect, so the tracer refuses the call.
  */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import type { ts } from '../../../../core/typescript.js';
@@ -10,7 +10,7 @@ import type { Code } from './code.js';
 import { isQuery, type TraceStep } from './trace.js';
 import { useOf } from './uses.js';
 
-/** Cross-checks the tracer: returns the kind of effect that the scan found in a library call but its traced `steps` lack, or null. */
+/** Returns the kind of effect that the scan found in a library call and that its traced `steps` lack, or null. */
 export function findMissedEffect(
   code: Code,
   call: ResolvedCall,
@@ -23,7 +23,8 @@ export function findMissedEffect(
   if (node.expression.getText() === 'Boolean') return null;
   // The calls in a traced callback were checked already.
   if (node.arguments.some(isFunctionNode) && callbackKind(code, node, 0) !== null) return null;
-  // With `joinPool`, an untraced read joins the transaction anyway, and the user is asked about the external call that makes it.
+  // With `joinPool`, an untraced read joins the transaction anyway, and the user is asked about the external call that
+  // makes it.
   const isAsked = code.isJoined && steps.some(({ kind }) => kind === 'external');
   const lacksQuery = (write || (read && !isAsked)) && !steps.some(isQuery);
   const lacksPublish = publish && steps.length === 0 && useOf(node).kind !== 'value';

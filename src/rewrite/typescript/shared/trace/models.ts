@@ -1,4 +1,12 @@
-/** Tells an ORM's models from their rows. An `end` is an expression that a value resolves to after following its variables (`endsOf`). */
+/**
+ * Tells an ORM's models from their rows. In Sequelize and Mongoose both have methods such as `update`, but a row also
+ * holds state in memory, which a rollback does not restore:
+ *
+ *     await Order.update(values, { where });   // a model
+ *     await order.update(values);              // a row
+ *
+ * Both tests follow a value through its variables to the expressions that define it, its ends (see `endsOf`).
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -14,11 +22,14 @@ const MAX_DEPTH = 6;
 /** True if a value is a model or the connection, rather than a row. False when unsure. */
 export function isModel(code: Code, value: ts.Node, depth = 0): boolean {
   const ends = depth > MAX_DEPTH ? [] : endsOf(code, value);
-  return ends.length > 0 && ends.every((end) => isDefinition(code, end, depth + 1));
+  return ends.length > 0 && ends.every((end) => definesModel(code, end, depth + 1));
 }
 
-/** True for an expression that defines or imports a model or a connection, such as `sequelize.define(…)` or an `@InjectModel` field. */
-function isDefinition(code: Code, end: ts.Node, depth: number): boolean {
+/**
+ * True for an expression that defines or imports a model or a connection, such as `sequelize.define(…)` or an
+ * `@InjectModel` field.
+ */
+function definesModel(code: Code, end: ts.Node, depth: number): boolean {
   if (ts.isClassLike(end)) return true;
   if (ts.isNewExpression(end)) return end.expression.getText().endsWith('Sequelize');
   if (ts.isCallExpression(end))
@@ -58,6 +69,7 @@ export function isRow(code: Code, value: ts.Node): boolean {
   return ends.length > 0 && ends.every(isLoad);
 }
 
+/** Returns the names of the service's Sequelize model classes. */
 const findModelClasses = oncePerService(
   (code, _: null): ReadonlySet<string> =>
     new Set(

@@ -1,4 +1,12 @@
-/** Finds where moving code into a callback would lose a TypeScript narrowing, as after `if (!order.user) return`. A path is `order.user`. */
+/**
+ * Finds where moving code into a callback would lose a TypeScript narrowing, and so cause a type error:
+ *
+ *     if (!order.user) return;
+ *     await withOutbox(options, async () => { await save(order.user.id); });   // `order.user` may be null again
+ *
+ * The span, the statements that move, then has to grow to include the guard. This works on syntax, without a type
+ * checker. A path is the text of a variable or a property chain, such as `order.user`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isStatementList, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, isReference } from '../../../../editing/scope.js';
@@ -9,8 +17,9 @@ import type { StatementSpan } from './span.js';
 import { fileOf } from './trace.js';
 
 /**
- * Returns the nodes that must move into the callback along with the span's statements, because TypeScript keeps no narrowing across the edge
- * of a callback: earlier guards and assignments that the span relies on, and later code that relies on the span's narrowings.
+ * Returns the nodes that must move into the callback along with the span's statements, because TypeScript keeps no
+ * narrowing across the edge of a callback: earlier guards and assignments that the span relies on, and later code that
+ * relies on the span's narrowings.
  */
 export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Node[] {
   if (!hasStrictNullChecks(code, fileOf(span.fn))) return [];
@@ -35,6 +44,7 @@ export function isNarrowable(declaration: ts.Node): boolean {
   return !ts.isNumericLiteral(initializer) && !ts.isStringLiteralLike(initializer);
 }
 
+/** Returns the earlier guards and assignments whose narrowing the statements use and would lose in a callback. */
 function narrowingsBefore(
   code: Code,
   { fn, statements }: { readonly fn: FunctionNode; readonly statements: readonly [ts.Node, ...ts.Node[]] },
@@ -46,16 +56,20 @@ function narrowingsBefore(
     if (isStatementList(parent)) earlier.push(...parent.statements.filter(({ end }) => end <= pos));
   }
   const isUsed = (path: string): boolean => findUses(statements, path).length > 0;
-  const needsValue = (path: string): boolean =>
+  const needsNonNull = (path: string): boolean =>
     findUses(statements, path).some(isDereferenced) || (isUsed(path) && mayBeAbsent(code, path));
-  const losesType = (path: string): boolean => path.includes('.') || isReassignedParameter(fn, path);
+  const isResetInCallback = (path: string): boolean => path.includes('.') || isReassignedParameter(fn, path);
   return earlier.filter(
     (node) =>
-      guardedPaths(node).filter(losesType).some(isUsed) || assignedPaths(node).filter(losesType).some(needsValue),
+      guardedPaths(node).filter(isResetInCallback).some(isUsed) ||
+      assignedPaths(node).filter(isResetInCallback).some(needsNonNull),
   );
 }
 
-/** Returns the later uses of paths that the span narrows. Its own variables are returned with their narrowed types, but their properties are not. */
+/**
+ * Returns the later uses of paths that the span narrows. Its own variables are returned with their narrowed types, but
+ * their properties are not.
+ */
 function usesAfter({ list, statements }: StatementSpan): readonly ts.Node[] {
   const later = list.statements.filter(({ pos }) => pos >= (statements.at(-1) ?? list).end);
   const declared = statements.flatMap(declaredNames);
@@ -80,6 +94,7 @@ function findUses(statements: readonly ts.Node[], path: string): readonly ts.Nod
   return uses;
 }
 
+/** True for the `a` of `a.b` or `a[b]`, which must not be null. False for that of `a?.b`. */
 function isDereferenced(node: ts.Node): boolean {
   const { parent } = node;
   const isAccess = ts.isPropertyAccessExpression(parent) || ts.isElementAccessExpression(parent);
@@ -116,6 +131,10 @@ function assignedPaths(node: ts.Node): readonly string[] {
   return [assignment.left.getText()];
 }
 
+/**
+ * Returns the paths that a condition narrows: by truthiness, `typeof`, `instanceof`, or a comparison with `null` or
+ * `undefined`.
+ */
 function narrowedPaths(condition: ts.Expression): readonly string[] {
   const node = unwrap(condition);
   if (ts.isPrefixUnaryExpression(node)) return narrowedPaths(node.operand);
@@ -130,7 +149,9 @@ function narrowedPaths(condition: ts.Expression): readonly string[] {
   return narrowedPaths(node.left);
 }
 
-/** True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file. */
+/**
+ * True unless the nearest tsconfig.json turns `strictNullChecks` off, or neither turns it on nor extends another file.
+ */
 function hasStrictNullChecks({ context: { workspace } }: Code, file: string): boolean {
   const [text = ''] = directoriesUp(file).flatMap((directory) => workspace.read(`${directory}tsconfig.json`) ?? []);
   if (/^\s*"strictNullChecks"\s*:\s*false/m.test(text)) return false;

@@ -1,6 +1,11 @@
 /**
- * Recognises an update of a row that the same code has just inserted. A `RowChange` is an insert or update with its
- * table, and with the arguments that select its rows (`criteria`).
+ * Recognises an update of a row that the same code has just inserted:
+ *
+ *     const row = await repo.create(values);
+ *     await repo.update(row.id, { state: 'paid' });
+ *
+ * No other request can see or lock that row before the commit, so the update cannot take part in a deadlock. A
+ * `RowChange` is an insert or update with its table, and with the arguments that select its rows (`criteria`).
  */
 import { ts } from '../../../../core/typescript.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -10,7 +15,7 @@ import { bare, endsOf, keyOf } from './origins.js';
 import { textOf, type RowChange } from './row-changes.js';
 import type { TraceFrame } from './trace.js';
 
-/** True if `change` updates a row that one of `changes` inserted: `const row = await repo.create(…); await repo.update(row.id, …)`. */
+/** True if `change` selects its row by the id of a row that one of `changes` has inserted. */
 export function isOnNewRow(code: Code, change: RowChange, changes: readonly RowChange[]): boolean {
   // SQL's parameters do not say which column they are compared with, so only a plain `WHERE id = ?` is accepted.
   const isByOtherColumn = /\bWHERE\s+(?!\W?id\W?\s*=\s*(?:\?|\$\d+)\s*(?:['"`]|$))/i.test(
@@ -40,7 +45,10 @@ function destructuredListOf(name: ts.Node): ts.Node | undefined {
   return pattern.parent.initializer;
 }
 
-/** Returns the id expression in criteria such as `row`, `row.id`, `'id', row.id`, `{ id: row.id }` or `where: { id: row.id }`. */
+/**
+ * Returns the id expression in criteria such as `row`, `row.id`, `'id', row.id`, `{ id: row.id }` or
+ * `where: { id: row.id }`.
+ */
 function idAmong([first, ...rest]: readonly ts.Node[]): ts.Expression | undefined {
   if (first === undefined) return undefined;
   if (ts.isStringLiteralLike(first)) return first.text === 'id' || first.text === '=' ? idAmong(rest) : undefined;

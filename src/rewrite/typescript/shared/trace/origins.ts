@@ -1,4 +1,14 @@
-/** Resolves an expression to the places in the source that its value may come from, regardless of the call stack. */
+/**
+ * Resolves an expression to the places in the source that its value may come from, across files and regardless of the
+ * call stack. It has three depths:
+ *
+ *     const pool = new Pool(config);
+ *     const db = pool;
+ *
+ * - `valuesOf(db)` takes one step, and gives `pool`.
+ * - `endsOf(db)` goes on until nothing resolves further, and gives `new Pool(config)`. These results are called ends.
+ * - `originOf(db)` collects all that the value depends on, and so also has `config` and its definition.
+ */
 import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, isInside, unwrap, walk } from '../../../../editing/ast.js';
@@ -14,8 +24,9 @@ const MAX_DEPTH = 8;
 const MAX_VALUES = 300;
 
 /**
- * Returns the expressions, functions and classes directly assigned to a name or a property. Unlike `follow` in constants.ts, it also
- * takes variables that are assigned later, fields and CommonJS exports. It returns nothing for a parameter.
+ * Returns the expressions, functions and classes directly assigned to a name or a property. Unlike `follow` in
+ * constants.ts, it also takes variables that are assigned later, fields and CommonJS exports. It returns nothing for a
+ * parameter.
  */
 export function valuesOf(code: Code, node: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
@@ -49,7 +60,7 @@ function findProperties(code: Code, object: ts.Node, name: string, depth: number
     });
 }
 
-/** Applies `valuesOf` until nothing resolves further: after `const a = new Pool(); const b = a`, `b` gives `new Pool()`. */
+/** Applies `valuesOf` until nothing resolves further. A node that does not resolve at all is its own end. */
 export function endsOf(code: Code, start: ts.Node, depth = 0): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
   return getOrMake(knownValues(code, start), depth, () => {
@@ -67,7 +78,10 @@ function dedupeIfLong(values: readonly ts.Node[]): readonly ts.Node[] {
   return values.length > MAX_VALUES ? [...new Set(values)] : values;
 }
 
-/** Returns an expression without its casts, parentheses, `await` and `joinPool(…)`, a generated wrapper that returns its argument. */
+/**
+ * Returns an expression without its casts, parentheses, `await` and `joinPool(…)`, a generated wrapper that returns its
+ * argument.
+ */
 export function bare(node: ts.Node): ts.Node {
   const inner = ts.isExpression(node) ? unwrap(node) : node;
   const [joined] = ts.isCallExpression(inner) && inner.expression.getText() === 'joinPool' ? inner.arguments : [];
@@ -87,6 +101,7 @@ export interface Origin {
   readonly isComplete: boolean;
 }
 
+/** Returns the backward slice of an expression. It includes the bodies of the project's functions that it calls. */
 export const originOf = oncePerView((code, start: ts.Node): Origin => {
   const parts: ReadonlySet<ts.Node>[] = [];
   const nodes: Origin['nodes'] = {
@@ -97,7 +112,7 @@ export const originOf = oncePerView((code, start: ts.Node): Origin => {
   let isComplete = true;
   for (const value of values) {
     if (values.size > MAX_VALUES) return { nodes, isComplete: false };
-    const part = readValue(code, value);
+    const part = readDirectDependencies(code, value);
     parts.push(part.nodes);
     for (const each of part.values) values.add(each);
     isComplete &&= part.isComplete;
@@ -105,8 +120,11 @@ export const originOf = oncePerView((code, start: ts.Node): Origin => {
   return { nodes, isComplete };
 });
 
-/** Returns one expression's nodes, and the values that its names refer to. Memoized, as most origins share large parts, such as a model's class. */
-const readValue = oncePerView((code, value: ts.Node) => {
+/**
+ * Returns one expression's nodes, and the values that its names refer to. Memoized, as most origins share large parts,
+ * such as a model's class.
+ */
+const readDirectDependencies = oncePerView((code, value: ts.Node) => {
   const nodes = new Set<ts.Node>();
   const values = new Set<ts.Node>();
   let isComplete = true;
@@ -135,7 +153,10 @@ export const calleeFunctions = oncePerView((code: Code, node: ts.Node): readonly
   return functions.filter(({ file }) => !code.isGenerated(file)).flatMap(({ span }) => code.functionAt(span) ?? []);
 });
 
-/** Returns the package and the export that a callee names: `amqp.connect`, or `Queue` under any local name. */
+/**
+ * Returns the package and the export that a callee names: `amqp.connect`, or `Queue` under any local name. The name is
+ * 'default' for the package itself. Null if the callee does not come from a package.
+ */
 export function packageExportOf(
   code: Code,
   callee: ts.Expression,
@@ -159,6 +180,7 @@ export function packageExportOf(
   return null;
 }
 
+/** Resolves a name as seen from the node `at`: to a function or class, an import, or the values of a variable. */
 function valuesOfName(code: Code, name: string, at: ts.Node, depth: number): readonly ts.Node[] {
   const source = at.getSourceFile();
   const declaration = findVariable(at, name);
@@ -208,6 +230,10 @@ function valuesOfField(field: ts.PropertyAccessExpression): readonly ts.Node[] {
   return [...declared, ...assignedTo(owner, `this.${field.name.text}`)].filter(isNotNullish);
 }
 
+/**
+ * Returns the values of a file's export, in ES or CommonJS syntax. 'default' and '*' stand for the default export or
+ * `module.exports`.
+ */
 function exportsOf(code: Code, file: string, name: string, depth: number): readonly ts.Node[] {
   if (depth > MAX_DEPTH) return [];
   const source = code.project.source(file);

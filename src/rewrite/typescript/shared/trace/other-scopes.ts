@@ -1,4 +1,7 @@
-/** Finds the scopes that a service has already, such as `withOutbox(…)`, and the calls that lead to a node. */
+/**
+ * Finds the scopes that earlier rewrites have put into a service, and the calls that lead to a node. With both, a rule
+ * can tell whether a new scope would run inside or around an existing one.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { serviceOf } from '../../../../workspace/services.js';
@@ -7,7 +10,10 @@ import { findDecoratorOptions } from './scope-decorator.js';
 import { findInSources } from './sources.js';
 import { fileOf } from './trace.js';
 
-/** Returns the scopes (transaction blocks) already in a service's code: calls of `withOutbox` and `withInbox`, and bodies under `@WithOutbox`. */
+/**
+ * Returns the scopes (transaction blocks) already in a service's code: calls of `withOutbox` and `withInbox`, and
+ * bodies under `@WithOutbox`.
+ */
 export function findScopes(code: Code): readonly ts.Node[] {
   const { service, services } = code.context;
   const calls = findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter((call) =>

@@ -1,4 +1,12 @@
-/** Classifies a call that may leave the process by its package and method, as a payment, an HTTP request, a cache read and so on. */
+/**
+ * Tells what kind of effect an outside call has, by looking up its package and method in adapters/outside-effects.ts:
+ *
+ *     await stripe.charges.create(charge);   // 'payment'
+ *     await axios.get(url);                  // 'http-get'
+ *
+ * external-calls.ts decides whether a call leaves the process at all. The kind of effect decides how a rewrite may
+ * treat it, for example whether it may move behind the commit.
+ */
 import { outsideClients, type OutsideEffect } from '../../../../adapters/outside-effects.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode, unwrap } from '../../../../editing/ast.js';
@@ -29,11 +37,14 @@ const BY_PRIORITY: readonly Effect[] = [
 ];
 const MAX_DEPTH = 4;
 
-/** Returns the effect of a step's call or, for a project helper, of each external call that the helper makes (`parts`). */
+/**
+ * Returns the effect of a step's call or, for a project helper, of each external call that the helper makes (`parts`).
+ */
 export function effectsOf(code: Code, { node, parts = [node] }: ExternalStep): readonly Effect[] {
   return parts.map((part) => effectOfCall(code, part));
 }
 
+/** Returns the effect with the highest priority among those of the steps. */
 export function mainEffectOf(code: Code, ...steps: readonly ExternalStep[]): Effect {
   const effects = steps.flatMap((step) => effectsOf(code, step));
   return BY_PRIORITY.find((each) => effects.includes(each)) ?? 'unknown';
@@ -43,7 +54,9 @@ export function isReadEffect(effect: Effect): boolean {
   return effect === 'read' || effect === 'cache-read' || effect === 'http-get';
 }
 
-/** True if a call is known to start work elsewhere. Any other call that nothing awaits may just change its arguments. */
+/**
+ * True if a call is known to start work elsewhere. Any other call that nothing awaits may just change its arguments.
+ */
 export function startsWork(code: Code, step: ExternalStep): boolean {
   const { node, role, parts = [] } = step;
   const functions = calleeFunctions(code, node).filter(isFunctionNode);
@@ -54,10 +67,11 @@ export function startsWork(code: Code, step: ExternalStep): boolean {
   return role === 'timer' || [node, ...parts].some(isPromise) || !effectsOf(code, step).includes('unknown');
 }
 
+/** Returns the effect of one call. 'unknown' if the table has no entry for it, and it emits no in-process event. */
 export const effectOfCall = oncePerView((code: Code, node: ts.Node): Effect => {
   if (!ts.isCallExpression(node)) return 'unknown';
   const module = findClientPackage(code, node);
-  const names = namesOf(code, node, module);
+  const names = findOperationNames(code, node, module);
   const client = outsideClients.find(({ packages }) => packages.test(module));
   const [, effect] = client?.methods.find(([pattern]) => names.some((name) => pattern.test(name))) ?? [];
   if (effect !== undefined) return effect;
@@ -69,11 +83,15 @@ export const effectOfCall = oncePerView((code: Code, node: ts.Node): Effect => {
 function findClientPackage(code: Code, call: ts.CallExpression): string {
   const calleePackage = findPackage(code, call) ?? '';
   if (!calleePackage.startsWith('@smithy/')) return calleePackage;
-  // `send` of every AWS client is declared in `@smithy`, so the command's package tells the service: `send(new PutObjectCommand(…))`.
+  // `send` of every AWS client is declared in `@smithy`, so the command's package tells the service:
+  // `send(new PutObjectCommand(…))`.
   return findPackage(code, call.arguments[0] ?? call) ?? calleePackage;
 }
 
-/** Returns the package of a call, or of the client that its chain starts from. */
+/**
+ * Returns the package of a call, or of the client that its chain starts from. Undefined for the project's own code, and
+ * if the package is unknown or ambiguous.
+ */
 export function findPackage(code: Code, node: ts.Node, depth = 0): string | undefined {
   if (depth > MAX_DEPTH || !ts.isExpression(node)) return undefined;
   const callee = code.resolved(node)?.callee;
@@ -91,7 +109,7 @@ export function findPackage(code: Code, node: ts.Node, depth = 0): string | unde
 }
 
 /** Returns the names that say what a call does: its method, an AWS command, or the verb of a request. */
-function namesOf(code: Code, call: ts.CallExpression, module: string): readonly string[] {
+function findOperationNames(code: Code, call: ts.CallExpression, module: string): readonly string[] {
   const method = methodOf(call);
   const [first, options] = call.arguments.map((each) => endsOf(code, each));
   if (module.startsWith('@aws-sdk/') && method === 'send')
@@ -103,7 +121,7 @@ function namesOf(code: Code, call: ts.CallExpression, module: string): readonly 
   const isGetByOptions = options === undefined && first !== undefined && first.length > 0 && first.every(isGetOptions);
   if (/^(?:axios|request)$/.test(method) && /axios$/.test(module) && isGetByOptions) return ['get'];
   const inner = ts.isPropertyAccessExpression(call.expression) ? unwrap(call.expression.expression) : call.expression;
-  if (/^(?:json|text|pipe)$/.test(method) && ts.isCallExpression(inner)) return namesOf(code, inner, module);
+  if (/^(?:json|text|pipe)$/.test(method) && ts.isCallExpression(inner)) return findOperationNames(code, inner, module);
   if (/\bmessages\s*\.create$/.test(call.expression.getText())) return ['messages.create'];
   return [method];
 }
@@ -119,7 +137,10 @@ function isGetOptions(options: ts.Node): boolean {
   );
 }
 
-/** True for a call of unknown code on a local variable, such as the walk of a parsed document, that nothing shows to be asynchronous. */
+/**
+ * True for a call of unknown code on a local variable, such as the walk of a parsed document, that nothing shows to be
+ * asynchronous.
+ */
 export function isCallOnLocalValue(code: Code, step: ExternalStep): boolean {
   const isLocal = (call: ts.Node): boolean => {
     const variable = findVariable(call, /^[\w$]*/.exec(call.getText())?.[0] ?? '');

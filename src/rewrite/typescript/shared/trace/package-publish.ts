@@ -1,7 +1,12 @@
 /**
- * Publishes that have no broker-specific support. `capture(callBus(…), client)` stores the call's arguments, and the
- * relay repeats the call. A step's `repeated` says which call that is: a known client's method (`at: 'client'`), or the
- * project's wrapper around it (`at: 'entry'`).
+ * Recognises a publish for which the run time has no broker-specific code. The outbox then stores the arguments of the
+ * call, and the relay delivers the message by repeating that call:
+ *
+ *     await capture(callBus(…), companyBus).publish('placed', order);
+ *
+ * The step's `repeated` says which call is captured: a method of a client in stacks/repeated-clients.ts
+ * (`at: 'client'`), or the project's own function around the client (`at: 'entry'`). It is missing for a package that
+ * no adapter knows.
  */
 import type { Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';
@@ -14,7 +19,10 @@ import { follow } from './constants.js';
 import { findPublishWrapper, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
 import { rangeOf, type PublishStep } from './trace.js';
 
-/** Returns the publish step for a call that the relay (which sends the outbox's rows) has to repeat, or null for any other call. */
+/**
+ * Returns the publish step for a call that the relay (which sends the outbox's rows) has to repeat, or null for any
+ * other call.
+ */
 export function findPackagePublish(
   code: Code,
   findings: readonly Finding[],
@@ -36,7 +44,8 @@ export function findPackagePublish(
   const isBound = ({ publish }: Finding): boolean =>
     ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));
   if (findings.some(isSameCallee)) return step;
-  // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs its route.
+  // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs
+  // its route.
   const hasCallBus = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
   // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
   const allFindings = findings.length === 0 ? [] : code.context.analysis.result.findings;
@@ -64,6 +73,7 @@ export function calledObject(code: Code, { client }: PublishStep): ts.Expression
   return receiver.arguments[1] ?? client;
 }
 
+/** True for a publish such as `send(event)`, which has no receiver. Its `client` is then the function itself. */
 export function isPlainFunction({ client, call }: PublishStep): boolean {
   return client === unwrap(call.expression);
 }

@@ -1,4 +1,12 @@
-/** Follows a promise through a wrapper of the project that awaits it, as in `await timed('load', db.query(…))`. */
+/**
+ * Follows a promise that is passed to a function of the project, which awaits it:
+ *
+ *     async function timed(label, promise) { return await promise; }
+ *     await timed('load', db.query(sql));
+ *
+ * Seen alone, the query is only an argument, and seems never to be awaited. When the tracer reaches the `await` in the
+ * wrapper, `followArgument` records the connection, and `useIn` reports the query as awaited from then on.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isStatementList, unwrap } from '../../../../editing/ast.js';
@@ -12,7 +20,10 @@ import { alwaysFails, hasExit, useOf, type Use } from './uses.js';
 /** Per frame, maps a promise argument to the wrapper call that awaits it. */
 const wrappersIn = oncePerObject((_: TraceFrame) => new Map<ts.Node, ts.CallExpression>());
 
-/** For an `await promise` in the wrapper: if it always runs, and the caller passes a query for `promise`, records the wrapper and returns true. */
+/**
+ * For an `await promise` in the wrapper: if it always runs, and the caller passes a query for `promise`, records the
+ * wrapper and returns true.
+ */
 export function followArgument(code: Code, node: ts.AwaitExpression, frame: TraceFrame): boolean {
   const { fn, site, parent, kind } = frame;
   const name = unwrap(node.expression);
@@ -39,7 +50,10 @@ export function followArgument(code: Code, node: ts.AwaitExpression, frame: Trac
   return true;
 }
 
-/** Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded wrappers. */
+/**
+ * Returns what the code does with a promise (awaits, returns or drops it) like `useOf`, but looks through the recorded
+ * wrappers.
+ */
 export function useIn({ frame, node }: Level): Use {
   const use = useOf(node);
   if (use.kind !== 'value') return use;

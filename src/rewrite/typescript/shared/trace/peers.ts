@@ -1,11 +1,15 @@
-/** Finds the other services of a monorepo that run this service's code, because they import it. */
+/**
+ * Finds the other services of a monorepo that run this service's code, because they import it. A rewrite in a shared
+ * library affects the pool and the database of each of them. A peer is another service with the same ORM and an outbox
+ * folder of its own.
+ */
 import type { ServiceConfig } from '../../../../core/config.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { serviceOf } from '../../../../workspace/services.js';
 import type { Code } from './code.js';
 import { oncePerService, sourcesOf } from './sources.js';
 
-/** Returns a `Code` for each other service with the same ORM and a different outbox folder. */
+/** Returns a `Code` for each peer, whether or not it imports this service. */
 export function peersOf(code: Code): readonly Code[] {
   const { service, services } = code.context;
   return services

@@ -1,7 +1,15 @@
 /**
- * Chooses the connection pool to wrap in `joinPool(…)`, which makes a pool's queries join the outbox's transaction. Of
- * a `PoolInstance`, `maker` is the expression that creates the pool, such as `new Pool()`, and `at` is that or the call
- * of the outermost factory around it.
+ * Chooses which of a service's connection pools leads to the database with the outbox. That one is wrapped in
+ * `joinPool(…)`, which makes its queries join the transaction of a scope:
+ *
+ *     export const db = joinPool(new Pool(primary));
+ *     export const reports = new Pool(warehouse);
+ *
+ * The candidates are narrowed down by a list of preferences, such as which pool the handlers write to and what it is
+ * named. Several creation sites can be chosen together if they stand for one database.
+ *
+ * Of a `PoolInstance`, `maker` is the expression that creates the pool, such as `new Pool()`, and `at` is that or the
+ * call of the outermost factory around it.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../../../editing/ast.js';
@@ -16,7 +24,7 @@ import { baseOf, countInstances, countRuns, toDuplicatePoolTest, runsPerElement 
 import { findInSources, oncePerService } from './sources.js';
 import { fileOf } from './trace.js';
 
-const MAX_WRITES = 20;
+const MAX_SAMPLED_WRITES = 20;
 
 /** Which of a service's pools leads to the database with the outbox. */
 export interface PoolChoice {
@@ -25,11 +33,17 @@ export interface PoolChoice {
   readonly others: readonly PoolInstance[];
   /** True if the `chosen` creation sites yield just one pool in each process. */
   readonly isSingle: boolean;
-  /** True if the service's writes or models are seen to use a chosen pool. Otherwise it was chosen by its name or location. */
+  /**
+   * True if the service's writes or models are seen to use a chosen pool. Otherwise it was chosen by its name or
+   * location.
+   */
   readonly isProven: boolean;
   /** Whether another pool also looks like the main one, so that the migration may create the outbox there. */
   readonly hasRival: boolean;
-  /** Whether a pool of another kind of database can take a chosen one's place, as the default connection of another Nest application. */
+  /**
+   * Whether a pool of another kind of database can take a chosen one's place, as the default connection of another Nest
+   * application.
+   */
   readonly hasTwin: boolean;
 }
 
@@ -53,21 +67,21 @@ export function namesReplica(name: string): boolean {
 }
 
 export function choosePool(code: Code): PoolChoice {
-  return choose(code.withLibraries(), null);
+  return choosePoolOnce(code.withLibraries(), null);
 }
 
-const choose = oncePerService((code, _: null): PoolChoice => {
+const choosePoolOnce = oncePerService((code, _: null): PoolChoice => {
   const all = findInstances(code);
   // False for a pool that visibly leads to another kind of database than the service's.
-  const fits = ({ maker }: PoolInstance): boolean => findOtherKindOf(code, maker) === null;
+  const matchesDatabase = ({ maker }: PoolInstance): boolean => findOtherKindOf(code, maker) === null;
   const belongTogether = (one: PoolInstance, other: PoolInstance): boolean =>
-    fits(one) === fits(other) && (isSamePool(code, one, other) || isAlike(one, other));
+    matchesDatabase(one) === matchesDatabase(other) && (isSamePool(code, one, other) || isAlike(one, other));
   const isOneGroup = ([first, ...rest]: readonly PoolInstance[]): boolean =>
     first !== undefined && rest.every((each) => belongTogether(first, each));
   // The pools that the handlers write to. With only one group, there is no need to trace the writes.
   const written = isOneGroup(all) ? all : findWrittenPools(code, all);
   const isUsed = (each: PoolInstance): boolean => written.includes(each) || hasModels(code, each);
-  // Applied in order until one pool remains. A preference that no candidate meets is skipped.
+  // Applied in order until one group of pools remains. A preference that no candidate meets is skipped.
   const preferences: readonly ((each: PoolInstance) => boolean)[] = [
     (each) => isPassedToJoin(each) && isInFolder(fileOf(each.at), code.context.service.root),
     (each) => each.lifetime !== 'call' && !namesReplica(each.name) && !isRoutedReplica(code, each),
@@ -75,19 +89,19 @@ const choose = oncePerService((code, _: null): PoolChoice => {
     ({ name, maker }) => !SECONDARY_NAME.test(wordsOf(name)) && !isNamedConnection(code, maker),
     ({ maker }) => tokenOf(code, maker) !== null,
     isUsed,
-    fits,
+    matchesDatabase,
     ({ lifetime }) => lifetime === 'process',
     ({ at }) => isInFolder(fileOf(at), code.context.service.root),
     ({ name }) => MAIN_NAME.test(wordsOf(name)),
   ];
-  const best = preferences.reduce((remaining, test) => {
+  const preferred = preferences.reduce((remaining, test) => {
     if (isOneGroup(remaining) || !remaining.some(test)) return remaining;
     return remaining.filter(test);
   }, all);
-  const isRepeated = ({ maker, at }: PoolInstance): boolean =>
+  const isCreatedRepeatedly = ({ maker, at }: PoolInstance): boolean =>
     !isCached(code, maker) && (runsPerElement(at) || hasManyObjects(code, at));
-  const isClear = isOneGroup(best) && !best.some(isRepeated);
-  const chosen = isClear ? all.filter((each) => best.some((one) => belongTogether(one, each))) : [];
+  const isClear = isOneGroup(preferred) && !preferred.some(isCreatedRepeatedly);
+  const chosen = isClear ? all.filter((each) => preferred.some((one) => belongTogether(one, each))) : [];
   const isSingle = chosen.every(
     (one) =>
       (sharedPoolKeyOf(code, one) !== null || countRuns(code, one.at) === 1) &&
@@ -119,7 +133,10 @@ export const findUnjoinedReplicas = oncePerService((code, _: null) =>
   findRouters(code, null).filter((call) => call.arguments.length > 1 && !isJoinedAt(call)),
 );
 
-/** True for a replica passed to `withReplicas` or `readReplicas`. The generated runtime bypasses it once a transaction has written. */
+/**
+ * True for a replica passed to `withReplicas` or `readReplicas`. The generated runtime bypasses it once a transaction
+ * has written.
+ */
 export function isRoutedReplica(code: Code, { at, name }: PoolInstance): boolean {
   return findRouters(code, null).some(
     ({ arguments: [first, replicas = first] }) =>
@@ -131,9 +148,10 @@ export function isRoutedReplica(code: Code, { at, name }: PoolInstance): boolean
 
 /** True for a client class that the service instantiates several times, with possibly different addresses. */
 function hasManyObjects(code: Code, node: ts.Node): boolean {
-  return ts.isClassLike(node) && countInstances(code, node, 0) > 1 && !hasPlainOptions(node);
+  return ts.isClassLike(node) && countInstances(code, node, 0) > 1 && !takesAddressFromSchema(node);
 }
 
+/** True if the source already passes a pool to `joinPool`. */
 export function isPassedToJoin({ maker, at, name }: PoolInstance): boolean {
   return (
     at.getText().startsWith('joinPool(') ||
@@ -151,6 +169,9 @@ export function isJoinedAt(node: ts.Node): boolean {
   return bare(parent) === bare(node) && (ts.isCallExpression(parent) || isJoinedAt(parent));
 }
 
+/**
+ * True if two creation sites give one pool at run time: only one of them runs in a process, or they share an instance.
+ */
 function isSamePool(code: Code, one: PoolInstance, other: PoolInstance): boolean {
   if (one.at === other.at || areAlternatives(one.at, other.at)) return true;
   if (sharedPoolKeyOf(code, one) !== null) return sharedPoolKeyOf(code, one) === sharedPoolKeyOf(code, other);
@@ -175,7 +196,7 @@ function sharedPoolKeyOf(code: Code, { maker }: PoolInstance): string | null {
   const name = nameOf(code, maker);
   if (name === 'mongoose:connect') return name;
   if (isCached(code, maker)) return `${fileOf(maker)} ${maker.pos}`;
-  if (!name.endsWith(':PrismaClient') || ts.isIdentifier(maker) || !hasPlainOptions(maker)) return null;
+  if (!name.endsWith(':PrismaClient') || ts.isIdentifier(maker) || !takesAddressFromSchema(maker)) return null;
   // The clients of one schema and address share a scope's transaction.
   const client = ts.isClassLike(maker) ? baseOf(maker) : maker.expression;
   const [base = ''] = client?.getText().split('.') ?? [];
@@ -200,7 +221,10 @@ function isMemoized(maker: ts.Node): boolean {
   );
 }
 
-/** TypeORM keeps connections by name, and refuses to open a second `default`. A helper that looks for that one first opens no other. */
+/**
+ * TypeORM keeps connections by name, and refuses to open a second `default`. A helper that looks for that one first
+ * opens no other.
+ */
 function opensDefaultConnection(code: Code, maker: ts.Node): boolean {
   if (ts.isCallExpression(maker) && maker.arguments.length === 0) return true;
   const helper = enclosingFunction(maker)?.getText() ?? '';
@@ -208,8 +232,8 @@ function opensDefaultConnection(code: Code, maker: ts.Node): boolean {
   return looksForDefault && !isNamedConnection(code, maker) && helper.split('createConnection(').length === 2;
 }
 
-/** Whether a Prisma client takes its address from its schema. */
-function hasPlainOptions(maker: ts.Node): boolean {
+/** True for a Prisma client, or a subclass of it, that is given no option which could change its address. */
+function takesAddressFromSchema(maker: ts.Node): boolean {
   const isSuperCall = (node: ts.Node): boolean => ts.isCallExpression(node) && node.expression.getText() === 'super';
   const call = ts.isClassLike(maker) ? findIn(maker, isSuperCall) : maker;
   if (call === undefined) return ts.isClassLike(maker) && ts.getDecorators(maker) !== undefined;
@@ -223,13 +247,16 @@ function hasPlainOptions(maker: ts.Node): boolean {
   );
 }
 
-/** Returns the pools that at least half of the sampled writes use, or else the most used one, if it has more writes than are of unknown origin. */
+/**
+ * Returns the pools that at least half of the sampled writes use, or else the most used one, if it has more writes than
+ * are of unknown origin.
+ */
 function findWrittenPools(code: Code, all: readonly PoolInstance[]): readonly PoolInstance[] {
   const { analysis, service } = code.context;
   const spans = analysis.result.findings
     .filter(({ handler }) => isInFolder(handler.file, service.root))
     .flatMap(({ writes }) => writes.slice(0, 2).map(({ span }) => span));
-  const sample = all.length === 0 ? [] : spans.slice(0, MAX_WRITES);
+  const sample = all.length === 0 ? [] : spans.slice(0, MAX_SAMPLED_WRITES);
   const calls = new Set(sample.flatMap((span) => code.callAt(span) ?? []));
   const origins = [...calls].map(({ expression }) => originOf(code, expression).nodes);
   const counts = all.map(({ at }) => origins.filter((nodes) => nodes.has(at)).length);
@@ -246,6 +273,7 @@ const findModelBindings = oncePerService((code, _: null) =>
     .flatMap((call) => call.arguments.map((each) => originOf(code, each).nodes)),
 );
 
+/** True if the ORM's models seem to be bound to this pool, so that their queries use it without naming it. */
 function hasModels(code: Code, { maker, at }: PoolInstance): boolean {
   if (tokenOf(code, maker) !== null) return !isNamedConnection(code, maker);
   return (

@@ -1,6 +1,6 @@
 /**
- * Tells from a pool's driver or options which kind of database it leads to. A `Maker` is the code that creates the
- * pool, such as `knex({ client: 'pg' })`.
+ * Tells from a pool's driver or options which kind of database it leads to. In a service on PostgreSQL,
+ * `knex({ client: 'sqlite3' })` cannot be the pool of the outbox. A `Maker` is the expression that creates a pool.
  */
 import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
@@ -10,6 +10,7 @@ import { nameOf, type Maker } from './pool-makers.js';
 
 type Kind = 'postgresql' | 'mysql' | 'sqlite';
 
+/** By ORM: the option that names the kind of database. */
 const KIND_OPTIONS: Readonly<Record<string, string>> = { typeorm: 'type', sequelize: 'dialect', knex: 'client' };
 
 /** MariaDB counts as MySQL: one driver serves both. */
@@ -22,10 +23,10 @@ function toKind(name: string): Kind | null {
 
 /** Returns the kind of a pool's database if the source shows that it is not the service's. Otherwise null. */
 export function findOtherKindOf(code: Code, maker: Maker): Kind | null {
-  const own = toKind(code.context.service.database ?? '');
+  const serviceKind = toKind(code.context.service.database ?? '');
   const kinds = namesOfKind(code, maker).map(toKind);
   // A kind that cannot be read may be the service's own.
-  if (own === null || kinds.includes(own) || kinds.includes(null)) return null;
+  if (serviceKind === null || kinds.includes(serviceKind) || kinds.includes(null)) return null;
   return kinds[0] ?? null;
 }
 

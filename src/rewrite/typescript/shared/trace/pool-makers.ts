@@ -1,4 +1,13 @@
-/** Finds the places where a service creates its ORM's connection pools, such as `new Pool()` or `TypeOrmModule.forRoot(…)`. */
+/**
+ * Finds a service's makers: the places where it creates the connection pools of its ORM.
+ *
+ *     new Pool(config)
+ *     TypeOrmModule.forRoot(options)
+ *     class PrismaService extends PrismaClient {}
+ *
+ * One of these pools has to be passed to `joinPool`. pool-instances.ts follows each maker to its variable, and
+ * pool-choice.ts picks one.
+ */
 import { posix } from 'node:path';
 import type { OrmId } from '../../../../core/config.js';
 import { oncePerObject } from '../../../../core/memo.js';
@@ -34,57 +43,58 @@ interface NestModule {
   readonly token: string | null;
 }
 
+/** Captures `Client` in `import { PrismaClient as Client }` and in `const { PrismaClient: Client }`. */
 const PRISMA_ALIAS = /\bPrismaClient\s*(?:as\s|:)\s*([\w$]+)/g;
 const DRIVERS = /^pg:Pool$|^mysql2?(?:\/promise)?:createPool(?:Cluster)?$|^postgres:default$/;
 const drivers: PoolPatterns = { mention: /Pool|postgres/, value: DRIVERS };
 const DEFAULT_NAME = /^@nestjs\/(?:typeorm|sequelize)\b.*:DEFAULT_(?:DATA_SOURCE|CONNECTION)_NAME$/;
-const ofNest = (name: string, token: string | null, from: string): NestModule => ({ name, token, package: from });
+const nestModule = (name: string, token: string | null, from: string): NestModule => ({ name, token, package: from });
 
 const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
   typeorm: {
     mention: /DataSource|TypeOrmModule|createConnection/,
     promise: /^typeorm:createConnection$/,
     value: /^typeorm:DataSource$/,
-    modules: [ofNest('TypeOrmModule', 'getDataSourceToken()', '@nestjs/typeorm')],
+    modules: [nestModule('TypeOrmModule', 'getDataSourceToken()', '@nestjs/typeorm')],
   },
   sequelize: {
     mention: /Sequelize/,
     value: /^sequelize(?:-typescript)?:(?:Sequelize|default)$/,
-    modules: [ofNest('SequelizeModule', 'getConnectionToken()', '@nestjs/sequelize')],
+    modules: [nestModule('SequelizeModule', 'getConnectionToken()', '@nestjs/sequelize')],
   },
   knex: {
     mention: /knex|nestjs-objection/,
     value: /^knex:(?:[kK]nex|default)$/,
     modules: [
-      ofNest('KnexModule', 'getConnectionToken()', 'nest-knexjs'),
-      ofNest('KnexModule', "getKnexConnectionToken('')", 'nestjs-knex'),
-      ofNest('ObjectionModule', 'KNEX_CONNECTION', '@willsoto/nestjs-objection'),
+      nestModule('KnexModule', 'getConnectionToken()', 'nest-knexjs'),
+      nestModule('KnexModule', "getKnexConnectionToken('')", 'nestjs-knex'),
+      nestModule('ObjectionModule', 'KNEX_CONNECTION', '@willsoto/nestjs-objection'),
     ],
   },
   'mikro-orm': {
     mention: /MikroO/,
     value: /^@mikro-orm\/\w+:initSync$/,
     promise: /^@mikro-orm\/\w+:init$/,
-    modules: [ofNest('MikroOrmModule', 'MikroORM', '@mikro-orm/core')],
+    modules: [nestModule('MikroOrmModule', 'MikroORM', '@mikro-orm/core')],
   },
   mongoose: {
     mention: /[mM]ongoose/,
     value: /^mongoose:(?:createConnection|connect)$/,
-    modules: [ofNest('MongooseModule', 'getConnectionToken()', '@nestjs/mongoose')],
+    modules: [nestModule('MongooseModule', 'getConnectionToken()', '@nestjs/mongoose')],
   },
   mongodb: { mention: /mongodb/, value: /^mongodb:MongoClient$/, promise: /^mongodb:connect$/ },
   prisma: {
     mention: /PrismaClient|nestjs-prisma/,
     value: /:PrismaClient$/,
-    modules: ['PrismaModule', 'PrismaService'].map((name) => ofNest(name, 'PrismaService', 'nestjs-prisma')),
+    modules: ['PrismaModule', 'PrismaService'].map((name) => nestModule(name, 'PrismaService', 'nestjs-prisma')),
   },
   drizzle: {
     mention: /drizzle-orm\/|nestjs-drizzle/,
     value: /^drizzle-orm\/(?:node-postgres|postgres-js|mysql2):drizzle$/,
     modules: [
-      ofNest('DrizzlePGModule', null, '@knaadh/nestjs-drizzle-pg'),
-      ofNest('DrizzlePostgresModule', null, '@knaadh/nestjs-drizzle-postgres'),
-      ofNest('DrizzleMySqlModule', null, '@knaadh/nestjs-drizzle-mysql2'),
+      nestModule('DrizzlePGModule', null, '@knaadh/nestjs-drizzle-pg'),
+      nestModule('DrizzlePostgresModule', null, '@knaadh/nestjs-drizzle-postgres'),
+      nestModule('DrizzleMySqlModule', null, '@knaadh/nestjs-drizzle-mysql2'),
     ],
   },
   kysely: drivers,
@@ -95,12 +105,15 @@ const makersByOrm: Readonly<Partial<Record<OrmId, PoolPatterns>>> = {
 /** A place that makes a pool. An identifier is a Nest module or provider that is listed without options. */
 export type Maker = ts.CallExpression | ts.NewExpression | ts.ClassLikeDeclaration | ts.Identifier;
 
-/** Paths that no running service loads. Tests and scripts are not listed, because `findInSources` already leaves them out. */
-const NOT_RUN =
+/**
+ * Paths that no running service loads. Tests and scripts are not listed, because `findInSources` already leaves them
+ * out.
+ */
+const NON_PRODUCTION_PATH =
   /(?:^|[/.-])(?:testing|test-?(?:utils?|helpers?|setup)|fixtures?|mocks?|examples?|bench\w*|e2e|cypress|playwright|jest|vitest)[/.-]/i;
 
 export function isProductionCode({ context: { service } }: Code, node: ts.Node): boolean {
-  return !NOT_RUN.test(posix.relative(service.root, fileOf(node)));
+  return !NON_PRODUCTION_PATH.test(posix.relative(service.root, fileOf(node)));
 }
 
 function patternsOf({ context: { service } }: Code): PoolPatterns | undefined {
@@ -108,6 +121,7 @@ function patternsOf({ context: { service } }: Code): PoolPatterns | undefined {
   return makersByOrm[service.orm];
 }
 
+/** Returns the makers in the service's production code. Empty if its ORM is not known. */
 export function findMakers(code: Code): readonly Maker[] {
   const makers = patternsOf(code);
   if (makers === undefined) return [];
@@ -128,11 +142,15 @@ export function findMakers(code: Code): readonly Maker[] {
     );
 }
 
+/** True for a maker that returns a promise of the pool, as `MikroORM.init(…)` does. */
 export function returnsPromise(code: Code, node: Maker): boolean {
   return patternsOf(code)?.promise?.test(nameOf(code, node)) === true;
 }
 
-/** True for a tool's config file that nothing imports. Other unimported files may be entry points, whose pools must be found too. */
+/**
+ * True for a tool's config file that nothing imports. Other unimported files may be entry points, whose pools must be
+ * found too.
+ */
 function isForTool(code: Code, file: string): boolean {
   return /(?:data-?source|config)[^/]*$/i.test(file) && !isImported(code, file);
 }
@@ -152,7 +170,10 @@ export function nameOf(code: Code, node: Maker): string {
   return `${found.module}:${found.name}`;
 }
 
-/** Returns the pool's injection token if the node sets up the ORM's Nest module, as `TypeOrmModule.forRoot(…)` does. Otherwise null. */
+/**
+ * Returns the pool's injection token if the node sets up the ORM's Nest module, as `TypeOrmModule.forRoot(…)` does.
+ * Otherwise null.
+ */
 export function tokenOf(code: Code, node: ts.Node): Token | null {
   const callee = ts.isCallExpression(node) ? node.expression : node;
   const isSetUp = ts.isPropertyAccessExpression(callee) && /^(?:forRoot|register)(?:Async)?$/.test(callee.name.text);
@@ -166,7 +187,10 @@ export function tokenOf(code: Code, node: ts.Node): Token | null {
   return found.token === null ? findTag(node) : { text: found.token, package: found.package };
 }
 
-/** Returns the token of a Drizzle module: its `tag`. Null if the tag is out of sight, or the module opens one connection and no pool. */
+/**
+ * Returns the token of a Drizzle module: its `tag`. Null if the tag is out of sight, or the module opens one connection
+ * and no pool.
+ */
 function findTag(setUp: ts.Node): Token | null {
   const [options] = ts.isCallExpression(setUp) ? setUp.arguments : [];
   if (options === undefined || !ts.isObjectLiteralExpression(options)) return null;
@@ -193,7 +217,10 @@ export function isNamedConnection(code: Code, node: ts.Node): boolean {
   return !isDefaultConnection(code, findOption(node, /^(?:connection|context)?[nN]ame$/));
 }
 
-/** True if a connection's name is left out, or is the default one's. To Mongoose and MikroORM, 'default' is a name like any other. */
+/**
+ * True if a connection's name is left out, or is the default one's. To Mongoose and MikroORM, 'default' is a name like
+ * any other.
+ */
 export function isDefaultConnection(code: Code, name: ts.Expression | undefined): boolean {
   if (name === undefined || name.getText() === 'undefined') return true;
   const { orm } = code.context.service;

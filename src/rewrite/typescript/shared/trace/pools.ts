@@ -1,4 +1,11 @@
-/** Estimates how many connection pools a service creates. A transaction covers only the queries of one pool. */
+/**
+ * Estimates how many connection pools a service creates. A transaction covers only the queries of one pool, so with
+ * several the user has to confirm that a handler uses the right one.
+ *
+ * Creation sites are found by the ORM's text pattern (`OrmRewriter.pool`). A site in a factory or a constructor can run
+ * several times, which `countRuns` and `countInstances` estimate. The counts only tell one from several, and are not
+ * exact.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -29,8 +36,9 @@ export const findPools = oncePerService((code, orm: OrmRewriter): readonly strin
 });
 
 /**
- * Returns a stateful test: true for a pool whose source text it has already seen in another entry file, as of a server and its worker.
- * The two are in different processes, and without a variable in their options they name one database.
+ * Returns a stateful test: true for a pool whose source text it has already seen in another entry file (one that
+ * nothing imports), as with a server and its worker. The two pools are in different processes, and without a variable
+ * in their options they name one database.
  */
 export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
   const firstFiles = new Map<string, string>();
@@ -45,7 +53,10 @@ export function toDuplicatePoolTest(code: Code): (node: ts.Node) => boolean {
   };
 }
 
-/** True for a `new DataSource` that adds no pool to `TypeOrmModule.forRoot`: inside it, or the only other and never initialized (for migrations). */
+/**
+ * True for a `new DataSource` that adds no pool to that of `TypeOrmModule.forRoot`. It is either inside that call, or
+ * the only other one and never initialized, as one for migrations is.
+ */
 export function isRedundantDataSource(code: Code, node: ts.Node): boolean {
   const isModule = (each: ts.Node): boolean =>
     ts.isCallExpression(each) && each.expression.getText().startsWith('TypeOrmModule.forRoot');
@@ -61,6 +72,7 @@ export function isRedundantDataSource(code: Code, node: ts.Node): boolean {
   return hasModule && countOutside(/(?<![.\w])DataSource\b/) === 1 && countOutside(/\.initialize\b/) === 0;
 }
 
+/** True if an expression uses `this` or any variable but `process`. */
 function readsVariable(node: ts.Node): boolean {
   if (ts.isIdentifier(node)) return node.text !== 'process';
   if (ts.isPropertyAssignment(node)) return readsVariable(node.initializer);
@@ -85,7 +97,10 @@ function nodeAt(parent: ts.Node, offset: number): ts.Node {
   return child === undefined ? parent : nodeAt(child, offset);
 }
 
-/** Like `findPools`, for an ORM with one pool per object of `className` (`PrismaClient`) or of a subclass. Returns a file for each object. */
+/**
+ * Like `findPools`, for an ORM with one pool per object of `className` (`PrismaClient`) or of a subclass. Returns a
+ * file for each object.
+ */
 export function findClients(code: Code, className: string): readonly string[] {
   const importedFrom = (node: ts.Expression): string | null => {
     const [base = '', ...path] = node.getText().split('.');
@@ -99,11 +114,12 @@ export function findClients(code: Code, className: string): readonly string[] {
     if (imported === null) return `${fileOf(node)} ${base}`;
     return 'file' in imported ? imported.file : imported.package;
   };
+  // Creation sites that yield the same client get the same key, and so count once.
   const places = new Map<unknown, readonly string[]>();
   const isDuplicate = toDuplicatePoolTest(code);
-  const isPlace = (node: ts.Node): node is ts.NewExpression | ts.ClassLikeDeclaration =>
+  const mayCreateClient = (node: ts.Node): node is ts.NewExpression | ts.ClassLikeDeclaration =>
     ts.isNewExpression(node) || ts.isClassLike(node);
-  for (const node of findInSources(code, new RegExp(className), isPlace)) {
+  for (const node of findInSources(code, new RegExp(className), mayCreateClient)) {
     const base = ts.isNewExpression(node) ? node.expression : baseOf(node);
     if (base === undefined) continue;
     const from = importedFrom(base);
@@ -137,9 +153,9 @@ export function countRuns(code: Code, node: ts.Node, depth = 0): number {
   if (owner !== undefined && (fn === null || ts.isConstructorDeclaration(fn)))
     return countInstances(code, owner, depth + 1);
   if (fn === null) return 1;
-  const kept = findOuterAssignment(fn);
-  if (kept !== null) {
-    const isPerInstance = owner !== undefined && kept.startsWith('this.');
+  const cachedIn = findOuterAssignment(fn);
+  if (cachedIn !== null) {
+    const isPerInstance = owner !== undefined && cachedIn.startsWith('this.');
     return isPerInstance ? countInstances(code, owner, depth + 1) : 1;
   }
   const callers = code.callersOf(fn).filter((call) => sourcesOf(code).some(({ file }) => file === fileOf(call)));
@@ -181,21 +197,26 @@ function findOuterAssignment(fn: FunctionNode): string | null {
   return found.left.getText();
 }
 
-/** Estimates the number of instances. A class that no code constructs counts as one, created by dependency injection. */
+/**
+ * Estimates the number of instances. A class that no code constructs counts as one, created by dependency injection.
+ */
 export function countInstances(code: Code, owner: ts.ClassLikeDeclaration, depth: number): number {
   if (depth > MAX_DEPTH) return 1;
-  const subclasses = usesOf(code, owner, ts.isClassLike, baseOf).map((each) => countInstances(code, each, depth + 1));
+  const subclasses = findUsesOfClass(code, owner, ts.isClassLike, baseOf).map((each) =>
+    countInstances(code, each, depth + 1),
+  );
   return Math.max(
     1,
     sum([...subclasses, ...constructionsOf(code, owner).map((each) => countRuns(code, each, depth + 1))]),
   );
 }
 
+/** Returns each `new` of a class in the service's sources. */
 export function constructionsOf(code: Code, owner: ts.ClassLikeDeclaration): readonly ts.NewExpression[] {
-  return usesOf(code, owner, ts.isNewExpression, ({ expression }) => expression);
+  return findUsesOfClass(code, owner, ts.isNewExpression, ({ expression }) => expression);
 }
 
-function usesOf<Use extends ts.Node>(
+function findUsesOfClass<Use extends ts.Node>(
   code: Code,
   owner: ts.ClassLikeDeclaration,
   isUse: (node: ts.Node) => node is Use,

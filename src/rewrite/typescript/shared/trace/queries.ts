@@ -1,7 +1,11 @@
 /**
- * Recognises a chain of calls on an ORM as a query, and decides how it joins the transaction (its `enlistment`, see
- * `QueryStep`). The scope is the `withOutbox(…)` or `withInbox(…)` that holds that transaction. `code.isJoined` means
- * that the service's pool is passed to `joinPool`, so that its queries join the open transaction without an edit.
+ * Turns calls on an ORM into a query step of the trace. `findChain` collects the calls, and `readQuery` decides what
+ * they do, whether they can run in a transaction at all, and how they join it (`QueryStep.enlistment`):
+ *
+ *     db.insert(orders).values(order)   // a chain of two links, with the receiver `db` and the action 'write'
+ *
+ * The scope is the `withOutbox(…)` or `withInbox(…)` that holds the transaction. If the service's pool is passed to
+ * `joinPool` (`code.isJoined`), queries join it without an edit. Otherwise their root has to be wrapped: `enlist(db)`.
  */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
@@ -104,7 +108,10 @@ function toLink(code: Code, node: Invocation): Link {
   };
 }
 
-/** Objection's `transaction(Model, work)` is a function of the package. No ORM lists this type as a root, so it needs a joined pool. */
+/**
+ * Objection's `transaction(Model, work)` is a function of the package. No ORM lists this type as a root, so it needs a
+ * joined pool.
+ */
 function typeOfOpener({ callee, effects }: ResolvedCall): string | null {
   const isOfObjection = callee.kind === 'external' && callee.module === 'objection';
   if (!isOfObjection) return null;
@@ -113,15 +120,25 @@ function typeOfOpener({ callee, effects }: ResolvedCall): string | null {
   return 'Objection';
 }
 
-/** Statements that cannot run in a scope: PostgreSQL refuses them in a transaction, they make MySQL commit, or they change the transaction. */
+/**
+ * Statements that cannot run in a scope: PostgreSQL refuses them in a transaction, they make MySQL commit, or they
+ * change the transaction.
+ */
 const NOT_IN_TRANSACTION =
   /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
-/** Statements that are harmless if the service's pool is joined (passed to `joinPool`): the run time restores a local setting, and the commit releases a transaction's advisory lock. */
-const RESTORED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
+/**
+ * Statements that are harmless if the service's pool is joined (passed to `joinPool`): the run time restores a local
+ * setting, and the commit releases a transaction's advisory lock.
+ */
+const HARMLESS_IF_JOINED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
+/** Statements that change a setting of the connection, such as `SET search_path`. */
 const SESSION_SETTING = /\bSET\s(?!.*\b(?:TRANSACTION|CONSTRAINTS|autocommit|GLOBAL)\b)|\bset_config\s*\(\s*'[\w.]+'/gi;
 const TRANSACTION_CONTROL = /^[\s`'"]*(BEGIN|START TRANSACTION|COMMIT|ROLLBACK)\b/i;
 
-/** Returns the query step for a chain, or null if it only builds something. Refuses the rewrite if the query cannot run in the transaction. */
+/**
+ * Returns the query step for a chain, or null if it only builds something. Refuses the rewrite if the query cannot run
+ * in the transaction.
+ */
 export function readQuery(
   code: Code,
   chain: Chain,
@@ -140,30 +157,13 @@ export function readQuery(
       orm.unsupported.test(link.method) &&
       !(code.isJoined && orm.joinable?.test(link.method) === true),
   );
-  const action = isRawFragment(code, chain) ? null : actionOf(chain, isSession, isLazy);
+  const action = isRawFragment(code, chain) ? null : classifyChain(chain, isSession, isLazy);
   if (unsupported !== undefined || (action !== null && breaksTransaction(code, chain))) {
     refuseUnsupported(verdict, node, unsupported);
     return null;
   }
   if (action === null) return null;
-  const hasOptions = ({ method, type, node: call }: Link): boolean =>
-    /transaction/i.test(method) &&
-    type !== 'Objection' &&
-    hasTransactionOptions(code, method, argumentsOf(call), frame);
-  const namesCallback = ({ node: call }: Link): boolean =>
-    argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
-  if (action === 'transaction' && links.some(hasOptions)) {
-    if (!code.isJoined && links.some(namesCallback))
-      verdict.refuse('transaction-shape', {
-        cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
-        advice: "Run 'outboxify update --join --write', or write the function in place.",
-      });
-    else
-      verdict.refuse('transaction-shape', {
-        cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
-        advice: "Call 'store' inside this transaction by hand.",
-      });
-  }
+  if (action === 'transaction') checkTransactionOptions(code, chain, frame, verdict);
   const args = argumentsOf(links.at(-1)?.node ?? node);
   const passesCallback = args.some((each) => ts.isIdentifier(each) && CALLBACK_PARAMETER.test(each.text));
   const hasCallback =
@@ -188,7 +188,7 @@ export function readQuery(
   } as const;
   if (isSession) return { ...step, enlistment: 'session' };
   if (code.generatedName(unwrap(root)) === 'enlist') return { ...step, enlistment: 'present' };
-  if (isHandle(code, root)) return { ...step, enlistment: 'handle' };
+  if (isTransactionHandle(code, root)) return { ...step, enlistment: 'handle' };
   if (rootOf(chain) === null && code.isJoined) return { ...step, enlistment: 'pool' };
   if (rootOf(chain) === null)
     verdict.refuse('receiver-unknown', {
@@ -198,6 +198,27 @@ export function readQuery(
   return { ...step, enlistment: 'needed' };
 }
 
+/** Refuses a transaction of the code's own if it has, or may have, options. Inside a scope it becomes a savepoint. */
+function checkTransactionOptions(code: Code, { node, links }: Chain, frame: TraceFrame, verdict: Verdict): void {
+  const hasOptions = ({ method, type, node: call }: Link): boolean =>
+    /transaction/i.test(method) &&
+    type !== 'Objection' &&
+    hasTransactionOptions(code, method, argumentsOf(call), frame);
+  const namesCallback = ({ node: call }: Link): boolean =>
+    argumentsOf(call).some((each) => !isFunctionNode(unwrap(each)) && functionsOf(code, each, frame).length > 0);
+  if (!links.some(hasOptions)) return;
+  if (!code.isJoined && links.some(namesCallback))
+    verdict.refuse('transaction-shape', {
+      cause: `${describe(node)} is given a function by name, whose queries join the scope only on a joined pool.`,
+      advice: "Run 'outboxify update --join --write', or write the function in place.",
+    });
+  else
+    verdict.refuse('transaction-shape', {
+      cause: `${describe(node)} sets options, such as an isolation level, that a savepoint cannot have.`,
+      advice: "Call 'store' inside this transaction by hand.",
+    });
+}
+
 /** True if a chain runs a statement that cannot be part of a transaction, or that commits it implicitly. */
 function breaksTransaction(code: Code, chain: Chain): boolean {
   const isUnsupported = (link: Link): boolean =>
@@ -205,7 +226,10 @@ function breaksTransaction(code: Code, chain: Chain): boolean {
   return chain.links.some(isUnsupported) || changesSchema(code, chain);
 }
 
-/** Refuses a query that cannot run in the transaction. `link` is the call of an unsupported method, if that is the reason. */
+/**
+ * Refuses a query that cannot run in the transaction. `link` is the call of an unsupported method, if that is the
+ * reason.
+ */
 function refuseUnsupported(verdict: Verdict, node: Invocation, link: Link | undefined): void {
   const isOwnTransaction = /^(?:withTransaction|transaction|startSession)$/.test(link?.method ?? '');
   if (isOwnTransaction)
@@ -243,6 +267,7 @@ function isRawFragment(code: Code, { node, orm, links }: Chain): boolean {
   return isArgument(node);
 }
 
+/** True for a node that only holds or selects the value inside it, such as an object literal or a cast. */
 function isContainer(node: ts.Node): boolean {
   return (
     ts.isObjectLiteralExpression(node) ||
@@ -255,8 +280,11 @@ function isContainer(node: ts.Node): boolean {
   );
 }
 
-/** `isSession`: the receiver is a dedicated connection, such as a query runner. `isLazy`: the chain is a builder that runs only when awaited. */
-function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boolean): QueryStep['action'] | null {
+/**
+ * Returns what a chain does in the database, or null if it does not reach it. `isSession`: the receiver is a dedicated
+ * connection, such as a query runner. `isLazy`: the chain is a builder that runs only when awaited.
+ */
+function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: boolean): QueryStep['action'] | null {
   const method = links.at(-1)?.method ?? '';
   const sqlCommand = isSession ? TRANSACTION_CONTROL.exec(argumentsOf(node)[0]?.getText() ?? '')?.[1] : undefined;
   const control = sqlCommand ?? method;
@@ -274,24 +302,31 @@ function actionOf({ node, orm, links }: Chain, isSession: boolean, isLazy: boole
   return null;
 }
 
+/** True if a call runs raw SQL that matches `NOT_IN_TRANSACTION`, and that the run time cannot make harmless. */
 const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): boolean => {
   const [statement] = argumentsOf(node);
   const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);
   const texts = isSql && statement !== undefined ? sqlOf(code, statement) : [];
   const unsupported = texts
-    .map((text) => (code.isJoined ? text.replace(RESTORED, '') : text))
+    .map((text) => (code.isJoined ? text.replace(HARMLESS_IF_JOINED, '') : text))
     .filter((text) => NOT_IN_TRANSACTION.test(text));
   return unsupported.some(
     (text) => !isolatesSessionSettings(code) || NOT_IN_TRANSACTION.test(text.replace(SESSION_SETTING, '')),
   );
 });
 
-/** True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose connections. */
+/**
+ * True if the runtime keeps session settings separate for each user of a connection. Prisma does not expose
+ * connections.
+ */
 function isolatesSessionSettings({ isJoined, context: { workspace, service } }: Code): boolean {
   return isJoined && service.orm !== 'prisma' && supports(workspace, service, 'sessionSettings');
 }
 
-/** True for `LOCK TABLE` or a materialized view's refresh on PostgreSQL, which locks until the commit. MySQL would commit first. */
+/**
+ * True for `LOCK TABLE` or a materialized view's refresh on PostgreSQL, which locks until the commit. MySQL would
+ * commit first.
+ */
 const locksTable = oncePerView((code: Code, { node }: Link): boolean => {
   const [statement] = argumentsOf(node);
   const isLock = /^(?:sql)?[\s`'"]*(?:LOCK\s+TABLE|REFRESH\s+MATERIALIZED\s+VIEW)\s[^;]*[\s;`'"]*$/i.test(
@@ -300,7 +335,9 @@ const locksTable = oncePerView((code: Code, { node }: Link): boolean => {
   return isLock && code.isJoined && code.context.service.database === 'postgresql';
 });
 
-/** Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options. */
+/**
+ * Returns the source text of a statement, also from a constant, a tagged template, `sql.raw(…)` or a query's options.
+ */
 export function sqlOf(code: Code, statement: ts.Node, depth = 0): readonly string[] {
   const ends = depth > 3 ? [] : endsOf(code, statement);
   const inner = ends.flatMap((end): readonly string[] => {
@@ -337,7 +374,10 @@ export function isOnMysql({ context }: Code): boolean {
   return context.service.database === 'mysql' || context.service.database === 'mariadb';
 }
 
-/** Returns the expression to wrap in `enlist(…)` so that the query joins the transaction: `prisma` in `prisma.order.create(…)`. Null if none. */
+/**
+ * Returns the expression to wrap in `enlist(…)` so that the query joins the transaction: `prisma` in
+ * `prisma.order.create(…)`. Null if none.
+ */
 function rootOf({ orm, receiver, links: [first] }: Chain): ts.Expression | null {
   const owner = first.call?.receiver?.owner;
   const root = owner === undefined ? receiver : findNode(receiver.getSourceFile(), owner);
@@ -348,7 +388,7 @@ function rootOf({ orm, receiver, links: [first] }: Chain): ts.Expression | null 
 }
 
 /** Whether an expression starts at the parameter of a transaction's callback, or at a variable that holds a session. */
-function isHandle(code: Code, root: ts.Expression): boolean {
+function isTransactionHandle(code: Code, root: ts.Expression): boolean {
   let base = unwrap(root);
   while (ts.isPropertyAccessExpression(base)) base = unwrap(base.expression);
   if (!ts.isIdentifier(base)) return false;

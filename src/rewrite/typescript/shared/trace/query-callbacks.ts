@@ -1,4 +1,12 @@
-/** Recognises queries that report to a callback, as in `pool.query(sql, (error, rows) => …)`, and the `new Promise` that waits for one. */
+/**
+ * Recognises queries in callback style that a transaction can still wait for, because a promise settles with them:
+ *
+ *     await new Promise((resolve, reject) => {
+ *       pool.query(sql, (error, rows) => (error ? reject(error) : resolve(rows)));
+ *     });
+ *
+ * The callback of `new Promise` is called its executor.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { referencedNames } from '../../../../editing/scope.js';
@@ -10,7 +18,10 @@ import { alwaysFails, isRejection, isTail } from './uses.js';
 
 const QUERY_METHOD = /^(?:query|execute)$/;
 
-/** Returns the callback of `pool.query(sql, callback)` if it runs in its caller's transaction: on a pg or mysql2 pool passed to `joinPool`. */
+/**
+ * Returns the callback of `pool.query(sql, callback)` if it runs in its caller's transaction: on a pg or mysql2 pool
+ * passed to `joinPool`.
+ */
 export function callbackOfQuery(code: Code, { node, orm, links }: Chain): FunctionNode | null {
   const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
   const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
@@ -20,13 +31,16 @@ export function callbackOfQuery(code: Code, { node, orm, links }: Chain): Functi
   return last;
 }
 
-/** True for `new Promise((resolve, reject) => pool.query(sql, (error, rows) => error ? reject(error) : resolve(rows)))`, or the same with `if`. */
+/** True if a query's callback settles the promise whose executor the frame belongs to, as in the example above. */
 export function settlesPromise(callback: FunctionNode, frame: TraceFrame): boolean {
   const executor = findExecutor(frame);
   return executor !== null && settles(callback, executor);
 }
 
-/** Returns the executor of the promise that a frame settles: its own function, or the one around the callbacks of queries. */
+/**
+ * Returns the executor of the promise that a frame settles: its own function, or the one around the callbacks of
+ * queries.
+ */
 export function findExecutor({ kind, fn, site, parent }: TraceFrame): FunctionNode | null {
   if (kind === 'executor') return fn;
   // The tracer enters a query's callback as a frame of kind 'then'.
@@ -35,7 +49,9 @@ export function findExecutor({ kind, fn, site, parent }: TraceFrame): FunctionNo
   return findExecutor(parent);
 }
 
-/** Returns the `new Promise` that waits for a function: its executor, or a callback of a query in that. Otherwise null. */
+/**
+ * Returns the `new Promise` that waits for a function: its executor, or a callback of a query in that. Otherwise null.
+ */
 export function findWaitingPromise(code: Code, fn: FunctionNode): ts.NewExpression | null {
   const { parent } = fn;
   if (isNewPromise(parent)) return parent;
@@ -49,7 +65,10 @@ export function findWaitingPromise(code: Code, fn: FunctionNode): ts.NewExpressi
   return promise;
 }
 
-/** True if the callback's query is the last thing that its function does, and the callback mentions `resolve` and fails on an error. */
+/**
+ * True if the callback's query is the last thing that its function does, and the callback mentions `resolve` and fails
+ * on an error.
+ */
 function settles(callback: FunctionNode, executor: FunctionNode): boolean {
   const error = callback.parameters[0]?.name.getText() ?? '';
   const rejects = (node: ts.Node): boolean => {

@@ -1,8 +1,13 @@
 /**
- * Publishes with no broker-specific support (bus). The outbox stores a call of the client, or of the project's wrapper,
- * and the relay repeats it. The relay is the process that sends the outbox's rows. To capture a call is to divert it to
- * the outbox. `at: 'entry'` captures the wrapper, and `holdsBack` is the buffer, connection or unawaited send that may
- * still have the message when the wrapper returns.
+ * Chooses the call to capture where the run time has no broker-specific code (no bus) for a publish. The outbox stores
+ * the arguments of that call, and the relay delivers the message by repeating it. There are two candidates:
+ * - a method of a client that stacks/repeated-clients.ts lists, such as `inngest.send(event)`;
+ * - the project's wrapper around a send that cannot be captured itself (`at: 'entry'`), such as this one:
+ *
+ *     function publishEvent(event) { amqp.connect(url, (error, connection) => { … }); }
+ *
+ * A wrapper may return before the broker has the message. `holdsBack` is then the buffer, connection or unawaited send
+ * that still has it.
  */
 import { isForOutbox, type Publish } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
@@ -62,7 +67,10 @@ function clientTypeOf(code: Code, call: ts.CallExpression): string {
   return `${callee.module}:${callee.type ?? ''}`;
 }
 
-/** Recognises a call of a project wrapper, such as `publishEvent(order)`, that only publishes and whose broker call cannot be captured. */
+/**
+ * Recognises a call of a project wrapper, such as `publishEvent(order)`, that only publishes and whose broker call
+ * cannot be captured.
+ */
 export function findPublishWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): Repeated | null {
   return getOrMake(knownWrappers(code.view), call, () => readWrapper(code, call, trace));
 }
@@ -75,8 +83,8 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   const publishes = publishesByFile(code.context.analysis.result, fileOf(call)).filter((each) =>
     passesThrough(each, call),
   );
-  const [only, other] = resolved.callee.functions;
-  if (only === undefined || other !== undefined || publishes.length === 0) return null;
+  const [only, secondCallee] = resolved.callee.functions;
+  if (only === undefined || secondCallee !== undefined || publishes.length === 0) return null;
   const fn = code.functionAt(only.span);
   if (fn?.body === undefined || publishes.some(({ isCommand }) => isCommand) || callsItsArguments(fn)) return null;
   const sends = publishes.flatMap((publish) => (isOfPackage(publish) ? [] : (code.callAt(publish.span) ?? [])));
@@ -84,19 +92,20 @@ function readWrapper(code: Code, call: ts.CallExpression, trace: TraceQuietly): 
   const hasNoBus = publishes.every(needsWrapper);
   const isBeyondCapture = (send: ts.CallExpression): boolean =>
     fileOf(send) === fileOf(fn) && (hasNoBus || lacksBus(code, send) || connectionAround(send) !== null);
-  // Two kinds of wrapper qualify: one whose broker calls all cannot be captured, and one that adds the message to a buffer.
+  // Two kinds of wrapper qualify: one whose broker calls all cannot be captured, and one that adds the message to a
+  // buffer.
   const [send] = sends.every(isBeyondCapture) ? sends : [];
   if (send === undefined && !/\.(?:push|unshift|add|set)\(/.test(fn.getText())) return null;
   const steps = trace({ parent: null, site: null, kind: 'root', fn, statements: [fn.body] });
   // The relay would repeat the wrapper's queries too.
   if (steps.some(isQuery)) return null;
-  const inner = steps.filter(isPublish);
-  if (send !== undefined && inner.every((step) => sends.includes(step.call))) {
+  const tracedPublishes = steps.filter(isPublish);
+  if (send !== undefined && tracedPublishes.every((step) => sends.includes(step.call))) {
     const connection = connectionAround(send);
     if (connection !== null) return { at: 'entry', holdsBack: connection };
     return { at: 'entry', holdsBack: isLeftRunning(code, send) ? send : null };
   }
-  const buffers = inner.map(filledBuffer);
+  const buffers = tracedPublishes.map(filledBuffer);
   if (buffers[0] === undefined || buffers.includes(null)) return null;
   return { at: 'entry', holdsBack: buffers[0] };
 }
@@ -108,10 +117,12 @@ const publishesByFile = oncePerPair(({ findings }: ScanResult, file: string) =>
     .filter(({ path }) => path.some(({ span }) => span.file === file)),
 );
 
+/** True if `call` is on the call path from a handler to its publish. */
 export function passesThrough({ path }: Publish, call: ts.Node): boolean {
   return path.some(({ span }) => isSameSpan(span, rangeOf(call)));
 }
 
+/** True for a send on a package's client that neither stacks/buses.ts nor stacks/repeated-clients.ts can capture. */
 function lacksBus(code: Code, send: ts.CallExpression): boolean {
   const type = clientTypeOf(code, send);
   return (
@@ -121,7 +132,10 @@ function lacksBus(code: Code, send: ts.CallExpression): boolean {
   );
 }
 
-/** Returns the call in whose callback a send waits for its connection, as in `amqp.connect(url, () => send(…))`. Otherwise null. */
+/**
+ * Returns the call in whose callback a send waits for its connection, as in `amqp.connect(url, () => send(…))`.
+ * Otherwise null.
+ */
 function connectionAround(send: ts.Node): ts.Node | null {
   const isOpener = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
@@ -136,7 +150,10 @@ function isLeftRunning(code: Code, send: ts.CallExpression): boolean {
   return code.resolved(send)?.awaited !== true && !isSettledByCallback(send);
 }
 
-/** True for `return new Promise((resolve, reject) => { job.save((error) => …); })`, if only that callback resolves, and can reject. */
+/**
+ * True for `return new Promise((resolve, reject) => { job.save((error) => …); })`, if only that callback resolves, and
+ * can reject.
+ */
 function isSettledByCallback(send: ts.CallExpression): boolean {
   const executor = enclosingFunction(send);
   const callback = send.arguments.find(isFunctionNode);
@@ -157,7 +174,10 @@ function filledBuffer(step: PublishStep): ts.Node | null {
   return buffer;
 }
 
-/** True if `fn` calls an argument, or a method of one that JSON values lack. That would fail after storage in an outbox row. */
+/**
+ * True if `fn` calls an argument, or a method of one that JSON values lack. That would fail after storage in an outbox
+ * row.
+ */
 function callsItsArguments(fn: FunctionNode): boolean {
   const names = fn.parameters.flatMap(({ name }) => bindingNames(name));
   const isOnArgument = (node: ts.Node): boolean =>

@@ -1,7 +1,13 @@
 /**
- * Finds the uses of a publish's result. Once the message goes to the outbox, the call returns a stand-in instead of the
- * broker's answer. In `const job = await queue.add(…)`, `job` is then an imitation. `StandIn.kind` says of what: a
- * 'job', a truthy 'success', an 'invented' value that the real answer need not have, or 'nothing' (`undefined`).
+ * Finds what code does with the result of a publish. If the send waits for the commit, the call returns a stand-in
+ * instead of the broker's answer, and each use has to be checked against what that stand-in can do:
+ *
+ *     const job = await queue.add('export', data);
+ *     logger.info(job.id);                   // only logged: harmless
+ *     await job.waitUntilFinished(events);   // needs the real job
+ *
+ * `StandIn.kind` says what is returned: an imitation of a 'job', a truthy 'success', an 'invented' value that the real
+ * answer need not have, or 'nothing' (`undefined`).
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -38,7 +44,10 @@ export interface ResultUses {
 export interface ResultPosition {
   /** The number of arrays around the result: 1 in `[result]`. */
   readonly lists: number;
-  /** `answer`: the value is the result. `observable`: it emits the result. `container`: it is an object with the result somewhere inside. */
+  /**
+   * `answer`: the value is the result. `observable`: it emits the result. `container`: it is an object with the result
+   * somewhere inside.
+   */
   readonly as: 'answer' | 'observable' | 'container';
   /** True if the value was read from a container, and so may be the result itself. */
   readonly isField?: boolean;
@@ -51,6 +60,7 @@ const CONTAINER: ResultPosition = { lists: 0, as: 'container' };
 const JOB_METHODS = /^(?:finished|waitUntilFinished|getState|isCompleted|isFailed|promote|changeDelay|updateProgress)$/;
 /** Nest drops what these entry points return. */
 const IGNORES_RESULT = /^(?:EventPattern|OnEvent|Cron|Interval|Timeout)$/;
+/** Nest sends what these entry points return to a client. */
 const ANSWERS_CLIENT =
   /^(?:Get|Post|Put|Patch|Delete|All|Query|Mutation|MessagePattern|SubscribeMessage|Grpc\w+|RabbitRPC)$/;
 /** Operators of RxJS that pass one immediate value through. */
@@ -76,33 +86,39 @@ export class ResultWalk {
     private readonly standIn: StandIn,
   ) {}
 
-  /** Records in `uses` what the code around `node` does with its value. `at` is the call frame, and `held` locates the result in the value. */
-  follow(node: ts.Node, at: TraceFrame, held: ResultPosition): void {
+  /**
+   * Records in `uses` what the code around `node` does with its value. `at` is the call frame, and `position` locates
+   * the result in the value.
+   */
+  follow(node: ts.Node, at: TraceFrame, position: ResultPosition): void {
     const { parent } = node;
     const seen = getOrMake(this.seen, node, () => new Set<string>());
-    const key = `${held.as} ${held.lists} ${held.isField === true} ${at.site?.end ?? ''}`;
+    const key = `${position.as} ${position.lists} ${position.isField === true} ${at.site?.end ?? ''}`;
     if (seen.has(key) || isDiscarded(node)) return;
     seen.add(key);
     this.visits += 1;
-    if (this.visits > MAX_VISITS || held.lists > 4) return this.markDoubtful(node);
-    if (isPassedOn(node)) return this.follow(parent, at, held);
-    if (isInLog(node)) return this.log();
-    if (isTested(node)) return this.test(node, held);
-    if (ts.isVariableDeclaration(parent)) return this.followVariable(parent, at, held);
+    if (this.visits > MAX_VISITS || position.lists > 4) return this.markDoubtful(node);
+    if (isPassedOn(node)) return this.follow(parent, at, position);
+    if (isInLog(node)) return this.markLogged();
+    if (isTested(node)) return this.checkTruthiness(node, position);
+    if (ts.isVariableDeclaration(parent)) return this.followVariable(parent, at, position);
     if (ts.isBinaryExpression(parent) && isAssigned(node)) {
-      this.store(parent.left, at, held);
-      return this.follow(parent, at, held);
+      this.followAssignment(parent.left, at, position);
+      return this.follow(parent, at, position);
     }
-    if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) return this.followReturn(node, at, held);
-    if (ts.isArrayLiteralExpression(parent)) return this.follow(parent, at, { ...held, lists: held.lists + 1 });
-    if (ts.isSpreadElement(parent) && held.lists > 0) return this.follow(parent, at, elementOf(held));
+    if (ts.isReturnStatement(parent) || ts.isArrowFunction(parent)) return this.followReturn(node, at, position);
+    if (ts.isArrayLiteralExpression(parent)) return this.follow(parent, at, { ...position, lists: position.lists + 1 });
+    if (ts.isSpreadElement(parent) && position.lists > 0) return this.follow(parent, at, elementOf(position));
     if (ts.isObjectLiteralElement(parent)) return this.follow(parent.parent, at, CONTAINER);
-    if (ts.isForOfStatement(parent) && held.lists > 0 && ts.isVariableDeclarationList(parent.initializer))
-      return parent.initializer.declarations.forEach((each) => this.followVariable(each, at, elementOf(held)));
-    if (ts.isCallExpression(parent) && parent.expression !== node) return this.followArgument(node, parent, at, held);
-    if (ts.isPropertyAccessExpression(parent)) return this.followMember(parent, at, held);
+    if (ts.isForOfStatement(parent) && position.lists > 0 && ts.isVariableDeclarationList(parent.initializer))
+      return parent.initializer.declarations.forEach((each) => this.followVariable(each, at, elementOf(position)));
+    if (ts.isCallExpression(parent) && parent.expression !== node)
+      return this.followArgument(node, parent, at, position);
+    if (ts.isPropertyAccessExpression(parent)) return this.followMember(parent, at, position);
     if (ts.isElementAccessExpression(parent) && parent.expression === node)
-      return held.lists > 0 ? this.follow(parent, at, elementOf(held)) : this.read('', parent, at, held);
+      return position.lists > 0
+        ? this.follow(parent, at, elementOf(position))
+        : this.checkPropertyRead('', parent, at, position);
     this.markDoubtful(node);
   }
 
@@ -110,59 +126,63 @@ export class ResultWalk {
   followVariable(
     declaration: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement,
     at: TraceFrame,
-    held: ResultPosition,
+    position: ResultPosition,
   ): void {
     const { name } = declaration;
     if (ts.isIdentifier(name))
-      return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, held));
+      return referencesOf(declaration, name.text).forEach((each) => this.follow(each, at, position));
     for (const element of [...name.elements].filter(ts.isBindingElement)) {
-      if (element.dotDotDotToken || held.as === 'container')
+      if (element.dotDotDotToken || position.as === 'container')
         this.followVariable(element, at, { ...CONTAINER, isField: true });
       else if (ts.isObjectBindingPattern(name))
-        this.read((element.propertyName ?? element.name).getText(), element, at, held);
-      else if (held.lists === 0) this.markNeeded(element);
-      else if (this.mayHold(declaration, element)) this.followVariable(element, at, elementOf(held));
+        this.checkPropertyRead((element.propertyName ?? element.name).getText(), element, at, position);
+      else if (position.lists === 0) this.markNeedsAnswer(element);
+      else if (this.mayHold(declaration, element)) this.followVariable(element, at, elementOf(position));
     }
   }
 
-  /** True if the element may hold the result. In `const [user, job] = await Promise.all([find(), add()])`, only `job` does. */
+  /**
+   * True if the element may hold the result. In `const [user, job] = await Promise.all([find(), add()])`, only `job`
+   * does.
+   */
   private mayHold({ initializer }: { readonly initializer?: ts.Expression }, element: ts.BindingElement): boolean {
     const all = initializer !== undefined && ts.isAwaitExpression(initializer) ? initializer.expression : undefined;
     const [list] = all !== undefined && ts.isCallExpression(all) && methodOf(all) === 'all' ? all.arguments : [];
     if (list === undefined || !ts.isArrayLiteralExpression(list) || list.elements.some(ts.isSpreadElement)) return true;
-    const own = list.elements[element.parent.elements.indexOf(element)];
-    return own !== undefined && this.seen.has(own);
+    const promise = list.elements[element.parent.elements.indexOf(element)];
+    return promise !== undefined && this.seen.has(promise);
   }
 
-  private store(target: ts.Expression, at: TraceFrame, held: ResultPosition): void {
+  /** Follows a value into a local variable. Any other target, such as a field, cannot be followed and is doubtful. */
+  private followAssignment(target: ts.Expression, at: TraceFrame, position: ResultPosition): void {
     const declaration = ts.isIdentifier(target) ? findVariable(target, target.text) : null;
     if (declaration !== null && ts.isVariableDeclaration(declaration) && enclosingFunction(declaration) !== null)
-      this.followVariable(declaration, at, held);
+      this.followVariable(declaration, at, position);
     else this.markDoubtful(target);
   }
 
   /** Handles `if (result)`. A stand-in of `undefined` would change the branch, and an invented value might. */
-  private test(node: ts.Node, held: ResultPosition): void {
-    if (held.lists > 0 || held.as !== 'answer') return;
-    if (this.standIn.kind === 'nothing') this.markNeeded(node);
+  private checkTruthiness(node: ts.Node, position: ResultPosition): void {
+    if (position.lists > 0 || position.as !== 'answer') return;
+    if (this.standIn.kind === 'nothing') this.markNeedsAnswer(node);
     if (this.standIn.kind === 'invented') this.markDoubtful(node);
   }
 
-  private followReturn(node: ts.Node, at: TraceFrame, held: ResultPosition): void {
-    let own: TraceFrame | null = at;
-    while (own !== null && own.fn !== enclosingFunction(node)) own = own.parent;
-    if (own?.kind !== 'executor') this.followToCaller(own ?? rootAt(node, at), node, held);
+  private followReturn(node: ts.Node, at: TraceFrame, position: ResultPosition): void {
+    let returning: TraceFrame | null = at;
+    while (returning !== null && returning.fn !== enclosingFunction(node)) returning = returning.parent;
+    if (returning?.kind !== 'executor') this.followToCaller(returning ?? rootAt(node, at), node, position);
   }
 
   /** Follows what a frame's function returns, or its executor resolves to. */
-  followToCaller(frame: TraceFrame, node: ts.Node, held: ResultPosition): void {
+  followToCaller(frame: TraceFrame, node: ts.Node, position: ResultPosition): void {
     const { fn, kind, site, parent } = frame;
     if (kind === 'listener' || kind === 'awaited-listener') return;
     const host = ts.isCallExpression(fn.parent) && kind !== 'call' ? methodOf(fn.parent) : '';
     if (/^(?:forEach|finally|subscribe|setTimeout|setImmediate|nextTick)$/.test(host)) return;
     // Bluebird waits for these callbacks, and drops their results.
     if (kind !== 'call' && site !== null && /^(?:tap|tapCatch|each)$/.test(readMethodCall(site)?.name ?? '')) return;
-    const outer = /map/i.test(host) ? { ...held, lists: held.lists + 1 } : held;
+    const outer = /map/i.test(host) ? { ...position, lists: position.lists + 1 } : position;
     if (site !== null && parent !== null) return this.follow(site, parent, outer);
     if (/^(?:map|then|catch|withOutbox|withInbox|sendAs|\$?transaction)$/.test(host))
       return this.follow(fn.parent, rootAt(fn.parent, frame), outer);
@@ -171,122 +191,127 @@ export class ResultWalk {
     const callers = this.code.callersOf(fn).filter((call) => !isTestFile(fileOf(call)));
     const isUnknown = callers.length === 0 && !decorators.some((name) => IGNORES_RESULT.test(name));
     if (isUnknown || decorators.some((name) => ANSWERS_CLIENT.test(name))) this.markDoubtful(node);
-    for (const call of callers) this.follow(call, rootAt(call, frame), held);
+    for (const call of callers) this.follow(call, rootAt(call, frame), position);
   }
 
-  private followArgument(node: ts.Node, call: ts.CallExpression, at: TraceFrame, held: ResultPosition): void {
+  private followArgument(node: ts.Node, call: ts.CallExpression, at: TraceFrame, position: ResultPosition): void {
     const { expression: callee } = call;
     const text = callee.getText();
-    if (settlerOf(callee, at) === 'resolve') return this.followToCaller(at, node, held);
+    if (settlerOf(callee, at) === 'resolve') return this.followToCaller(at, node, position);
     if (/^(?:last|first)ValueFrom$/.test(methodOf(call)))
-      return held.as === 'observable' ? this.follow(call, at, WHOLE_RESULT) : this.markNeeded(node);
-    if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, held);
+      return position.as === 'observable' ? this.follow(call, at, WHOLE_RESULT) : this.markNeedsAnswer(node);
+    if (/^waitFor$|(?:Promise|Bluebird)\.(?:all|resolve)$/.test(text)) return this.follow(call, at, position);
     if (/Promise\.(?:allSettled|race|any)$/.test(text)) return this.follow(call, at, CONTAINER);
-    if (isTelemetry(call)) return this.log();
+    if (isTelemetry(call)) return this.markLogged();
     const resolved = this.code.resolved(call)?.callee;
     if (resolved?.kind !== 'project') {
       const isPush = ts.isPropertyAccessExpression(callee) && callee.name.text === 'push';
       if (!isPush) return this.markDoubtful(node);
-      return this.store(callee.expression, at, { ...held, lists: held.lists + 1 });
+      return this.followAssignment(callee.expression, at, { ...position, lists: position.lists + 1 });
     }
     for (const { span } of resolved.functions) {
       const fn = this.code.functionAt(span);
       const parameter = fn?.parameters[call.arguments.findIndex((each) => each === node)];
       if (fn === null || parameter === undefined || parameter.dotDotDotToken || call.arguments.some(ts.isSpreadElement))
         this.markDoubtful(node);
-      else this.followVariable(parameter, { parent: at, site: call, kind: 'call', fn }, held);
+      else this.followVariable(parameter, { parent: at, site: call, kind: 'call', fn }, position);
     }
   }
 
-  private followMember(member: ts.PropertyAccessExpression, at: TraceFrame, held: ResultPosition): void {
+  /** Handles `value.name` and `value.name(…)`: a promise's, an array's or an observable's method, or a field. */
+  private followMember(member: ts.PropertyAccessExpression, at: TraceFrame, position: ResultPosition): void {
     const name = member.name.text;
     const call = callOf(member);
-    if (call === null) return this.read(name, member, at, held);
+    if (call === null) return this.checkPropertyRead(name, member, at, position);
     const [first] = call.arguments;
     if (name === 'then' && !isNullish(first))
-      return canFollowSettling(call, at) ? this.passTo(first, call, 'then', at, held) : this.markNeeded(call);
-    if (/^(?:then|catch|finally|promise|tapCatch)$/.test(name)) return this.follow(call, at, held);
+      return canFollowSettling(call, at)
+        ? this.followIntoCallback(first, call, 'then', at, position)
+        : this.markNeedsAnswer(call);
+    if (/^(?:then|catch|finally|promise|tapCatch)$/.test(name)) return this.follow(call, at, position);
     if (/^(?:return|thenReturn)$/.test(name) && isBluebirdLink(call)) return;
     if (name === 'tap' && isBluebirdLink(call)) {
-      this.passTo(first, call, 'then', at, held);
-      return this.follow(call, at, held);
+      this.followIntoCallback(first, call, 'then', at, position);
+      return this.follow(call, at, position);
     }
-    if (held.lists > 0) return this.followListMethod(call, at, held);
-    if (held.as === 'container') return JOB_METHODS.test(name) ? this.markNeeded(call) : this.markDoubtful(call);
-    if (held.as !== 'observable') return this.markNeeded(call);
+    if (position.lists > 0) return this.followListMethod(call, at, position);
+    if (position.as === 'container')
+      return JOB_METHODS.test(name) ? this.markNeedsAnswer(call) : this.markDoubtful(call);
+    if (position.as !== 'observable') return this.markNeedsAnswer(call);
     if (name === 'toPromise') return this.follow(call, at, WHOLE_RESULT);
-    if (name === 'subscribe') return this.observe(call, at);
+    if (name === 'subscribe') return this.followSubscribe(call, at);
     if (name !== 'pipe' || !call.arguments.every((each) => PASSING_OPERATORS.test(each.getText())))
-      return this.markNeeded(call);
+      return this.markNeedsAnswer(call);
     this.markDoubtful(call);
-    this.follow(call, at, held);
+    this.follow(call, at, position);
   }
 
-  private followListMethod(call: ts.CallExpression, at: TraceFrame, held: ResultPosition): void {
+  private followListMethod(call: ts.CallExpression, at: TraceFrame, position: ResultPosition): void {
     const name = methodOf(call);
     if (name === 'push') return;
-    if (name === 'flat') return this.follow(call, at, { ...held, lists: Math.max(1, held.lists - 1) });
+    if (name === 'flat') return this.follow(call, at, { ...position, lists: Math.max(1, position.lists - 1) });
     if (!/^(?:map|forEach|filter|some|every)$/.test(name)) return this.markDoubtful(call);
-    if (call.arguments[0]?.getText() === 'Boolean') this.test(call, elementOf(held));
-    else this.passTo(call.arguments[0], call, 'map', at, elementOf(held));
-    if (name === 'filter') this.follow(call, at, held);
+    if (call.arguments[0]?.getText() === 'Boolean') this.checkTruthiness(call, elementOf(position));
+    else this.followIntoCallback(call.arguments[0], call, 'map', at, elementOf(position));
+    if (name === 'filter') this.follow(call, at, position);
   }
 
-  private passTo(
+  /** Follows a value into the first parameter of the callback `fn`, which the call `site` runs. */
+  private followIntoCallback(
     fn: ts.Node | undefined,
     site: ts.CallExpression,
     kind: FrameKind,
     at: TraceFrame,
-    held: ResultPosition,
+    position: ResultPosition,
   ): void {
     if (fn === undefined || isNullish(fn)) return;
-    if (settlerOf(fn, at) === 'resolve') return this.followToCaller(at, fn, held);
-    if (!isFunctionNode(fn)) return /^console\.\w+$/.test(fn.getText()) ? this.log() : this.markDoubtful(fn);
+    if (settlerOf(fn, at) === 'resolve') return this.followToCaller(at, fn, position);
+    if (!isFunctionNode(fn)) return /^console\.\w+$/.test(fn.getText()) ? this.markLogged() : this.markDoubtful(fn);
     const [parameter] = fn.parameters;
     // In an executor the frame stays, so that its `resolve` is recognised.
     const frame = at.kind === 'executor' ? at : { parent: at, site, kind, fn };
-    if (parameter !== undefined) this.followVariable(parameter, frame, parameter.dotDotDotToken ? CONTAINER : held);
+    if (parameter !== undefined) this.followVariable(parameter, frame, parameter.dotDotDotToken ? CONTAINER : position);
   }
 
-  private observe(subscribe: ts.CallExpression, at: TraceFrame): void {
+  private followSubscribe(subscribe: ts.CallExpression, at: TraceFrame): void {
     const observer = observerOf(subscribe);
-    if (observer === null || !canFollowSettling(subscribe, at)) return this.markNeeded(subscribe);
+    if (observer === null || !canFollowSettling(subscribe, at)) return this.markNeedsAnswer(subscribe);
     if (!isDiscarded(subscribe) && !(subscribe.parent === at.fn && /^(?:executor|for-each)$/.test(at.kind)))
       this.markDoubtful(subscribe);
     const { next, error, complete } = observer;
     if (![next, complete].every((each) => each === undefined || onlyReports(each, at)))
-      return this.markNeeded(subscribe);
+      return this.markNeedsAnswer(subscribe);
     if (error !== undefined && !isNullish(error)) {
       if (!onlyReports(error, at)) this.markDoubtful(error);
       this.uses.observesError = true;
       this.uses.swallowsError ||= identifiersIn(error).every((name) => settlerOf(name, at) !== 'reject');
     }
-    this.passTo(next, subscribe, 'for-each', at, WHOLE_RESULT);
+    this.followIntoCallback(next, subscribe, 'for-each', at, WHOLE_RESULT);
   }
 
   /** Handles a read of the property `name`, which is '' for a computed one. */
-  private read(name: string, field: ts.Node, at: TraceFrame, held: ResultPosition): void {
+  private checkPropertyRead(name: string, field: ts.Node, at: TraceFrame, position: ResultPosition): void {
     const { kind, fields } = this.standIn;
-    if (held.lists > 0) {
-      if (name !== 'length') this.markNeeded(field);
+    if (position.lists > 0) {
+      if (name !== 'length') this.markNeedsAnswer(field);
       return;
     }
-    if (held.as === 'container') {
-      const mayThrow = held.isField === true && !(ts.isPropertyAccessExpression(field) && field.questionDotToken);
+    if (position.as === 'container') {
+      const mayThrow = position.isField === true && !(ts.isPropertyAccessExpression(field) && field.questionDotToken);
       if (mayThrow || !isLogStatement(this.code, ts.findAncestor(field, ts.isStatement))) this.markDoubtful(field);
-      return this.follow(field, at, { ...held, isField: true });
+      return this.follow(field, at, { ...position, isField: true });
     }
     // Reading a property of `undefined` would throw.
-    if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeeded(field);
-    if (isSafelyLogged(field)) return this.log();
+    if (kind === 'nothing' && !ts.isOptionalChain(field)) return this.markNeedsAnswer(field);
+    if (isSafelyLogged(field)) return this.markLogged();
     if (kind === 'job' && /^(?:name|data|opts)$/.test(name)) return;
     if (kind === 'job' && name === 'id' && !isUsedAsNumber(field)) return void this.uses.jobIdReads.push(field);
     // The stand-in has these fields, but not with the broker's values.
     if (fields?.test(name) === true) this.markDoubtful(field);
-    else this.markNeeded(field);
+    else this.markNeedsAnswer(field);
   }
 
-  private log(): void {
+  private markLogged(): void {
     this.uses.isLogged = true;
   }
 
@@ -294,7 +319,7 @@ export class ResultWalk {
     this.uses.doubtfulUses.push(node);
   }
 
-  private markNeeded(node: ts.Node): void {
+  private markNeedsAnswer(node: ts.Node): void {
     this.uses.realAnswerUses.push(node);
   }
 }
@@ -324,8 +349,8 @@ export function isOnlyLogged({ parent }: ts.Node): boolean {
   );
 }
 
-function elementOf(held: ResultPosition): ResultPosition {
-  return { ...held, lists: held.lists - 1 };
+function elementOf(position: ResultPosition): ResultPosition {
+  return { ...position, lists: position.lists - 1 };
 }
 
 /** Returns where a variable is read. */

@@ -1,4 +1,11 @@
-/** Which table a query goes to, and whether it adds rows or locks existing ones, as far as its text tells. */
+/**
+ * Reads from the text of a query which table it changes, and whether it adds rows or locks existing ones. Rules need
+ * this to find statements that could deadlock once they share a transaction.
+ *
+ *     db('orders').where({ id }).update(values)   // kind 'update', table 'order', criteria `{ id }`
+ *
+ * It works by method names and SQL text for all ORMs alike, so the result is a best guess.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -16,7 +23,10 @@ export interface RowChange {
   readonly step: QueryStep;
   /** 'update' stands for anything that locks existing rows: also a delete, an upsert and `SELECT … FOR UPDATE`. */
   readonly kind: 'insert' | 'update';
-  /** True for an insert that tolerates a duplicate key (`ON CONFLICT DO NOTHING`), and so waits for the transaction that holds that key. */
+  /**
+   * True for an insert that tolerates a duplicate key (`ON CONFLICT DO NOTHING`), and so waits for the transaction that
+   * holds that key.
+   */
   readonly isKeyed: boolean;
   /** In lower case and without a plural ending, so that a model and its table have one name. */
   readonly table: string;
@@ -25,39 +35,45 @@ export interface RowChange {
 }
 
 const UPSERT_CALL = /\b(?:doUpdateSet|onConflictDoUpdate|onDuplicateKeyUpdate|orUpdate)\(|\.merge\(/i;
-const KEYED_CALL =
+const IGNORES_DUPLICATES_CALL =
   /\b(?:doNothing|onConflictDoNothing|ignore|orIgnore|findOrCreate|findCreateFind)\(|\b(?:skip|ignore)Duplicates\b/i;
 const LOCKING_CALL = /\bfor(?:NoKey)?Update\(|\.for\(.update|\bpessimistic_write\b/i;
 const INSERTS = /^(?:insert\w*|create(?:Many\w*)?|bulkCreate|batchInsert|findOrCreate|findCreateFind)$/;
 const UPDATES =
   /^(?:(?:update|patch|delete|upsert)\w*|(?:in|de)crement|del|destroy|remove|(?:soft|native)(?:Delete|Remove|Update))$/;
 
-/** Returns null for a read without a lock, and for a write not recognisable as insert or update, such as a unit of work's flush. */
+/**
+ * Returns null for a read without a lock, and for a write not recognisable as insert or update, such as a unit of
+ * work's flush.
+ */
 export function rowChangeOf(code: Code, step: QueryStep): RowChange | null {
   const calls = callsOf(step.node);
   const statements = statementsOf(code, step.node);
-  const index = calls.findIndex((call) => kindOf(code, call) !== null);
+  const index = calls.findIndex((call) => classifyMethod(code, call) !== null);
   const call = calls[index];
   const text = textOf(code, step.node);
   const upserts = isUpsert(text) || UPSERT_CALL.test(text);
-  const isKeyed = ignoresDuplicates(text) || KEYED_CALL.test(text);
+  const isKeyed = ignoresDuplicates(text) || IGNORES_DUPLICATES_CALL.test(text);
+  // A read counts only if it locks its rows.
   if (step.action === 'read') {
     const [first] = calls;
     if (first === undefined || (lockingOf(text) === null && !LOCKING_CALL.test(text))) return null;
     const [table] = findReadTables(statements.join(' '));
     const criteria = table === undefined ? criteriaOf(calls) : parametersAfterWhere(calls, statements);
-    return { step, kind: 'update', isKeyed, table: normalizeTableName(table ?? tableOf(first, calls)), criteria };
+    return { step, kind: 'update', isKeyed, table: normalizeTableName(table ?? findTableText(first, calls)), criteria };
   }
+  // A write through a method of the ORM.
   if (call !== undefined) {
-    const kind = upserts || savesLoadedRow(code, step, call) ? 'update' : (kindOf(code, call) ?? 'update');
+    const kind = upserts || savesLoadedRow(code, step, call) ? 'update' : (classifyMethod(code, call) ?? 'update');
     const receiver = receiverOf(call);
     // An instance belongs to the model that has loaded it.
     const load = ts.isIdentifier(receiver) ? endsOf(code, receiver).find(isLoad) : undefined;
     if (load !== undefined)
       return { step, kind, isKeyed, table: normalizeTableName(modelNameOf(receiverOf(load))), criteria: [receiver] };
-    const table = step.orm.id === 'sequelize' ? modelNameOf(receiver) : tableOf(call, calls);
+    const table = step.orm.id === 'sequelize' ? modelNameOf(receiver) : findTableText(call, calls);
     return { step, kind, isKeyed, table: normalizeTableName(table), criteria: criteriaOf(calls) };
   }
+  // A write in raw SQL.
   const write = statements.map(findWrite).find((each) => each !== null);
   if (write === undefined) return null;
   const kind = upserts ? 'update' : write.kind;
@@ -79,9 +95,10 @@ export const textOf = oncePerView((code: Code, node: ts.Expression): string =>
 export const tablesReadBy = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
   const calls = callsOf(node);
   const inSql = findReadTables(statementsOf(code, node).join(' '));
-  return [...inSql, ...calls.slice(0, 1).map((first) => tableOf(first, calls))].map(normalizeTableName);
+  return [...inSql, ...calls.slice(0, 1).map((first) => findTableText(first, calls))].map(normalizeTableName);
 });
 
+/** Returns the texts that may be a query's SQL: the first argument of each call, and what that resolves to. */
 const statementsOf = oncePerView((code: Code, node: ts.Expression): readonly string[] => {
   const chainCalls = callsOf(node);
   // A prepared statement got its SQL where it was made.
@@ -121,6 +138,7 @@ function callsOf(node: ts.Expression): readonly Invocation[] {
   return callsOf(inner.expression);
 }
 
+/** Returns the arguments of `where(…)` or `findById(…)` and any `where` option, or else all arguments. */
 function criteriaOf(calls: readonly Invocation[]): readonly ts.Node[] {
   const args = calls.flatMap(argumentsOf);
   const named = [
@@ -134,7 +152,9 @@ function criteriaOf(calls: readonly Invocation[]): readonly ts.Node[] {
   return named.length > 0 ? named : args;
 }
 
-/** Of `query('UPDATE … WHERE id = $2', [state, id])`, returns `id`. */
+/**
+ * Of `query('UPDATE … WHERE id = $2', [state, id])`, returns `id`. Returns all arguments if the call has another shape.
+ */
 function parametersAfterWhere(calls: readonly Invocation[], statements: readonly string[]): readonly ts.Node[] {
   const args = calls.flatMap(argumentsOf);
   const [statement, values] = args;
@@ -153,13 +173,15 @@ function parametersAfterWhere(calls: readonly Invocation[], statements: readonly
   });
 }
 
-const kindOf = oncePerView((code: Code, call: Invocation): RowChange['kind'] | null => {
+/** Tells from an ORM method's name whether it inserts or updates. Null for any other method. */
+const classifyMethod = oncePerView((code: Code, call: Invocation): RowChange['kind'] | null => {
   if (!ts.isCallExpression(call)) return null;
   const method = methodOf(call);
   if (INSERTS.test(method)) return 'insert';
   if (UPDATES.test(method)) return 'update';
   if (method !== 'save') return null;
-  // `save` updates a row that was loaded. Any other counts as an insert: nothing is known of a parameter, and most are new rows.
+  // `save` updates a row that was loaded. Any other counts as an insert: nothing is known of a parameter, and most are
+  // new rows.
   const isLoaded = (end: ts.Node): boolean =>
     (ts.isCallExpression(end) && /^get(?!\w*Repository)/.test(methodOf(end))) || isLoad(end);
   const saved = call.arguments.findLast((each) => !ts.isObjectLiteralExpression(each)) ?? receiverOf(call);
@@ -171,8 +193,11 @@ function receiverOf(call: Invocation): ts.Expression {
   return ts.isPropertyAccessExpression(callee) ? callee.expression : callee;
 }
 
-/** Returns the text that names a chain's table: an argument, as in `db('orders')` and `manager.insert(Order, …)`, or else the receiver. */
-function tableOf(call: Invocation, calls: readonly Invocation[]): string {
+/**
+ * Returns the text that names a chain's table: an argument, as in `db('orders')` and `manager.insert(Order, …)`, or
+ * else the receiver.
+ */
+function findTableText(call: Invocation, calls: readonly Invocation[]): string {
   const receiver = modelNameOf(receiverOf(call));
   const isClient = (text: string): boolean =>
     /(?:^|\.|\()(?:db|knex|tx|trx|em|\w*[mM]anager|dataSource)\)?$/.test(text);
@@ -213,7 +238,9 @@ function isTopLevelName(node: ts.Expression): boolean {
   return declaration === null || enclosingFunction(declaration) === null;
 }
 
-/** Reduces source text to a table name as in `RowChange.table`: `this.orderRepository` and `'orders'` both give `order`. */
+/**
+ * Reduces source text to a table name as in `RowChange.table`: `this.orderRepository` and `'orders'` both give `order`.
+ */
 export function normalizeTableName(text: string): string {
   const words = text.replace(/\.(?:\$?query|createQueryBuilder|where)\([^]*/, '').match(/[A-Za-z]\w*/g) ?? [];
   return toTableKey((words.at(-1) ?? '').replace(/(?<=.)(?:Repository|Repo|Model|Entity|Table)$/, ''));

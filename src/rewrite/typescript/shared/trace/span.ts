@@ -1,7 +1,12 @@
 /**
- * Chooses the span: the consecutive statements that move into the callback of a scope, as in
- * `await withOutbox(…, async () => { … })`. Anchors are the nodes that it must contain, such as the calls that lead to
- * the writes and the publish. (The type `Span` is only a range in a file.)
+ * Chooses the span: the consecutive statements that move into the callback of a scope.
+ *
+ *     const order = await orders.save(input);   // ┐ the span, which becomes
+ *     await queue.add('placed', order);         // ┘ await withOutbox(options, async () => { … })
+ *
+ * It starts as the smallest run of statements that contains the anchors: the calls that lead to the writes and the
+ * publish. It then grows until it can move without breaking anything, such as an early exit, a connection that is
+ * released later, or a type narrowing. (The type `Span` is unrelated: it is a range in a file.)
  */
 import { transactionsOf, type Finding, type ResolvedCall, type Write } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
@@ -43,7 +48,10 @@ export interface Region {
 export interface StatementSpan extends Region {
   readonly list: StatementList;
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
-  /** The `return`, `break` and `continue` statements that must be repeated after the scope, because other code follows it. */
+  /**
+   * The `return`, `break` and `continue` statements that must be repeated after the scope, because other code follows
+   * it.
+   */
   readonly exits?: readonly Exit[];
   /** The `return` statements whose value may be a promise that they do not await. */
   readonly promises?: readonly Exit[];
@@ -53,11 +61,15 @@ export interface StatementSpan extends Region {
   readonly callbacks?: CallbackWork;
 }
 
-/** Returns the smallest span around some nodes of a function that can move into a callback. */
+/**
+ * Returns the smallest span around some nodes of a function that can move into a callback. Null if no block holds them
+ * all.
+ */
 export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
   const small = growSpan(code, handler, nodes, () => []);
   if (small?.isReturned !== true) return small;
-  // The span can exit early. Prefer extending it to the end of its block, so that the function can just `return withOutbox(…)`.
+  // The span can exit early. Prefer extending it to the end of its block, so that the function can just
+  // `return withOutbox(…)`.
   const whole = growSpan(code, handler, nodes, ({ list }) => lastStatementsOf(list)) ?? small;
   if (!isAsync(whole.fn) || (endsFunction(whole) && !prefersSmallSpan(small, whole))) return whole;
   return { ...small, exits: findExits(small.fn, small.statements) };
@@ -95,7 +107,10 @@ export function findSpanInTransaction(
   return { ...span, exits: findExits(span.fn, span.statements) };
 }
 
-/** Like `findSpan`, for a callback that may be skipped and then has no result. The span grows to cover the code that its exits skip. */
+/**
+ * Like `findSpan`, for a callback that may be skipped and then has no result. The span grows to cover the code that its
+ * exits skip.
+ */
 export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
   return growSpan(code, handler, nodes, (span) => {
     const { fn, list, statements } = span;
@@ -113,7 +128,10 @@ export function endsFunction({ fn, statements }: StatementSpan): boolean {
   return findExits(fn, statements).every(ts.isReturnStatement) && (alwaysExits(last) || isTail(last, fn));
 }
 
-/** True if extending `small` to the block's end would hold the transaction across another `await`, or await a returned promise in a `try`. */
+/**
+ * True if extending `small` to the block's end would hold the transaction across another `await`, or await a returned
+ * promise in a `try`.
+ */
 function prefersSmallSpan(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
   if (isInTry(statements[0]) && promises.some((exit) => !covers(small, exit))) return true;
   const waits = (node: ts.Node): boolean =>
@@ -126,7 +144,9 @@ export function hasNext({ parameters }: FunctionNode): boolean {
   return parameters.some(({ name }) => name.getText() === 'next');
 }
 
-/** Grows a span around `nodes` to a fixed point. `withExits` returns the extra nodes needed if the span can exit early. */
+/**
+ * Grows a span around `nodes` to a fixed point. `withExits` returns the extra nodes needed if the span can exit early.
+ */
 function growSpan(
   code: Code,
   handler: FunctionNode,
@@ -139,13 +159,13 @@ function growSpan(
     const found = spanAround(code, [...anchors], handler);
     if (found === null) return null;
     const span = { ...found, isInTransaction };
-    const more = [
+    const missing = [
       ...(span.isReturned ? withExits(span) : []),
       ...requiredWith(code, span),
       ...nodes.flatMap((node) => laterAwaitsOf(node, span)),
     ].filter((node) => !covers(span, node) && !anchors.has(node));
-    if (more.length === 0) return span;
-    for (const node of more) anchors.add(node);
+    if (missing.length === 0) return span;
+    for (const node of missing) anchors.add(node);
   }
 }
 
@@ -157,11 +177,15 @@ function laterAwaitsOf(anchor: ts.Node, { fn }: StatementSpan): readonly ts.Node
   return [];
 }
 
+/** True if a node lies in one of the region's statements. */
 export function covers({ statements }: Region, node: ts.Node): boolean {
   return statements.some((statement) => isInside(node, statement));
 }
 
-/** Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's transaction. */
+/**
+ * Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's
+ * transaction.
+ */
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
   return findings.flatMap(({ publish, writes }) => [
     ...[publish, ...writes].flatMap((effect) => findEntry(handler, effect) ?? []),
@@ -180,7 +204,10 @@ const findEntry = oncePerPair((handler: FunctionNode, effect: Write | Finding['p
   return findInBody(handler, entry.span);
 });
 
-/** Returns the node at a place in the handler's body. Null for a place outside it, such as a decorator that opens the transaction. */
+/**
+ * Returns the node at a place in the handler's body. Null for a place outside it, such as a decorator that opens the
+ * transaction.
+ */
 function findInBody(handler: FunctionNode, span: Span): ts.Node | null {
   if (!isWithin(span, rangeOfBody(handler))) return null;
   return getOrMake(knownNodes(handler), `${span.start}:${span.end}`, () => findNode(handler.getSourceFile(), span));
@@ -190,28 +217,32 @@ const knownNodes = oncePerObject((_handler: FunctionNode) => new Map<string, ts.
 
 const rangeOfBody = oncePerObject((handler: FunctionNode): Span => rangeOf(handler.body ?? handler));
 
-/** For an anchor in a named closure, `const announce = () => …`, returns the one place that is passed it: `.tap(announce)`. Otherwise the anchor. */
+/**
+ * For an anchor in a named closure, `const announce = () => …`, returns the one place that is passed it:
+ * `.tap(announce)`. Otherwise the anchor.
+ */
 export function findPassingOf(handler: FunctionNode, anchor: ts.Node, others: readonly ts.Node[]): ts.Node {
   const closure = ts.findAncestor(anchor, (node) => isFunctionNode(node) && enclosingFunction(node) === handler);
   if (closure === undefined || others.every((each) => isInside(each, closure))) return anchor;
   const declaration = ts.isFunctionDeclaration(closure) ? closure : closure.parent;
   if (!ts.isFunctionDeclaration(declaration) && !ts.isVariableDeclaration(declaration)) return anchor;
-  const [only, other] = identifiersIn(handler).filter(
+  const [only, secondUse] = identifiersIn(handler).filter(
     (node) => node.text === declaration.name?.getText() && node !== declaration.name && isReference(node),
   );
-  if (only === undefined || other !== undefined || !ts.isCallExpression(only.parent)) return anchor;
+  if (only === undefined || secondUse !== undefined || !ts.isCallExpression(only.parent)) return anchor;
   return only.parent.expression === only ? anchor : only;
 }
 
 /** The calls in the handler by which a unit of work begins the writes' transactions, as in `await work.begin()`. */
 export function openersOf(code: Code, handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
   const { analysis } = code.context;
-  const opens = ({ callee, effects }: ResolvedCall, opening: Span, depth = 0): boolean =>
+  const opensTransaction = ({ callee, effects }: ResolvedCall, opening: Span, depth = 0): boolean =>
     callee.kind === 'project' &&
     effects.transaction &&
     depth < MAX_OPENER_DEPTH &&
     callee.functions.some(
-      ({ span }) => isWithin(opening, span) || analysis.callsIn(span).some((call) => opens(call, opening, depth + 1)),
+      ({ span }) =>
+        isWithin(opening, span) || analysis.callsIn(span).some((call) => opensTransaction(call, opening, depth + 1)),
     );
   return findings
     .flatMap(({ writes }) => writes)
@@ -219,7 +250,7 @@ export function openersOf(code: Code, handler: FunctionNode, findings: readonly 
       if (transaction?.style !== 'query-runner') return [];
       const [latest] = analysis
         .callsIn(rangeOf(handler))
-        .filter((call) => call.span.start <= (path[0]?.span ?? span).start && opens(call, transaction.span))
+        .filter((call) => call.span.start <= (path[0]?.span ?? span).start && opensTransaction(call, transaction.span))
         .sort((a, b) => b.span.start - a.span.start);
       if (latest === undefined) return [];
       return code.callAt(latest.span) ?? [];
@@ -228,6 +259,7 @@ export function openersOf(code: Code, handler: FunctionNode, findings: readonly 
 
 const MAX_OPENER_DEPTH = 4;
 
+/** Returns the statements from the first anchor to the last, in the innermost block that holds them all, or null. */
 function spanAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNode): StatementSpan | null {
   const holdsAll = (node: ts.Node): node is StatementList =>
     isStatementList(node) && anchors.every((anchor) => anchor !== node && isInside(anchor, node));
@@ -247,7 +279,8 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   const { fn, list, statements } = span;
   const required: ts.Node[] = [];
   const loop = ts.findAncestor(list, (node) => (node === fn ? 'quit' : ts.isIterationStatement(node, false)));
-  // A counter declared before the loop need not move into the span. Moving it would put all iterations into one transaction.
+  // A counter declared before the loop need not move into the span. Moving it would put all iterations into one
+  // transaction.
   const isCounter = (node: ts.Node): boolean => loop !== undefined && !isInside(node, loop) && !isNarrowable(node);
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(fn));
   const reassigned = assignedNames(fn);
@@ -255,7 +288,8 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
     const declaration = findVariable(name, name.text);
     if (declaration === null || enclosingFunction(declaration) !== fn || ts.isParameter(declaration)) continue;
     if (span.isInTransaction === true && holdsSession(code, declaration)) continue;
-    // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a callback.
+    // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a
+    // callback.
     if (holdsSession(code, declaration))
       required.push(declaration, ...identifiersIn(fn).filter(({ text }) => text === name.text));
     else if (
@@ -269,7 +303,10 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   return isTyped ? [...required, ...findNarrowings(code, span)] : required;
 }
 
-/** True if a variable holds a session: a dedicated connection or transaction object, as in `const client = await pool.connect()`. */
+/**
+ * True if a variable holds a session: a dedicated connection or transaction object, as in
+ * `const client = await pool.connect()`.
+ */
 export function holdsSession(code: Code, declaration: ts.Node): boolean {
   if (sessionOf(code, declaration) !== null) return true;
   const name = ts.isVariableDeclaration(declaration) ? declaration.name.getText() : null;

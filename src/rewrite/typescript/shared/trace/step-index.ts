@@ -1,9 +1,14 @@
-/** Indexes over a finished trace, which answer questions such as "which writes precede this publish?" without a scan. */
+/**
+ * Indexes over a finished trace, the list of queries, publishes and outside calls that a handler runs. A trace can have
+ * thousands of steps, and rules ask for each of them questions such as "which writes precede this one?":
+ *
+ *     indexOf(steps).writes.before(publish)
+ */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { ts } from '../../../../core/typescript.js';
 import { isPublish, isQuery, isUnder, isWrite, type TraceFrame, type Level, type TraceStep } from './trace.js';
 
-/** The steps of one kind, such as the writes, in execution order. A trace lists the queries, publishes and calls that a handler runs. */
+/** The steps of one kind, such as the writes, in execution order. `positionOf` is a step's index in the whole trace. */
 class StepList<Kind extends TraceStep> {
   private frames: ReadonlySet<TraceFrame> | undefined;
 
@@ -25,6 +30,7 @@ class StepList<Kind extends TraceStep> {
     return (this.frames ??= framesOf(this.all)).has(frame);
   }
 
+  /** Returns how many of the steps come before a position of the trace, by binary search. */
   private countBelow(position: number): number {
     let [low, high] = [0, this.all.length];
     while (low < high) {
@@ -37,7 +43,7 @@ class StepList<Kind extends TraceStep> {
   }
 }
 
-/** Indexes a finished trace by kind, so that `indexOf(steps).writes.before(step)` needs no scan. An unknown step has position -1. */
+/** Indexes a finished trace by kind of step. A step that is not in the trace has the position -1. */
 export const indexOf = oncePerObject((steps: readonly TraceStep[]) => {
   const positions = new Map<TraceStep, number>();
   steps.forEach((step, at) => {

@@ -1,6 +1,12 @@
 /**
- * Finds and traces the span (the code to wrap in a transaction) of a function that uses a promise chain or Node-style callbacks.
- * `anchors` are the writes and publishes that the span must contain.
+ * Finds and traces the span (the code that a rewrite wraps in a scope) in a function that is not `async`, and so cannot
+ * await the scope. Two styles are supported:
+ *
+ *     save(order).then(publish).catch(next);                    // a promise chain, which becomes the span's `chain`
+ *     pool.query(sql, (error) => { if (error) return done(error); … });   // error-first callbacks: its `callbacks`
+ *
+ * `anchors` are the calls that lead to the writes and publishes, which the span must contain. `traceSpan` traces every
+ * kind of span, that of an async function too.
  */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
 import { ts } from '../../../../core/typescript.js';
@@ -20,7 +26,9 @@ import type { Tracer } from './tracer.js';
 export interface CallbackWork {
   /** The name of that callback. */
   readonly name: string;
-  /** The pieces of code to trace, in execution order. A `failure` is a deliberate call of the callback with an error. */
+  /**
+   * The pieces of code to trace, in execution order. A `failure` is a deliberate call of the callback with an error.
+   */
   readonly parts: readonly (TraceFrame | { readonly failure: ts.Node; readonly frame: TraceFrame })[];
   /** Where the callback is called with an error, or passed to a `catch`. */
   readonly failures: readonly ts.Expression[];
@@ -85,7 +93,10 @@ function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.
   return null;
 }
 
-/** Returns the links of a chain that contain all anchors, outermost first. Only native ones may follow the last. */
+/**
+ * Returns the method calls (links) of a promise chain that contain all anchors, outermost first. It stops at the first
+ * that a native promise lacks, because the outer ones will be called on the scope's promise.
+ */
 function linksAround(chain: ts.Expression, anchors: readonly ts.Node[]): ts.CallExpression[] {
   const links: ts.CallExpression[] = [];
   let node = chain;
@@ -112,7 +123,7 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   const failures: ts.Expression[] = [];
   const successes: ts.CallExpression[] = [];
   // True for code that neither mentions the callback nor jumps out.
-  const isPlain = (host: FunctionNode, node: ts.Node): boolean =>
+  const isOrdinaryCode = (host: FunctionNode, node: ts.Node): boolean =>
     !referencedNames(node).has(name) && findExits(host, [node]).length === 0;
 
   /** Reads a call of the callback. `passed` names the previous step's error, which is only forwarded. */
@@ -131,13 +142,15 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
     return true;
   };
 
-  /** Reads `save(order, (error) => { if (error) return callback(error); … })`, for a query or a callbackified function. */
-  const readStep = (host: FunctionNode, call: ts.CallExpression): boolean => {
+  /**
+   * Reads `save(order, (error) => { if (error) return callback(error); … })`, for a query or a callbackified function.
+   */
+  const readNestedCallback = (host: FunctionNode, call: ts.CallExpression): boolean => {
     const next = call.arguments.at(-1);
     const leadingArgs = call.arguments.slice(0, -1);
     const frames = findStepFrames(code, host, call);
     if (frames === null || next === undefined || !isFunctionNode(next) || isAsync(next)) return false;
-    if (!ts.isBlock(next.body) || !leadingArgs.every((each) => isPlain(host, each))) return false;
+    if (!ts.isBlock(next.body) || !leadingArgs.every((each) => isOrdinaryCode(host, each))) return false;
     const error = next.parameters[0]?.name.getText() ?? null;
     const [guard] = next.body.statements;
     if (guard === undefined || !ts.isIfStatement(guard) || guard.expression.getText() !== error) return false;
@@ -154,30 +167,37 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   const readPromise = (host: FunctionNode, call: ts.CallExpression): boolean => {
     const then = methodOf(call) === 'catch' ? receiverOf(call) : call;
     if (then === null || !ts.isCallExpression(then) || methodOf(then) !== 'then') return false;
-    const [next, onError, other] = [...then.arguments, ...(then === call ? [] : call.arguments)];
+    const [next, onError, extra] = [...then.arguments, ...(then === call ? [] : call.arguments)];
     const promise = receiverOf(then);
     if (next === undefined || !isFunctionNode(next) || isAsync(next) || next.parameters.length > 0) return false;
-    if (promise === null || !isPlain(host, promise) || onError?.getText() !== name || other !== undefined) return false;
+    if (promise === null || !isOrdinaryCode(host, promise) || onError?.getText() !== name || extra !== undefined)
+      return false;
     parts.push({ ...rootFrame(host, [promise]), chain: promise });
     failures.push(onError);
     if (ts.isBlock(next.body)) return readBlock(next, next.body.statements);
     return ts.isCallExpression(next.body) && readCallbackCall(next, next.body, null);
   };
 
+  /**
+   * Reads ordinary statements and guards that call back early. The last statement must call back, or start the next
+   * step.
+   */
   const readBlock = (host: FunctionNode, block: readonly ts.Statement[]): boolean => {
-    const isRead = block.slice(0, -1).every((statement) => {
-      if (isPlain(host, statement)) {
+    const matchesLeadingStatements = block.slice(0, -1).every((statement) => {
+      if (isOrdinaryCode(host, statement)) {
         parts.push(rootFrame(host, [statement]));
         return true;
       }
-      if (!ts.isIfStatement(statement) || !isPlain(host, statement.expression)) return false;
+      if (!ts.isIfStatement(statement) || !isOrdinaryCode(host, statement.expression)) return false;
       parts.push(rootFrame(host, [statement.expression]));
       const call = findGuardedCall(statement);
       return call !== null && readCallbackCall(host, call, null);
     });
     const last = callOf(block.at(-1));
     return (
-      isRead && last !== null && (readCallbackCall(host, last, null) || readPromise(host, last) || readStep(host, last))
+      matchesLeadingStatements &&
+      last !== null &&
+      (readCallbackCall(host, last, null) || readPromise(host, last) || readNestedCallback(host, last))
     );
   };
 
@@ -186,7 +206,10 @@ function readCallbackWork(code: Code, fn: FunctionNode, statements: readonly ts.
   return { name, parts, failures, successes };
 }
 
-/** Returns the frames to trace for a query or a callbackified function whose last argument is its callback. Null for any other call. */
+/**
+ * Returns the frames to trace for a query or a callbackified function whose last argument is its callback. Null for any
+ * other call.
+ */
 function findStepFrames(code: Code, host: FunctionNode, call: ts.CallExpression): readonly TraceFrame[] | null {
   const work = findCallbackified(code, call);
   const query = findChain(code, call);
@@ -200,6 +223,7 @@ function receiverOf({ expression }: ts.CallExpression): ts.Expression | null {
   return expression.expression;
 }
 
+/** Returns the call of the statement `call();` or `return call();`, and otherwise null. */
 function callOf(statement: ts.Statement | undefined): ts.CallExpression | null {
   const hasValue = statement !== undefined && (ts.isExpressionStatement(statement) || ts.isReturnStatement(statement));
   const value = hasValue ? statement.expression : undefined;
@@ -217,7 +241,9 @@ function findGuardedCall({ thenStatement, elseStatement }: ts.IfStatement): ts.C
   return callOf(first);
 }
 
-/** Returns the async function behind `const save = callbackify(saveAsync)`. It calls back once, when its work is done. */
+/**
+ * Returns the async function behind `const save = callbackify(saveAsync)`. It calls back once, when its work is done.
+ */
 function findCallbackified(code: Code, call: ts.CallExpression): FunctionNode | null {
   const callee = code.resolved(call)?.callee;
   const [only, ...others] = callee?.kind === 'project' ? callee.functions : [];

@@ -1,4 +1,10 @@
-/** Detects services that create a connection pool for each tenant's database, as in `pools.set(tenant, new Pool({ database: tenant }))`. */
+/**
+ * Detects a service that creates a connection pool for each tenant's database:
+ *
+ *     pools.set(tenant, new Pool({ database: tenant }));
+ *
+ * Each of those databases would need its own outbox table and relay, so such a service is refused.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isInside, walk } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -12,7 +18,10 @@ import { describe } from './trace.js';
 /** Options that can differ between pools of one database. */
 const SAME_DATABASE = /^(?:options|searchPath|search_path|schema|name|application_name|max|min|log\w*)$/;
 
-/** Returns a refusal message if the service has a database per tenant, or null. `chosen` are the pools picked for the outbox, if any. */
+/**
+ * Returns a refusal message if the service has a database per tenant, or null. `chosen` are the pools picked for the
+ * outbox, if any.
+ */
 export const findTenantDatabases = oncePerService((code: Code, _: null): string | null => {
   const { chosen, others } = choosePool(code);
   const pools = chosen.length > 0 ? chosen : others;
@@ -21,7 +30,10 @@ export const findTenantDatabases = oncePerService((code: Code, _: null): string 
   return `${describe(first.maker)} makes a pool for each tenant's database. Each would need its own tables and relay, and the events of a tenant without them would never be sent. Run 'outboxify migration outbox --manual', store the events by hand, and run a relay for each database.`;
 });
 
-/** True if a pool has a variable address and is made per key or request. `maker` creates it; `at` is its outermost factory's call. */
+/**
+ * True if a pool has a variable address and is made per key or request. `maker` creates it; `at` is its outermost
+ * factory's call.
+ */
 function isPerTenant(code: Code, { maker, at }: PoolInstance): boolean {
   return (
     ts.isCallOrNewExpression(maker) &&
@@ -86,6 +98,7 @@ function isStoredByKey(code: Code, pool: ts.Node): boolean {
   return !hasConstantKeys;
 }
 
+/** True for a value that seems the same for all requests: a string literal, a setting, or a module's variable. */
 function isConstant(node: ts.Node): boolean {
   if (ts.isStringLiteralLike(node) || /^(?:process\.env|env|config|[A-Z]\w*)\b/.test(node.getText())) return true;
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;

@@ -1,4 +1,10 @@
-/** A trace lists the steps (queries, publishes, external calls) of a span, the statements that the rewrite wraps in a transaction. */
+/**
+ * The data model of a trace, which tracer.ts builds and the rules read.
+ *
+ * A span is the statements that a rewrite wraps in a scope. Its trace is a flat list of steps in execution order: the
+ * queries, publishes, outside calls, `await`s and `throw`s of the span and of every project function that it calls.
+ * Each step has a frame, and the chain of a frame's parents is the call stack that leads to the step.
+ */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -20,14 +26,19 @@ export interface TraceFrame {
   isRecursive?: boolean;
   /** For the root: the statements of the span. */
   readonly statements?: readonly ts.Node[];
-  /** For the root: the start of a promise chain, such as `save().then(publish)`, which the transaction's callback returns. */
+  /**
+   * For the root: the start of a promise chain, such as `save().then(publish)`, which the transaction's callback
+   * returns.
+   */
   readonly chain?: ts.Node;
   /** For the root: the span lies inside a transaction of the handler's own. */
   readonly isInTransaction?: boolean;
 }
 
 export type FrameKind =
+  /** The function that contains the span. */
   | 'root'
+  /** A function that is called directly, or a callback that behaves like one. */
   | 'call'
   /** A callback whose promise the call returns: `then`, `map`, an executor of `new Promise`. */
   | 'then'
@@ -35,8 +46,11 @@ export type FrameKind =
   | 'executor'
   /** A callback whose promise is dropped. */
   | 'for-each'
+  /** The callback of a promise's `catch` or `finally`, or the second one of `then`. */
   | 'catch'
+  /** A callback that a package such as `p-retry` runs again after an error. */
   | 'retry'
+  /** A function that runs in a transaction which the code opens. */
   | 'transaction'
   /** The callback of a nested `withOutbox`. */
   | 'scope'
@@ -61,8 +75,9 @@ export interface QueryStep extends Level {
   /** The expression that the chain starts from. */
   readonly root: ts.Expression;
   /**
-   * How the query enters the transaction. `needed`: `root` must be wrapped in `enlist`; `present`: it already is. `handle`: it uses a
-   * transaction of the span. `session`: it uses a dedicated connection. `pool`: it has no root, and takes part only through `joinPool`.
+   * How the query enters the transaction. `needed`: `root` must be wrapped in `enlist`; `present`: it already is.
+   * `handle`: it uses a transaction of the span. `session`: it uses a dedicated connection. `pool`: it has no root, and
+   * takes part only through `joinPool`.
    */
   readonly enlistment: 'needed' | 'present' | 'handle' | 'session' | 'pool';
   /** True for a query builder that runs only when it is awaited. */
@@ -93,8 +108,9 @@ export interface ExternalStep extends Level {
   readonly kind: 'external';
   readonly node: ts.Expression;
   /**
-   * `broker` connects or disconnects. `queue` removes messages. `answer` acknowledges a message or answers a request. `loader`
-   * has a package run queries of the project, on a connection of their own. `background` starts queries that nothing waits for.
+   * `broker` connects or disconnects. `queue` removes messages. `answer` acknowledges a message or answers a request.
+   * `loader` has a package run queries of the project, on a connection of their own. `background` starts queries that
+   * nothing waits for.
    */
   readonly role: 'broker' | 'queue' | 'answer' | 'loader' | 'background' | 'timer' | 'other';
   /** For a call of the project's own function: the external calls that it makes. */
@@ -163,10 +179,11 @@ function outermost<Found>(find: (level: Level) => Found | null): (step: Level) =
 
 /** Whether a step runs inside a node of a frame, directly or through calls. */
 export function isUnder(step: Level, { frame, node }: Level): boolean {
-  const own = nodeIn(step, frame);
-  return own !== null && isInside(own, node);
+  const nodeInFrame = nodeIn(step, frame);
+  return nodeInFrame !== null && isInside(nodeInFrame, node);
 }
 
+/** Whether a step runs in a frame, directly or through calls. */
 export function isInFrame(step: Level, frame: TraceFrame): boolean {
   return nodeIn(step, frame) !== null;
 }
@@ -200,7 +217,10 @@ export function sharesLoop(one: Level, other: Level): boolean {
   return repeatsWholeFunction ? isInFrame(other, loop.frame) : isUnder(other, loop);
 }
 
-/** Only for a finished trace, because `isRecursive` is set late. */
+/**
+ * Returns the outermost loop, or repeatedly run function, on a step's call stack, or null. Only for a finished trace,
+ * because `isRecursive` is set late.
+ */
 const findOutermostLoop = oncePerObject(
   outermost((level): Level | null => {
     const { frame } = level;

@@ -1,6 +1,13 @@
 /**
- * Walks the code that a rewrite will wrap in a transaction, and lists what it does. Refusals and questions for the user
- * go to a `Verdict`. A finding is one publish with the writes that it announces.
+ * The tracer walks the span, the statements that a rewrite will wrap in a scope, and lists what they do in execution
+ * order. It enters every project function and callback that they run, once for each call path:
+ *
+ *     await this.orders.create(input);   // a query step inside `create`, then an await step
+ *     await this.events.placed(order);   // a publish step inside `placed`, then an await step
+ *
+ * `visitCall` is the centre: it tells queries, publishes, project functions, in-process events and library calls apart,
+ * with the help of the other files in this folder. What cannot be followed becomes a refusal or a question in the
+ * `Verdict`. trace.ts defines the steps.
  */
 import type { Finding, FunctionRef, ResolvedCall } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
@@ -57,9 +64,9 @@ const MAX_UNBOUNDED_CALLS = 50_000;
 type FindingsTest = (findings: readonly Finding[]) => boolean;
 
 /**
- * Lists the steps (queries, publishes, external calls, awaits, throws) of a span, through every project function that it calls.
- * The span is the statements that a rewrite will wrap in an outbox scope, which is one transaction. Obstacles go to `verdict`.
- * `code.isJoined` means that the service's pool is wrapped, so that every query joins that transaction without an edit.
+ * Builds one trace. `findings` are the handler's publishes, each with the writes that it announces. `code.isJoined`
+ * means that the service's pool is passed to `joinPool`, so that every query joins the scope's transaction without an
+ * edit.
  */
 export class Tracer {
   /** A subscriber's writes to a database other than the service's. They are recorded as `external` steps. */
@@ -68,8 +75,8 @@ export class Tracer {
   private calls = 0;
   private actions = 0;
   private isBounded = true;
-  /** Counts context-sensitive calls, whose steps depend on the call stack. */
-  private contextual = 0;
+  /** Counts the calls whose steps depend on the call stack. A function that has one is not cached in `withoutSteps`. */
+  private contextSensitiveCalls = 0;
   /** Cache of functions that produced no steps. */
   private readonly withoutSteps = new Set<FunctionNode>();
   /** The calls given to `waitingFor`. */
@@ -77,8 +84,12 @@ export class Tracer {
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
   private maySkip = true;
-  /** Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is refused. */
-  private readonly listed = new Map<FunctionNode, ts.CallExpression>();
+  /**
+   * Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is
+   * refused.
+   */
+  private readonly pushedCallbacks = new Map<FunctionNode, ts.CallExpression>();
+  /** Each test that `testFindings` has run, with its result. */
   private readonly answers: { readonly test: FindingsTest; readonly answer: boolean }[] = [];
 
   constructor(
@@ -98,7 +109,8 @@ export class Tracer {
   trace(root: TraceFrame, { isBounded = true } = {}): readonly TraceStep[] {
     this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
-    // A recursive function is traced once, but other arguments may reach a skipped branch. So trace again without skipping.
+    // A recursive function is traced once, but other arguments may reach a skipped branch. So trace again without
+    // skipping.
     if (this.skipped.flatMap(levelsOf).some(({ frame }) => frame.isRecursive)) {
       this.maySkip = false;
       this.skipped = [];
@@ -106,7 +118,7 @@ export class Tracer {
       this.actions = 0;
       return this.trace(root, { isBounded });
     }
-    for (const [fn, push] of this.listed)
+    for (const [fn, push] of this.pushedCallbacks)
       if (!this.steps.some((step) => levelsOf(step).some(({ frame }) => frame.fn === fn))) this.refuseCallback(push);
     return this.steps;
   }
@@ -117,14 +129,14 @@ export class Tracer {
   }
 
   /** Every test that looks at the findings' writes goes through here, so that `holdsFor` can repeat it. */
-  private ask(test: FindingsTest): boolean {
+  private testFindings(test: FindingsTest): boolean {
     const answer = test(this.findings);
     this.answers.push({ test, answer });
     return answer;
   }
 
   /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
-  private skips(node: ts.Node, frame: TraceFrame): boolean {
+  private skipsDeadBranch(node: ts.Node, frame: TraceFrame): boolean {
     if (!this.maySkip) return false;
     if (!this.code.isJoined) return false;
     if (this.isSubscriber) return false;
@@ -132,8 +144,8 @@ export class Tracer {
     if (!isRuledOut(node, frame)) return false;
     const leadsToEffect = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some((each) => leadsTo(node, each));
-    if (this.ask((findings) => findings.some(leadsToEffect))) return false;
-    this.contextual += 1;
+    if (this.testFindings((findings) => findings.some(leadsToEffect))) return false;
+    this.contextSensitiveCalls += 1;
     this.skipped.push({ node, frame });
     return true;
   }
@@ -144,7 +156,7 @@ export class Tracer {
 
   private visitAction(node: ts.Node, frame: TraceFrame): void {
     if (this.isBounded) checkActionCount((this.actions += 1), frame);
-    if (this.skips(node, frame)) return;
+    if (this.skipsDeadBranch(node, frame)) return;
     if (isInvocation(node)) return this.visitMaybeBackground(node, frame);
     if (isNewPromise(node)) {
       for (const executor of node.arguments?.filter(isCallback) ?? []) this.enter(executor, node, frame, 'executor');
@@ -155,12 +167,12 @@ export class Tracer {
     if (ts.isAwaitExpression(node)) this.visitAwait(node, frame);
     if (ts.isYieldExpression(node) && frame.parent === null)
       this.verdict.refuseHiddenWork('generator', `${describe(node)} would pause the transaction.`);
-    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && this.waitsForOthers(node.expression, frame))
+    if (ts.isForOfStatement(node) && node.awaitModifier !== undefined && this.mayIterateStream(node.expression, frame))
       this.steps.push({ kind: 'external', role: 'other', node: node.expression, frame });
   }
 
   /** True if `for await` may take its values from outside the process, as from a stream. */
-  private waitsForOthers(source: ts.Expression, frame: TraceFrame): boolean {
+  private mayIterateStream(source: ts.Expression, frame: TraceFrame): boolean {
     return !this.isOwnGenerator(source) && !isPlainList(this.code, source, frame);
   }
 
@@ -169,14 +181,17 @@ export class Tracer {
     return functions.length > 0 && functions.every(({ asteriskToken }) => asteriskToken !== undefined);
   }
 
-  /** Traces a call. If it starts background work, which runs outside the scope, replaces its steps with one and drops its refusals. */
+  /**
+   * Traces a call. If it starts background work, which runs outside the scope, replaces its steps with one and drops
+   * its refusals.
+   */
   private visitMaybeBackground(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
     const { reasons, questions } = this.verdict;
     const before = {
       steps: this.steps.length,
       reasons: reasons.length,
       questions: questions.length,
-      listed: this.listed.size,
+      pushedCallbacks: this.pushedCallbacks.size,
     };
     this.visitCall(node, frame);
     if (this.steps.length === before.steps || useOf(node).kind !== 'discarded') return;
@@ -189,10 +204,10 @@ export class Tracer {
     const isFirstWrite = inner.some(isWrite) && !this.steps.slice(0, before.steps).some(isWrite);
     const isTimer = /^set(?:Timeout|Immediate)\(/.test(node.getText());
     // The first write stays in the scope unless a timer delays it, and so does work that an event depends on.
-    if ((isFirstWrite && !isTimer) || !this.ask((findings) => isIndependentOfEvents(node, findings))) return;
+    if ((isFirstWrite && !isTimer) || !this.testFindings((findings) => isIndependentOfEvents(node, findings))) return;
     reasons.splice(before.reasons);
     questions.splice(before.questions);
-    for (const fn of [...this.listed.keys()].slice(before.listed)) this.listed.delete(fn);
+    for (const fn of [...this.pushedCallbacks.keys()].slice(before.pushedCallbacks)) this.pushedCallbacks.delete(fn);
     this.steps.splice(before.steps, inner.length, { kind: 'external', role: 'background', node, frame });
   }
 
@@ -219,6 +234,9 @@ export class Tracer {
     this.steps.push({ kind: 'await', node, frame });
   }
 
+  /**
+   * Traces `await x` or `await a.b` of a promise from elsewhere: a getter, a lazy relation, or else an outside call.
+   */
   private visitAwaitedName(node: ts.Expression, frame: TraceFrame): void {
     const { code } = this;
     const getters = code.isJoined ? findGetters(code, node) : [];
@@ -241,13 +259,20 @@ export class Tracer {
     return chain;
   }
 
-  /** Records a query builder in a variable at the `await` that runs it. Calls added since its creation may have made it a write. */
+  /**
+   * Records a query builder in a variable at the `await` that runs it. Calls added since its creation may have made it
+   * a write.
+   */
   private visitBuilder({ orm, receiver, links }: Chain, node: ts.AwaitExpression, frame: TraceFrame): void {
     const action = links.some(({ call }) => call?.effects.write === true) ? 'write' : 'read';
     const query = { orm, action, root: receiver, enlistment: 'pool', isLazy: true } as const;
     this.steps.push({ kind: 'query', node: node.expression, frame, ...query }, { kind: 'await', node, frame });
   }
 
+  /**
+   * Traces one call, according to what it calls: an ORM, outboxify, a broker, the project, an event emitter or a
+   * library.
+   */
   private visitCall(node: ts.CallExpression | ts.TaggedTemplateExpression, frame: TraceFrame): void {
     if (!this.isBounded && (this.calls += 1) >= MAX_UNBOUNDED_CALLS) return;
     const { chain, generated, call, operands, isRejected } = readCall(this.code, node);
@@ -267,15 +292,18 @@ export class Tracer {
     if (call?.callee.kind === 'project') this.visitFunctions(call.callee.functions, node, frame);
     else if (call?.deliveries !== undefined) return this.visitListeners(call, node, frame);
     else this.visitForeign(node, call, frame);
-    if (this.otherWrites.length === othersBefore) this.checkComplete(node, call, before);
+    if (this.otherWrites.length === othersBefore) this.checkForMissedEffect(node, call, before);
   }
 
-  /** Traces an ORM call chain with its arguments and callbacks. The arguments of a transaction (`isBatch`) run inside it. */
+  /**
+   * Traces an ORM call chain with its arguments and callbacks. The arguments of a transaction (`isBatch`) run inside
+   * it.
+   */
   private visitQuery(chain: Chain, frame: TraceFrame): void {
     const given = chain.links.flatMap(({ node }) => argumentsOf(node));
     // The generated runtime defers Sequelize's hook until the real commit.
     const isCommitHook = this.code.isJoined && chain.links[0].method === 'afterCommit';
-    if (isCommitHook && this.ask((findings) => isIndependentOfEvents(chain.node, findings))) return;
+    if (isCommitHook && this.testFindings((findings) => isIndependentOfEvents(chain.node, findings))) return;
     const query = readQuery(this.code, chain, frame, this.verdict);
     const isBatch = query?.action === 'transaction';
     this.visit(chain.receiver, frame);
@@ -284,7 +312,8 @@ export class Tracer {
     if (isBatch) for (const argument of given) this.visit(argument, frame);
     const before = this.steps.length;
     const queryCallback = callbackOfQuery(this.code, chain);
-    // If the span starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced separately.
+    // If the span starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced
+    // separately.
     if (queryCallback !== null && frame.chain === chain.node) return;
     if (queryCallback !== null && settlesPromise(queryCallback, frame))
       return this.visitSettling(queryCallback, chain.node, frame);
@@ -307,7 +336,10 @@ export class Tracer {
     if (!isBatch) this.steps.push(...this.steps.splice(before).filter(isEffect));
   }
 
-  /** Traces a query callback that settles a promise. Rejecting with the query's own error does not count as a `throw` step. */
+  /**
+   * Traces a query callback that settles a promise. Rejecting with the query's own error does not count as a `throw`
+   * step.
+   */
   private visitSettling(callback: FunctionNode, query: ts.Expression, frame: TraceFrame): void {
     const before = this.steps.length;
     this.enter(callback, query, frame, 'then');
@@ -316,12 +348,16 @@ export class Tracer {
     this.steps.push(...this.steps.splice(before).filter((step) => !isPassedOn(step)));
   }
 
-  /** Returns the functions that an argument refers to. Without a joined pool, only inline ones: a named function's queries could be outside the transaction. */
+  /**
+   * Returns the functions that an argument refers to. Without a joined pool, only inline ones: a named function's
+   * queries could be outside the transaction.
+   */
   private callbacksOf(argument: ts.Expression, frame: TraceFrame): readonly FunctionNode[] {
-    if (parameterOf(argument) !== null) this.contextual += 1;
+    if (parameterOf(argument) !== null) this.contextSensitiveCalls += 1;
     return this.code.isJoined ? functionsOf(this.code, argument, frame) : [unwrap(argument)].filter(isCallback);
   }
 
+  /** Traces a subscriber's query to a database other than the service's. A write there counts as an outside call. */
   private visitOtherDatabase({ node, receiver, links }: Chain, frame: TraceFrame): void {
     this.visit(receiver, frame);
     for (const argument of links.flatMap((link) => argumentsOf(link.node)).map(unwrap)) {
@@ -353,9 +389,13 @@ export class Tracer {
       });
   }
 
-  /** Adds a publish step and returns true if `call` can be captured for the outbox. `node` is `call` or the `captureCall` around it. */
+  /**
+   * Adds a publish step and returns true if `call` can be captured for the outbox. `node` is `call` or the
+   * `captureCall` around it.
+   */
   private visitPublish(call: ts.CallExpression, node: ts.CallExpression, frame: TraceFrame): boolean {
-    // The new `Code` has no joined pool, so a wrapper's flush by a timer is traced instead of being set aside as background work.
+    // The new `Code` has no joined pool, so a wrapper's flush by a timer is traced instead of being set aside as
+    // background work.
     const ofPackage = findPackagePublish(this.code, this.findings, { call, frame }, (root) =>
       new Tracer(new Code(this.code.context), [], new Verdict({})).trace(root),
     );
@@ -368,21 +408,26 @@ export class Tracer {
     return step !== null;
   }
 
+  /** Traces a call of the project's own code. `refs` are the functions that the analysis says it may run. */
   private visitFunctions(refs: readonly FunctionRef[], node: ts.CallExpression, frame: TraceFrame): void {
     const before = this.steps.length;
     const functions = refs.map(({ span }) => this.code.functionAt(span)).filter((fn) => fn !== null);
     const callees = calleesOf(this.code, node, frame, functions);
     const callsParameter = parameterOf(node.expression) !== null;
-    if (callsParameter || callees.length < functions.length) this.contextual += 1;
+    if (callsParameter || callees.length < functions.length) this.contextSensitiveCalls += 1;
     for (const fn of callees) this.enter(fn, node, frame, 'call');
     this.collapse(before, node, frame);
   }
 
+  /** Merges the steps from index `before` on into one, if they are only outside calls. See collapse.ts. */
   private collapse(before: number, node: ts.CallExpression, frame: TraceFrame): void {
     for (const step of collapseSteps(this.code, this.steps.splice(before), node, frame)) this.steps.push(step);
   }
 
-  /** Traces the body of `fn` in a new frame. `site` is the call that runs it; `kind` says how, such as `then` or `for-each`. */
+  /**
+   * Traces the body of `fn` in a new frame. `site` is the call that runs it; `kind` says how, such as `then` or
+   * `for-each`.
+   */
   private enter(
     fn: FunctionNode,
     site: ts.Expression,
@@ -396,10 +441,10 @@ export class Tracer {
       // A wrapper that runs again with another callback is no recursion.
       if (each.fn !== fn || (takesCallback && each.site !== site)) continue;
       each.isRecursive = true;
-      this.contextual += 1;
+      this.contextSensitiveCalls += 1;
       return;
     }
-    const [before, contextual] = [this.steps.length, this.contextual];
+    const [before, contextualBefore] = [this.steps.length, this.contextSensitiveCalls];
     const { isTransactional, decorator } = readDecorators(fn);
     // With a joined pool, a `@Transactional()` without options becomes a savepoint in the scope's transaction.
     const isAmbient = this.code.isJoined && isTransactional;
@@ -408,7 +453,7 @@ export class Tracer {
     if (kind === 'then' || kind === 'catch' || startsLater) this.steps.push({ kind: 'await', node: fn.body, frame });
     for (const { initializer } of fn.parameters) if (initializer !== undefined) this.visit(initializer, frame);
     this.visit(fn.body, frame);
-    if (this.steps.length === before && this.contextual === contextual) this.withoutSteps.add(fn);
+    if (this.steps.length === before && this.contextSensitiveCalls === contextualBefore) this.withoutSteps.add(fn);
     if (fn.asteriskToken === undefined && decorator === undefined) return;
     const hasWork = this.steps.slice(before).some(isQueryOrPublish);
     if (fn.asteriskToken !== undefined && !isAsync(fn) && hasWork)
@@ -454,7 +499,10 @@ export class Tracer {
     return deliveries.length > 0 && isKnown && deliveries.flatMap(({ listeners }) => listeners).every(isIdle);
   }
 
-  /** True if the callback itself opens a transaction. The outer call's effects cannot tell, as they include the callback's. */
+  /**
+   * True if the callback itself opens a transaction. The outer call's effects cannot tell, as they include the
+   * callback's.
+   */
   private opensTransaction(callback: FunctionNode): boolean {
     const range = rangeOf(callback);
     return this.code.context.analysis
@@ -495,8 +543,8 @@ export class Tracer {
       if (hasWork && awaited === 'unknown') return this.askAboutCallback(node);
       // `tasks.push(() => save())`: the callback is traced where the list is run.
       if (hasWork && this.code.isJoined && fillsLocalList(node, frame)) {
-        this.listed.set(argument, node);
-        this.contextual += 1;
+        this.pushedCallbacks.set(argument, node);
+        this.contextSensitiveCalls += 1;
         return void this.steps.splice(before);
       }
       const onlyReads = !this.steps.slice(before).some((step) => isWrite(step) || isPublish(step));
@@ -524,7 +572,10 @@ export class Tracer {
     return resolvesCallerPromise(node, frame) ? 'answer' : usual;
   }
 
-  /** Follows an awaited call of a function that a package has wrapped. One that only reads is a `loader` step. False for other calls. */
+  /**
+   * Follows an awaited call of a function that a package has wrapped. One that only reads is a `loader` step. False for
+   * other calls.
+   */
   private visitWrapped(node: ts.CallExpression, { effects }: ResolvedCall, frame: TraceFrame): boolean {
     const isAwaited = this.code.isJoined && /^(?:awaited|returned)$/.test(useOf(node).kind);
     const functions = isAwaited ? wrappedFunctionsOf(this.code, node) : [];
@@ -551,14 +602,14 @@ export class Tracer {
   }
 
   /** Refuses a call in which the analysis found an effect that the tracer missed, for example through `apply`. */
-  private checkComplete(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
+  private checkForMissedEffect(node: ts.CallExpression, call: ResolvedCall | undefined, before: number): void {
     // A function that is already being traced, or a callback of another caller, has no steps here.
     if (call === undefined || call.callee.kind === 'project' || this.verdict.reasons.length > 0) return;
     const missed = findMissedEffect(this.code, call, node, this.steps.slice(before));
-    if (missed === null || [...this.listed.values()].includes(node)) return;
+    if (missed === null || [...this.pushedCallbacks.values()].includes(node)) return;
     const isAtCall = ({ publish, writes }: Finding): boolean =>
       [publish, ...writes].some(({ span }) => isSameSpan(span, rangeOf(node)));
-    if (this.ask((findings) => findings.some(isAtCall))) return;
+    if (this.testFindings((findings) => findings.some(isAtCall))) return;
     const effect = missed === 'query' ? 'uses the database' : 'publishes';
     this.verdict.refuse('unknown-call', {
       cause: `${describe(node)} ${effect} in a way that cannot be followed.`,

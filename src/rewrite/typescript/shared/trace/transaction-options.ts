@@ -1,6 +1,11 @@
 /**
- * Checks the options of a transaction that the code opens, which becomes a savepoint inside an outbox scope.
- * `code.isJoined` means that all of the service's queries join that scope.
+ * Checks the options of a transaction that the code opens. Inside a scope, that transaction becomes a savepoint, which
+ * cannot have options of its own:
+ *
+ *     await prisma.$transaction(work, { isolationLevel: 'Serializable' });
+ *
+ * With `code.isJoined` (the service's pool is passed to `joinPool`), arguments are also resolved through variables and
+ * parameters.
  */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
@@ -9,7 +14,10 @@ import { follow } from './constants.js';
 import { functionsOf, isOmitted, parameterOf } from './function-values.js';
 import type { TraceFrame } from './trace.js';
 
-/** True if a call that opens a transaction has options that a savepoint cannot have: `{ isolationLevel: 'Serializable' }`. */
+/**
+ * True if the arguments of a call that opens a transaction have, or may have, options. Timeouts do not count, nor does
+ * PostgreSQL's default isolation level on a joined pool.
+ */
 export function hasTransactionOptions(
   code: Code,
   method: string,
@@ -33,7 +41,10 @@ export function hasTransactionOptions(
   });
 }
 
-/** True if the argument is the transaction's callback, or the parameter that holds it in another overload, as in `transaction(outer, work)`. */
+/**
+ * True if the argument is the transaction's callback, or the parameter that holds it in another overload, as in
+ * `transaction(outer, work)`.
+ */
 function isTransactionCallback(code: Code, argument: ts.Expression, frame: TraceFrame): boolean {
   if (functionsOf(code, argument, frame).length > 0) return true;
   const { site } = frame;

@@ -1,4 +1,7 @@
-/** What the migrations and models of a service say about the keys of its tables. */
+/**
+ * Looks up the keys of a table in the service's migrations and models, for the rules about deadlocks. An insert waits
+ * for any open transaction that has inserted the same unique key, and it locks the row that its foreign key refers to.
+ */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import { isInFolder } from '../../../../workspace/paths.js';
@@ -8,13 +11,18 @@ import type { RowChange } from './row-changes.js';
 import { oncePerService } from './sources.js';
 import { fileOf } from './trace.js';
 
-/** `unique`: a unique column or index. `natural`: a primary key that the code chooses. `generated`: no two inserts can collide. */
+/**
+ * `unique`: a unique column or index. `natural`: a primary key that the code chooses. `generated`: no two inserts can
+ * collide.
+ */
 export type KeyKind = 'unique' | 'natural' | 'generated' | 'unknown';
 
 /** Matches files that may define a table. Most of a service's files do not, and need not be parsed. */
 const MAY_DEFINE_TABLE = /table|index|column|constraint|entity|\.(?:define|init)\(|^model /im;
 
-/** Returns a lookup from a table's name to its keys, built once per service. The `null` argument is an unused cache key. */
+/**
+ * Returns a lookup from a table's name to its keys, built once per service. The `null` argument is an unused cache key.
+ */
 const findTables = oncePerService(({ context }, _: null) => {
   const { workspace, service } = context;
   const files = workspace
@@ -27,7 +35,10 @@ const findTables = oncePerService(({ context }, _: null) => {
   return tableKeysIn(context, files);
 });
 
-/** Returns the table's key kind. If the query names no table, as in `this.repository.insert(…)`, uses the analysis's write target. */
+/**
+ * Returns the table's key kind. If the query names no table, as in `this.repository.insert(…)`, uses the analysis's
+ * write target.
+ */
 export function keyKindOf(code: Code, { step, table }: RowChange): KeyKind {
   const kind = keyKindOfTable(code, table);
   if (kind !== 'unknown') return kind;
@@ -43,7 +54,10 @@ const targetsOf = oncePerObject(
     ),
 );
 
-/** True if table `child` may have a foreign key to `parent`. Only the migration that creates `child` can show that it has none. */
+/**
+ * True if table `child` may have a foreign key to `parent`. Only the migration that creates `child` can show that it
+ * has none.
+ */
 export function mayReferTo(code: Code, child: string, parent: string): boolean {
   const { isKnown, hasForeignKey, columns } = findTables(code, null)(child);
   return !isKnown || hasForeignKey || columns.some(({ name }) => name.replaceAll('_', '').includes(parent));

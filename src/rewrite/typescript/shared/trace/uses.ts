@@ -1,4 +1,12 @@
-/** Finds out what code does with a promise (awaits, returns or drops it), and whether statements always fail or exit. */
+/**
+ * Finds out, within one function, what the code does with the value of an expression, which is usually a promise:
+ *
+ *     await Promise.all([save(a), save(b)]);   // each `save` is 'awaited'
+ *     save(order).catch(log);                  // 'discarded', and the `catch` swallows its error
+ *
+ * flow.ts continues this up the call stack. The end of the file has tests of control flow, such as whether a statement
+ * always throws.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
@@ -22,7 +30,7 @@ export interface Use {
 const COMBINATORS = /^(?:(?:this\.)?Promise|Bluebird)\.(?:all|allSettled|resolve)$|\.\$transaction$/;
 /** Functions that wait for a promise and resolve to its value or its error. */
 const CATCHERS = /^(?:(?:ResultAsync\.)?fromPromise|to|tryCatch|safeAwait|catchError)$/;
-/** Links whose callback gets the promise's value. */
+/** Methods whose callback gets the promise's value. */
 const READERS = /^(?:then|subscribe|tap|spread)$/;
 const OBSERVABLE_TO_PROMISE = /^(?:lastValueFrom|firstValueFrom)$/;
 
@@ -34,6 +42,7 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
   const use = (kind: Use['kind'], node: ts.Node): Use => ({ kind, node, swallowers, isRead, isStarted });
   for (let node = start; ;) {
     const { parent } = node;
+    // Each round either moves `node` out to an expression that carries the same promise, or returns its final use.
     const continued = continuationOf(node);
     if (continued !== null) {
       const { call, name } = continued;
@@ -52,13 +61,13 @@ export const useOf = oncePerObject((start: ts.Node): Use => {
       const callee = parent.expression.getText();
       if (callee === 'waitFor') return use('tracked', parent);
       if (callee === 'resolve') return use('returned', parent);
-      const holder = callee.endsWith('.push') ? pushedInto(parent) : null;
+      const laterListUse = callee.endsWith('.push') ? pushedInto(parent) : null;
       const catches = CATCHERS.test(callee) && parent.arguments[0] === node && ts.isAwaitExpression(parent.parent);
       const carriesPromise = catches || COMBINATORS.test(callee) || OBSERVABLE_TO_PROMISE.test(callee);
-      if (holder === null && !carriesPromise) return use('value', node);
+      if (laterListUse === null && !carriesPromise) return use('value', node);
       if (catches || callee.endsWith('allSettled')) swallowers.push(parent);
       isStarted = true;
-      node = holder ?? parent;
+      node = laterListUse ?? parent;
     } else if (ts.isAwaitExpression(parent)) return use('awaited', parent);
     else if (isIterated(node)) return { ...use('awaited', node), isRead: true };
     else if (ts.isReturnStatement(parent) || (ts.isArrowFunction(parent) && parent.body === node))
@@ -78,7 +87,10 @@ function findRejectionHandler(call: ts.CallExpression, method: string): ts.Expre
   return method === 'then' ? call.arguments[1] : undefined;
 }
 
-/** For a declaration or an assignment that stores a promise, returns the name through which the code uses it later, or null. */
+/**
+ * For a declaration or an assignment that stores a promise, returns the name through which the code uses it later, or
+ * null.
+ */
 function findLaterUse(holder: ts.Node): ts.Node | null {
   if (ts.isVariableDeclaration(holder)) return onlyReference(holder.name, holder);
   return findFollowingPromiseAll(holder);
@@ -106,6 +118,7 @@ function isIterated(node: ts.Node): boolean {
   return ts.isForOfStatement(parent) && parent.awaitModifier !== undefined && parent.expression === node;
 }
 
+/** For `node.then(…)`, `node.catch(…)` and the like, returns that call and its method's name. Otherwise null. */
 function continuationOf(node: ts.Node): { readonly call: ts.CallExpression; readonly name: string } | null {
   const { parent } = node;
   if (!ts.isPropertyAccessExpression(parent) || parent.expression !== node) return null;
@@ -124,11 +137,15 @@ function isBluebirdOperand(node: ts.Node): boolean {
   return findStaticName(parent) === 'join' || (isStaticIteration(parent) && parent.arguments[0] === node);
 }
 
+/** True for a method that continues a promise, an observable, or a request of the AWS SDK v2. */
 export function isContinuation(method: string): boolean {
   return /^(?:then|catch|finally|toPromise|promise|subscribe)$/.test(method);
 }
 
-/** True if `parent` only passes the value of `node` on: a cast, parentheses, an array, or a branch such as `ready && save()`. */
+/**
+ * True if `parent` only passes the value of `node` on: a cast, parentheses, an array, or a branch such as
+ * `ready && save()`.
+ */
 function isTransparent(parent: ts.Node, node: ts.Node): boolean {
   if (ts.isConditionalExpression(parent)) return parent.condition !== node;
   if (ts.isBinaryExpression(parent))
@@ -147,7 +164,10 @@ function takesValue(callback: ts.Expression | undefined): boolean {
   return callback !== undefined && !(isFunctionNode(callback) && callback.parameters.length === 0);
 }
 
-/** For `promises.push(x)`, returns the only later use of the list, if that is a call such as `Promise.all(promises)`. Else null. */
+/**
+ * For `promises.push(x)`, returns the only later use of the list, if that is a call such as `Promise.all(promises)`.
+ * Else null.
+ */
 function pushedInto(push: ts.CallExpression): ts.Node | null {
   const list = (push.expression as ts.PropertyAccessExpression).expression;
   const reference = onlyReference(list, push);
@@ -155,7 +175,9 @@ function pushedInto(push: ts.CallExpression): ts.Node | null {
   return reference;
 }
 
-/** For a promise that the callback of `loop` pushes onto a list, returns the use of that list after the loop, or null. */
+/**
+ * For a promise that the callback of `loop` pushes onto a list, returns the use of that list after the loop, or null.
+ */
 export function useOfList({ node: { parent: push } }: Use, loop: ts.Node): Use | null {
   if (!ts.isCallExpression(push) || !ts.isPropertyAccessExpression(push.expression)) return null;
   const reference = push.expression.name.text === 'push' ? onlyReference(push.expression.expression, loop) : null;
@@ -163,7 +185,10 @@ export function useOfList({ node: { parent: push } }: Use, loop: ts.Node): Use |
   return useOf(reference);
 }
 
-/** Returns the only use of a variable after a node, not counting `.push` and `.length`. Null for none, several, or one in a closure. */
+/**
+ * Returns the only use of a variable after a node, not counting `.push` and `.length`. Null for none, several, or one
+ * in a closure.
+ */
 function onlyReference(name: ts.Node, after: ts.Node): ts.Identifier | null {
   const fn = enclosingFunction(after);
   if (!ts.isIdentifier(name) || fn === null) return null;
@@ -202,6 +227,7 @@ export function alwaysFails(statement: ts.Statement): boolean {
   return index >= 0 && !statement.statements.slice(0, index).some(hasExit);
 }
 
+/** True for a call of `Promise.reject`, or of the `reject` of a `new Promise`. */
 export function isRejection(node: ts.Node): boolean {
   return ts.isCallExpression(node) && isReject(node.expression);
 }

@@ -1,4 +1,12 @@
-/** Tells what code waits for when it awaits something other than a call: a getter, a relation, a list or a kept connection. */
+/**
+ * Tells what code waits for when it awaits something other than a call. The tracer would otherwise have to count each
+ * of these as an unknown outside call:
+ *
+ *     await order.total;                  // a getter, which the tracer can enter
+ *     await order.customer;               // a lazy relation of TypeORM, which is a read
+ *     await this.connecting;              // the stored promise of a client's connect
+ *     for await (const row of rows) …     // a plain list, as opposed to a stream
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findIn, isAsync, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -24,8 +32,8 @@ const membersNamed = oncePerService((code, name: string): readonly Member[] => {
 
 /** Returns the declarations that a property may have, of those that can hold a promise. */
 function findPromiseMembers(code: Code, property: ts.PropertyAccessExpression): readonly ts.Node[] {
-  const own = valuesOf(code, property);
-  if (own.length > 0) return own;
+  const assigned = valuesOf(code, property);
+  if (assigned.length > 0) return assigned;
   const mayHoldPromise = (member: Member): boolean =>
     ts.isGetAccessor(member) || (ts.isPropertyDeclaration(member) && /Promise</.test(member.type?.getText() ?? ''));
   return membersNamed(code, property.name.text).filter(mayHoldPromise);
@@ -66,6 +74,7 @@ export function isKeptConnect(code: Code, operand: ts.Node): boolean {
   return values.every((value) => ts.isCallExpression(value) && connects(value));
 }
 
+/** Matches the type of an array, a set or a map that holds no promises or streams. */
 const ARRAY_TYPE = /^(?!.*(?:Promise|Iterable|Generator|Stream))(?:.*\[\]|(?:Readonly)?(?:Array|Set|Map)<.*>)$/s;
 const LIST_METHODS = /^(?:filter|slice|concat|sort|toSorted|reverse|toReversed|flat|values|keys|entries)$/;
 
@@ -108,6 +117,9 @@ function isAwaitedList(code: Code, call: ts.Node): boolean {
   return functions.length > 0 && functions.every(returnsList);
 }
 
+/**
+ * True for a call that returns a plain list, such as `Object.keys(…)`, or `filter` on a receiver that passes `isList`.
+ */
 function makesList(call: ts.CallExpression, frame: TraceFrame, isList: (receiver: ts.Node) => boolean): boolean {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
@@ -120,7 +132,10 @@ function makesList(call: ts.CallExpression, frame: TraceFrame, isList: (receiver
   return LIST_METHODS.test(method) && ts.isPropertyAccessExpression(callee) && isList(callee.expression);
 }
 
-/** True if the list is built in the traced code, so that the calls that make its promises are steps of the trace themselves. */
+/**
+ * True if the list is built in the traced code, so that the calls that make its promises are steps of the trace
+ * themselves.
+ */
 function isStartedIn({ statements, fn }: TraceFrame, list: ts.Node): boolean {
   return (statements ?? [fn]).some((each) => each.getSourceFile() === list.getSourceFile() && isInside(list, each));
 }
