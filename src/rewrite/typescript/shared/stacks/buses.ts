@@ -1,4 +1,10 @@
-/** The broker clients whose publishes the rewrite can capture, and their other calls that matter to a publish. */
+/**
+ * The broker clients whose publishes a rewrite can capture. An entry says which calls publish, and which bus of the run
+ * time stores their messages: with the entry for BullMQ, `queue.add(…)` becomes `capture(bullmqBus, queue).add(…)`.
+ * seams.ts explains the fields.
+ *
+ * The functions at the end classify the clients' other calls, such as connecting or removing jobs.
+ */
 import type { BusRewriter } from './seams.js';
 
 const amqpMethods = { publish: [0], sendToQueue: [0] } as const;

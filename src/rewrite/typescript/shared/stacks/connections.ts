@@ -1,4 +1,8 @@
-/** The calls that connect to each broker, such as `new Kafka(…)` or `amqp.connect(url)`. */
+/**
+ * The calls that connect to each broker, such as `new Kafka(…)` or `amqp.connect(url)`. capture/broker-connections.ts
+ * searches a service for them, because with several connections to one kind of broker, a route has to name the right
+ * one.
+ */
 
 /** A function or class of a package that connects to a broker, and is given its address. */
 export interface ConnectionMaker {

@@ -1,6 +1,10 @@
 /** What the rewrite knows about each ORM and database driver. `seams.ts` explains the fields. */
 import type { OrmRewriter } from './seams.js';
 
+/**
+ * Builds the `provider` of an ORM whose Nest module offers its connection under `token`, which the package `from`
+ * exports.
+ */
 function provided(module: RegExp, token: string, from: string): NonNullable<OrmRewriter['provider']> {
   return { module, source: { text: `find(${token})`, imports: [{ name: token.replace('()', ''), package: from }] } };
 }

@@ -1,13 +1,19 @@
-/** The broker clients that have no bus of their own in the generated code. The relay sends their messages by repeating the call. */
+/**
+ * The broker clients for which the run time has no specific code (no bus, see buses.ts). The outbox stores the
+ * arguments of a call such as `inngest.send(event)`, and the relay delivers the message by repeating that call.
+ */
 import type { ts } from '../../../../core/typescript.js';
 
-/** Where a publish is captured that has no bus of its own. */
+/** Which call is captured for such a publish: the client's own method, or the project's wrapper around it ('entry'). */
 export type Repeated =
   | { readonly at: 'client'; readonly client: RepeatedClient }
   /** `holdsBack` is a buffer, a stream or a connection that keeps the message after the wrapper has returned. */
   | { readonly at: 'entry'; readonly holdsBack: ts.Node | null };
 
-/** A client without a bus of its own, whose call takes JSON and says when the broker has the message. The relay can repeat it. */
+/**
+ * A client without a bus of its own, whose call takes JSON and says when the broker has the message. The relay can
+ * repeat it.
+ */
 export interface RepeatedClient {
   /** `module:Type.method`, as the adapters name them. */
   readonly call: RegExp;
@@ -21,7 +27,7 @@ export interface RepeatedClient {
   readonly hasHandle?: boolean;
   /** Its first argument may also be a function or a definition, which a row cannot hold. */
   readonly needsName?: boolean;
-  /** What else the owner has to know. */
+  /** A warning that the question to the user includes. */
   readonly caveat?: string;
 }
 

@@ -1,4 +1,7 @@
-/** The two interfaces that describe a library to the rewrite: `OrmRewriter`, filled in by `orms.ts`, and `BusRewriter`, by `buses.ts`. */
+/**
+ * The two interfaces that describe a library to the rewrite: `OrmRewriter`, filled in by `orms.ts`, and `BusRewriter`,
+ * by `buses.ts`.
+ */
 import type { OrmId } from '../../../../core/config.js';
 import type { ClientSource } from '../../../../scaffold/node/route-file.js';
 
@@ -27,7 +30,10 @@ export interface OrmRewriter {
   readonly joinable?: RegExp;
   /** A database whose savepoints it cannot use. */
   readonly lacksSavepointsOn?: string;
-  /** Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. Anchored only at its two ends. */
+  /**
+   * Names of entity hooks, as a decorator, a method, an argument of a registration, or `method:argument`. Anchored only
+   * at its two ends.
+   */
   readonly hooks?: RegExp;
   /** Like `hooks`, for those that a read runs. */
   readonly readHooks?: RegExp;
@@ -54,11 +60,17 @@ export interface OrmRewriter {
 /** An argument of a call, or a property below it. */
 export type ArgumentPath = readonly [index: number, ...properties: string[]];
 
-/** What the rewrite needs to know about a broker's client. Its counterpart at run time is a file in `templates/outbox/buses/`. */
+/**
+ * What the rewrite needs to know about a broker's client. Its counterpart at run time is a file in
+ * `templates/outbox/buses/`.
+ */
 export interface BusRewriter {
   /** `module:Type` of the client, as the adapters name it. */
   readonly client: RegExp;
-  /** The methods that publish, and where each has its destination. `client`: the client was made for one. */
+  /**
+   * The methods that publish, each with the place of its destination: `[0, 'topic']` for `send({ topic })`. 'client'
+   * means that the client was created for one destination, and null that it is not read from the source.
+   */
   readonly methods: Readonly<Record<string, ArgumentPath | 'client' | null>>;
   readonly transport: string;
   /** The file in `buses/`, without extension, and its export. */
@@ -70,7 +82,10 @@ export interface BusRewriter {
   readonly needsClient?: boolean;
   /** The relay finds the client by its injection token. */
   readonly needsToken?: boolean;
-  /** What the stand-in for the broker's answer is, if it is never null. A `job` has the id and the name that the real one gets. */
+  /**
+   * What the stand-in for the broker's answer is, if it is never null. A `job` has the id and the name that the real
+   * one gets.
+   */
   readonly answer?: 'job' | 'truthy';
   /** A publish returns a request, which only its `promise()` sends. */
   readonly isRequest?: boolean;

@@ -1,4 +1,8 @@
-/** The values that a captured publish returns in place of the broker's answer, for each bus. */
+/**
+ * What a captured publish returns for each bus if its send has to wait for the commit. The broker has not answered by
+ * then, so in `const job = await queue.add(…)`, `job` is a stand-in. The rules compare each use of the result with this
+ * description.
+ */
 import type { Repeated } from './repeated-clients.js';
 import type { BusRewriter } from './seams.js';
 
@@ -6,7 +10,7 @@ import type { BusRewriter } from './seams.js';
 export interface StandIn {
   /** `success` is truthy, like every real answer. `invented` has a value that the real answer need not have. */
   readonly kind: 'job' | 'success' | 'invented' | 'nothing';
-  /** For the owner. */
+  /** Describes the value in a question or a note to the user. */
   readonly text: string;
   /** Its fields, whose values are not the broker's. */
   readonly fields?: RegExp;

@@ -1,4 +1,7 @@
-/** Tells from the language, bus and ORM of a finding or subscriber whether a codemod exists for it, without planning a rewrite. */
+/**
+ * Tells from the language, bus and ORM of a finding or subscriber whether a codemod exists for it, without planning a
+ * rewrite.
+ */
 import { adapters } from '../../../../adapters/registry.js';
 import { isMail, OUTBOX, type Finding, type Publish, type Subscriber, type Write } from '../../../../core/finding.js';
 import { isJavaScript, isPhp } from '../../../engine/languages.js';
@@ -25,13 +28,18 @@ export function isOfPackage({ bus, transport }: Publish): boolean {
   return (transport === 'unknown' || transport === 'broker') && bus !== OUTBOX && !knownBuses.has(bus);
 }
 
-/** True for a broker's client that the scan knows, and that can be captured only at a function of the project around it. */
+/**
+ * True for a broker's client that the scan knows, and that can be captured only at a function of the project around it.
+ */
 export function needsWrapper({ bus, transport, route }: Publish): boolean {
   if (transport !== 'broker' || route.transport !== 'unknown') return false;
   return knownBuses.has(bus) && !capturedBuses.has(bus) && !repeatedBuses.test(bus);
 }
 
-/** Whether codemods exist for the language and the libraries of a finding. Whether one accepts the handler, only a preview tells. */
+/**
+ * Whether codemods exist for the language and the libraries of a finding. Whether one accepts the handler, only a
+ * preview tells.
+ */
 export function hasCodemod(finding: Finding): boolean {
   const { handler, publish, writes } = finding;
   if (isPhp(handler.file)) return publish.bus !== OUTBOX && !isMail(publish) && findHookObstacle(finding) === null;
@@ -51,10 +59,12 @@ export function hasExplicitCodemod({ handler, publish, writes, confidence }: Fin
   return confidence !== 'low' && !isJavaScript(handler.file) && !isUnroutable(publish) && writes.every(isRewritable);
 }
 
+/** Whether the explicit form supports a write's ORM. */
 export function isRewritable({ orm }: Write): boolean {
   return orm === 'typeorm';
 }
 
+/** True if the explicit form cannot write a route, which tells the relay where to send, for a publish. */
 export function isUnroutable({ bus, route }: Publish): boolean {
   return route.transport === 'unknown' && (unroutable.has(bus) || bus === OUTBOX);
 }

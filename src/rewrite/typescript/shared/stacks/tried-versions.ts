@@ -1,6 +1,7 @@
 /**
- * For each data layer and bus client, the major versions with which the generated code was run against a server or an emulator.
- * Below 1, a minor version is named where the package treats it as a major one.
+ * For each data layer and bus client, the major versions with which the generated code was run against a server or an
+ * emulator. Setting up a service warns about other versions. An empty list means that no version was tried. Below 1, a
+ * minor version is named where the package treats it as a major one.
  */
 export const triedVersions: Readonly<Record<string, readonly string[]>> = {
   typeorm: ['0.2', '0.3', '1'],
