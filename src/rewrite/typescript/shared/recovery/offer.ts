@@ -1,9 +1,14 @@
 /**
- * Writes the call of `recoverWith` where the service has its client from the start: in a module, a factory or a
- * constructor.
+ * Writes the call by which a service lends its broker client to recovery, which resends events that were stored and not
+ * sent:
  *
- * That call is an offer: `recoverWith('amqp', (send) => send(this.channel))` lends recovery a client for the events
- * that were not sent. The recipe is the code that gets the client, and the home is where the call goes.
+ *     constructor(private channel: Channel) {
+ *       recoverWith('amqp', (send) => send(this.channel));
+ *     }
+ *
+ * That call is an offer, and the code in its callback that gets the client is the recipe (see recipe.ts). After a
+ * restart the offer has to run before any request does, so it goes into a module, a factory or a constructor: its home.
+ * `findHome` chooses that place, and `writeOffers` makes the edits.
  */
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, decoratorsOf, enclosingFunction, isFunctionNode, isInside } from '../../../../editing/ast.js';
@@ -41,40 +46,44 @@ function containerOf(home: Home): ts.Node {
   return 'statics' in home ? home.statics : home;
 }
 
-/** Returns null if the recipe needs a `this` that has no name outside its method. */
+/**
+ * Returns a place from which all names in a recipe can be reached. Null if there is none, as for a `this` that has no
+ * name outside its method.
+ */
 export function findHome({ fn, nodes, before, client, after }: Recipe): Home | null {
   const text = [...before, client, ...after].join('\n');
-  const own = nodes.filter((node) => fileOf(node) === fileOf(fn) && isInside(node, fn));
+  const localNodes = nodes.filter((node) => fileOf(node) === fileOf(fn) && isInside(node, fn));
   // A `#private` member of another function's class cannot be reached from here.
-  if (/\.#|\['#/.test(text) && own.length < nodes.length) return null;
-  const method = own.some(usesThis) ? ts.findAncestor(fn, bindsThis) : undefined;
+  if (/\.#|\['#/.test(text) && localNodes.length < nodes.length) return null;
+  const method = localNodes.some(usesThis) ? ts.findAncestor(fn, bindsThis) : undefined;
   const owner = method?.parent;
-  if (own.some(usesThis) && (method === undefined || owner === undefined)) return null;
+  if (localNodes.some(usesThis) && (method === undefined || owner === undefined)) return null;
   const isStatic = method !== undefined && (ts.getCombinedModifierFlags(method) & ts.ModifierFlags.Static) !== 0;
   if (owner !== undefined && ts.isClassLike(owner) && !isStatic) return owner;
   const object = owner !== undefined && ts.isPropertyAssignment(owner) ? owner.parent : owner;
   const self = object === undefined ? null : nameOf(object);
   const inClass = ts.findAncestor(fn, ts.isClassLike);
-  const isHidden = inClass !== undefined && /\b(?:private|protected) static\b|\bstatic #/.test(inClass.getText());
+  const hasPrivateStatics =
+    inClass !== undefined && /\b(?:private|protected) static\b|\bstatic #/.test(inClass.getText());
   if (owner !== undefined && self === null) return null;
-  if (isHidden && (isStatic || text.includes(`${nameOf(inClass)}.`))) {
+  if (hasPrivateStatics && (isStatic || text.includes(`${nameOf(inClass)}.`))) {
     // Each subclass may have a client of its own.
     const isInherited = isStatic && /\bprotected static\b/.test(inClass.getText()) && isAbstract(inClass);
     const isMember = inClass.members.some((each) => each === fn || each === fn.parent);
     if (!isMember || isInherited) return null;
     return { statics: inClass, self };
   }
-  const declarations = own
+  const declarations = localNodes
     .flatMap(identifiersIn)
     .flatMap((name) => findVariable(name, name.text) ?? [])
     .filter((variable) => !isInside(variable, fn));
   // The innermost list of statements that declares something that the recipe uses, or else the file.
-  const holds = (node: ts.Node): boolean =>
+  const declaresUsedName = (node: ts.Node): boolean =>
     ts.isSourceFile(node) ||
     (ts.isBlock(node) &&
       (node.statements.some((each) => ts.isFunctionDeclaration(each) && text.includes(`${each.name?.text}(`)) ||
         declarations.some((each) => isInside(each, node) || each.parent === node.parent)));
-  const list = ts.findAncestor(owner ?? fn.parent, holds) as Statements;
+  const list = ts.findAncestor(owner ?? fn.parent, declaresUsedName) as Statements;
   const isVisible = declarations.every((each) => findVariable(list, each.name.getText()) === each);
   if (!isVisible) return null;
   return { list, self };
@@ -88,6 +97,7 @@ function bindsThis(node: ts.Node): node is ts.Declaration {
   return (isFunctionNode(node) && !ts.isArrowFunction(node)) || ts.isPropertyDeclaration(node);
 }
 
+/** Returns the expression that can replace `this` outside a class or an object literal, or null if it has no name. */
 function nameOf(owner: ts.Node): string | null {
   if (ts.isClassDeclaration(owner)) return owner.name?.text ?? null;
   if (!ts.isObjectLiteralExpression(owner)) return null;
@@ -98,7 +108,10 @@ function nameOf(owner: ts.Node): string | null {
   return 'module.exports';
 }
 
-/** Whether the source constructs a class only in `getInstance`, or in functions with a parameter such as `request` or `job`. */
+/**
+ * True if the home is a class that may have no instance until a request comes: the source constructs it only in
+ * `getInstance`, or in functions with a parameter such as `request` or `job`.
+ */
 export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDeclaration {
   if ('self' in home || home.name === undefined || decoratorsOf(home).length > 0) return false;
   const name = home.name.text;
@@ -119,7 +132,9 @@ export interface Offer {
   readonly home: Home;
 }
 
-/** Adds each call, unless an earlier rewrite has. Those of one class are one edit, which may have to add a constructor. */
+/**
+ * Adds each call, unless an earlier rewrite has. Those of one class are one edit, which may have to add a constructor.
+ */
 export function writeOffers(offers: readonly Offer[]): void {
   const byPlace = new Map<unknown, { readonly first: Offer; readonly calls: string[] }>();
   for (const offer of offers) {
@@ -127,17 +142,17 @@ export function writeOffers(offers: readonly Offer[]): void {
     const container = containerOf(home);
     const self = 'self' in home ? home.self : null;
     const call = renderCall(name, recipe, self, edits.set.open(fileOf(container)).style);
-    const bare = (source: string): string => source.replace(/[\s,;'"]/g, '');
-    // An offer that waits for the client first serves a publisher that does not.
-    const includes = (other: string): boolean =>
+    const withoutFormatting = (source: string): string => source.replace(/[\s,;'"]/g, '');
+    // An existing offer that first waits for the same client also serves a publisher that does not wait.
+    const coversOffer = (other: string): boolean =>
       recipe.before.length + recipe.after.length === 0 &&
       !/\b(?:const|let|var)\b/.test(other) &&
-      bare(other).startsWith(bare(`recoverWith(${name}async`)) &&
-      bare(other).includes(bare(`await send(${recipe.client})`));
+      withoutFormatting(other).startsWith(withoutFormatting(`recoverWith(${name}async`)) &&
+      withoutFormatting(other).includes(withoutFormatting(`await send(${recipe.client})`));
     const isThere = callsIn(container).some(
       (each) =>
         each.expression.getText() === 'recoverWith' &&
-        (bare(each.getText()) === bare(call) || includes(each.getText())),
+        (withoutFormatting(each.getText()) === withoutFormatting(call) || coversOffer(each.getText())),
     );
     if (isThere || !edits.isNew(container, call)) continue;
     const key = 'statics' in home ? home.statics.members : home;
@@ -148,10 +163,14 @@ export function writeOffers(offers: readonly Offer[]): void {
   for (const { first, calls } of byPlace.values()) insertCalls(first, calls);
 }
 
+/**
+ * Inserts the calls at their home: among statements, in a static field, or at the end of a constructor. A class without
+ * a constructor gets one, or a field if it is a TypeScript subclass.
+ */
 function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): void {
   const file = fileOf(containerOf(home));
   const { text, style } = edits.set.open(file);
-  const at = (indent: string, lines: string): string =>
+  const indented = (indent: string, lines: string): string =>
     lines.replace(/\n(?=.)/g, `\n${indent}`).replaceAll('\n', style.eol);
   const statement = calls.map((call) => `${call}${style.semicolon}`).join('\n');
   const insertBefore = (node: ts.Node, lines: string): void => {
@@ -159,18 +178,19 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
       .getLeadingCommentRanges(text, node.pos)
       ?.find(({ pos }) => /\n[ \t]*$/.test(text.slice(0, pos)))?.pos;
     const indent = indentAt(text, node.getStart());
-    edits.set.insert(file, start ?? node.getStart(), `${at(indent, `${lines}\n\n`)}${indent}`);
+    edits.set.insert(file, start ?? node.getStart(), `${indented(indent, `${lines}\n\n`)}${indent}`);
   };
   const append = (node: ts.Node, gap: string): void => {
     const end = ts.getTrailingCommentRanges(text, node.end)?.at(-1)?.end ?? node.end;
-    edits.set.insert(file, end, at(indentAt(text, node.getStart()), `${gap}${statement}`));
+    edits.set.insert(file, end, indented(indentAt(text, node.getStart()), `${gap}${statement}`));
   };
   edits.needFunction(recipe.fn, 'recoverWith');
   if ('list' in home) {
     const { statements } = home.list;
-    const own = statements.find((each) => isInside(recipe.fn, each)) ?? recipe.fn;
-    if (ts.isSourceFile(home.list)) return append(own, '\n\n');
-    return insertBefore(statements.find((each) => ts.isReturnStatement(each) && each.pos < own.pos) ?? own, statement);
+    const recipeStatement = statements.find((each) => isInside(recipe.fn, each)) ?? recipe.fn;
+    if (ts.isSourceFile(home.list)) return append(recipeStatement, '\n\n');
+    const earlierReturn = statements.find((each) => ts.isReturnStatement(each) && each.pos < recipeStatement.pos);
+    return insertBefore(earlierReturn ?? recipeStatement, statement);
   }
   const isTyped = /\.[cm]?tsx?$/.test(file);
   const firstMethod = ({ members }: ts.ClassLikeDeclaration): ts.Node =>
@@ -193,7 +213,7 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
   if (body !== undefined) {
     const indent = indentAt(text, body.parent.getStart());
     const start = body.getStart() + text.slice(body.getStart(), body.end - 1).trimEnd().length;
-    return edits.set.replace(file, { start, end: body.end }, at(indent, `${inside(statement)}\n}`));
+    return edits.set.replace(file, { start, end: body.end }, indented(indent, `${inside(statement)}\n}`));
   }
   const isDerived = home.heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword) === true;
   // A constructor would hide the parameters of the base class from dependency injection.
@@ -203,6 +223,7 @@ function insertCalls({ edits, recipe, home }: Offer, calls: readonly string[]): 
   insertBefore(firstMethod(home), `constructor(${parameters}) {${inside(lines)}\n}`);
 }
 
+/** Returns the text of `recoverWith(name, callback)`. `self` replaces `this` in it, unless it is null. */
 function renderCall(name: string, { before, client, after }: Recipe, self: string | null, style: TextStyle): string {
   const words = new Set([...before, client, ...after].join(' ').match(/(?<![.\w$])[\w$]+/g));
   const send = freeName(['send', 'resend'], words);

@@ -1,9 +1,12 @@
 /**
- * Hands the routes of a rewrite to recovery, and offers it their clients.
+ * Sets up recovery for a route of a rewrite. Recovery runs in the service and resends the stored events that were not
+ * sent, so it needs a way to the broker. In order of preference:
+ * - the service's own client, which an offer lends it: `recoverWith('amqp', (send) => send(this.channel))`;
+ * - a connection of its own, through one of the relay's publishers;
+ * - an offer that the user adds by hand, for which a note asks.
  *
- * Recovery runs in the service, and sends the stored events that were not sent. An offer is a call of `recoverWith`,
- * which lends it the service's own client. If these edits fail the verification, the rewrite is planned again with
- * `context.recovery` set to `no-client` (no offers), and then to `none`.
+ * If these edits fail the verification, the rewrite is planned again with `context.recovery` set to 'no-client' (no
+ * offers), and then to 'none'.
  */
 import { note } from '../../../../core/note.js';
 import type { CodemodResult, NewFile } from '../../../../core/outcome.js';
@@ -38,9 +41,9 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   const [first] = publishes;
   if (first === undefined) return file.content;
   // A send that reports no outcome: recovery could not tell whether it has to repeat it.
-  const mute = publishes.find((step) => !reportsSend(step));
-  if (mute !== undefined)
-    verdict.notes.addAbout(describe(mute.call), (calls) =>
+  const unreported = publishes.find((step) => !reportsSend(step));
+  if (unreported !== undefined)
+    verdict.notes.addAbout(describe(unreported.call), (calls) =>
       note(
         'unrecovered',
         `Nothing reports whether the send of ${calls} succeeded, so recovery never sends its events. They are protected once a relay runs.`,
@@ -73,10 +76,10 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
   }
   const hasPublisher = /^ +publisher:/m.test(file.content);
   const isOffered = !hasPublisher && code.context.recovery === undefined && publishes.some(reportsSend);
-  const own = isOffered ? offerClients(state, route, publishes, offered) : null;
+  const offeredWay = isOffered ? offerClients(state, route, publishes, offered) : null;
   if (isRecovered(file.content)) return file.content;
-  if (own === null && mute !== undefined) return file.content;
-  const way = own ?? fallBack(state, route, first, file.file);
+  if (offeredWay === null && unreported !== undefined) return file.content;
+  const way = offeredWay ?? fallBack(state, route, first, file.file);
   if (way === null) return file.content;
   const { workspace, service } = code.context;
   const { content, templates } = withRecoveredRoute(workspace, service, { ...file, name: route.name }, way);
@@ -96,7 +99,9 @@ export function withLessRecovery(failed: CodemodResult, context: CodemodContext)
   return null;
 }
 
-/** Returns the place of an `acks: 0`, which can stand in a send or in the options of a client. */
+/**
+ * Returns a file with Kafka's `acks: 0`, which can stand in a send or in the options of a client. Null if none has it.
+ */
 function findUnacknowledgedSend({ workspace, service }: CodemodContext, transport: string): string | null {
   if (transport !== 'kafka' && transport !== 'nest') return null;
   const project = projectOf(workspace);
@@ -111,12 +116,18 @@ function findUnacknowledgedSend({ workspace, service }: CodemodContext, transpor
   return null;
 }
 
-/** A Producer of node-rdkafka only queues a message. A HighLevelProducer calls back. */
+/**
+ * False for a `produce` of node-rdkafka without a callback: a Producer only queues the message, whereas a
+ * HighLevelProducer calls back.
+ */
 function reportsSend({ method, call }: PublishStep): boolean {
   return method !== 'produce' || /=>|function|callback|cb$/i.test(call.arguments.at(-1)?.getText() ?? '');
 }
 
-/** Adds an offer of the service's own client for each publish. Returns null, and adds none, unless all of them can have one. */
+/**
+ * Adds an offer of the service's own client for each publish. Returns null, and adds none, unless all of them can have
+ * one.
+ */
 function offerClients(
   state: State,
   route: RouteToRecover['route'],

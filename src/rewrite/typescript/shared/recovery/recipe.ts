@@ -1,8 +1,14 @@
 /**
- * Finds the statements by which a publish gets its client, so that recovery can run them without a request.
+ * Extracts the code by which a publish gets its client, so that recovery can run the same code without a request. The
+ * result is called a recipe:
  *
- * These statements are the recipe. A slice is the part of it that comes from one function on the way to the publish.
- * Upkeep connects, declares or closes, and set-up is the upkeep before the publish.
+ *     const channel = await connect();   // `before`
+ *     channel.publish(…);                // `client` is `channel`
+ *     await channel.close();             // `after`
+ *
+ * This is a backward slice from the client. `sliceOf` picks the statements of one function. If they need a parameter,
+ * `climb` goes on in the caller and substitutes its arguments. Statements that connect, declare queues or close are
+ * called upkeep, and are kept too.
  */
 import { applyEdits } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
@@ -26,7 +32,7 @@ import {
 } from '../trace/trace.js';
 import { hasExit } from '../trace/uses.js';
 
-/** For `const channel = await connect(); channel.publish(…); await channel.close();`, the first and the last statement, and `channel`. */
+/** Source text that gets a client (`before`), names it (`client`), and closes it (`after`). */
 export interface Recipe {
   readonly before: readonly string[];
   readonly client: string;
@@ -44,6 +50,7 @@ interface Site {
   readonly values: readonly ts.Expression[];
 }
 
+/** The part of a recipe that comes from one function. */
 interface Slice {
   /** Declarations of parameters whose value is constant, and of recovery's copy of a client. */
   readonly constants: readonly string[];
@@ -53,6 +60,7 @@ interface Slice {
   readonly parameters: readonly ts.ParameterDeclaration[];
 }
 
+/** The publish (`step`) whose recipe is wanted, and the trace (`steps`) that it belongs to. */
 interface Search {
   readonly code: Code;
   readonly steps: readonly TraceStep[];
@@ -60,9 +68,13 @@ interface Search {
 }
 
 const CLOSES = /^(?:close|disconnect|quit|drain|end|destroy)\w*$/;
+/** Calls that may stand beside one that closes the client. */
 const HARMLESS = /^(?:flush|waitFor\w+|setTimeout|catch|then)$/;
 
-/** Returns null if the client depends on the request, or if the code connects it elsewhere on the way. */
+/**
+ * Returns the recipe for a publish. Null if its client depends on the request, or if an earlier step connects it and is
+ * not part of the recipe.
+ */
 export function findRecipe(code: Code, steps: readonly TraceStep[], step: PublishStep): Recipe | null {
   const client = unwrap(step.client);
   if (client.kind === ts.SyntaxKind.SuperKeyword) return null;
@@ -83,7 +95,7 @@ export function findRecipe(code: Code, steps: readonly TraceStep[], step: Publis
   return recipe;
 }
 
-/** After `if (!this.bus) return`, the source may write `this.bus.channel`. Recovery has no such guard. */
+/** Turns `this.bus.channel` into `this.bus?.channel` if the function tests `this.bus`. Recovery lacks that guard. */
 function withOptionalOwner(text: string, client: ts.Expression, { fn }: TraceFrame): string {
   if (!ts.isPropertyAccessExpression(client) || isThis(client.expression)) return text;
   const owner = client.expression.getText();
@@ -99,8 +111,8 @@ function withOptionalOwner(text: string, client: ts.Expression, { fn }: TraceFra
 type Body = Pick<Recipe, 'before' | 'client' | 'after'>;
 
 /**
- * Returns the recipe at a site, and goes up to the caller as long as it needs parameters, or an object that the request makes.
- * `build` makes the inner part of the recipe from the texts of the site's values.
+ * Returns the recipe at a site, and goes up to the caller as long as it needs parameters, or an object that the request
+ * makes. `build` makes the inner part of the recipe from the texts of the site's values.
  */
 function climb(search: Search, site: Site, build: (values: readonly string[]) => Body): Recipe | null {
   const { frame, values } = site;
@@ -123,7 +135,7 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
   // The names of this function's surroundings may mean nothing at the caller.
   const isForeign = (name: ts.Identifier): boolean =>
     !isInside(findVariable(name, name.text) ?? name.getSourceFile(), frame.fn);
-  if (nodes.flatMap(identifiersIn).some((name) => isForeign(name) && !isSameAt(name, call))) return null;
+  if (nodes.flatMap(identifiersIn).some((name) => isForeign(name) && !meansTheSameAt(name, call))) return null;
   const callee = unwrap(call.expression);
   const receiver = nodes.some(usesThis) && ts.isPropertyAccessExpression(callee) ? [callee.expression] : [];
   const args = slice.parameters.flatMap((each) => call.arguments[frame.fn.parameters.indexOf(each)] ?? []);
@@ -145,14 +157,18 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
   return { ...outer, nodes: [...outer.nodes, ...nodes] };
 }
 
-/** Returns the statements of one function that the values need, and those that connect or close the client. */
+/**
+ * Returns the statements of one function that the site's values need, and those that connect or close the client. Null
+ * if recovery cannot safely run them.
+ */
 function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   const needed = new Set(values.flatMap((value) => localsIn(value, frame)));
   const isNeeded = (name: string): boolean => [...needed].some((each) => each.name.getText() === name);
-  const isComplete = (statement: ts.Statement): boolean =>
+  const isSelfContained = (statement: ts.Statement): boolean =>
     !hasExit(statement) && localsIn(statement, frame).every((each) => needed.has(each));
   const { earlier, later } = statementsAround(call, frame);
   const kept = new Set<ts.Statement>();
+  // Going backwards, keep each statement that declares or assigns a needed variable.
   for (const statement of earlier.toReversed()) {
     if (![...declaredNames(statement), ...assignedNames(statement)].some(isNeeded)) continue;
     // Recovery must not repeat a query or a publish, and cannot take over an early exit.
@@ -161,13 +177,14 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
     kept.add(statement);
     for (const local of localsIn(statement, frame)) needed.add(local);
   }
-  let isNarrowed = false;
+  // Then add the upkeep before the publish that needs no other variables.
+  let hasPassedGuard = false;
   for (const statement of earlier.filter((each) => !kept.has(each))) {
     const isGuard = ts.isIfStatement(statement) && testsClientState(search.step, statement.expression);
     const isSetUp = !ts.isVariableStatement(statement) && isUpkeep(search, frame, statement);
     // Without its guard, a later statement may use a client that is not there.
-    if (isSetUp && isComplete(statement) && !isNarrowed) kept.add(statement);
-    else isNarrowed ||= isGuard;
+    if (isSetUp && isSelfContained(statement) && !hasPassedGuard) kept.add(statement);
+    else hasPassedGuard ||= isGuard;
   }
   // The trace of a handler may end at its publish, so the receiver of a call counts too.
   const closesClient = ({ expression }: ts.CallExpression): boolean =>
@@ -188,8 +205,9 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   const copy = shared.length === 0 || isOfNest ? [] : copyClient(search, { frame, call, values }, [...kept, ...after]);
   if (copy === null) return null;
   const onlyCloses = (each: ts.Statement): boolean =>
-    isComplete(each) && callNames(each).every((name) => CLOSES.test(name) || HARMLESS.test(name));
+    isSelfContained(each) && callNames(each).every((name) => CLOSES.test(name) || HARMLESS.test(name));
   if (!after.every(onlyCloses)) return null;
+  // What no kept statement declares must be a parameter. A constant one is declared, and the caller supplies the rest.
   const constants = [...copy];
   const parameters: ts.ParameterDeclaration[] = [];
   for (const local of needed) {
@@ -204,6 +222,9 @@ function sliceOf(search: Search, { frame, call, values }: Site): Slice | null {
   return { constants, parameters, before: earlier.filter((each) => kept.has(each)), after };
 }
 
+/**
+ * True for a local variable that gets its own object, as opposed to a parameter or an alias such as `= this.client`.
+ */
 function isMadeHere(local: ts.Node): boolean {
   if (ts.isParameter(local)) return false;
   const { initializer } = ts.findAncestor(local, ts.isVariableDeclaration) ?? {};
@@ -213,7 +234,10 @@ function isMadeHere(local: ts.Node): boolean {
   return !ts.isPropertyAccessExpression(value) && !isThis(value);
 }
 
-/** Repeats a module's `const producer = kafka.producer()`. Returns null if a statement would still reach the module's own. */
+/**
+ * Returns a copy of a module's `const producer = kafka.producer()`, so that recovery closes its own client and not one
+ * that requests use. Null if the client is not made like that, or if a statement may still reach the module's.
+ */
 function copyClient(search: Search, { frame, values }: Site, statements: readonly ts.Statement[]): string[] | null {
   const [client] = values;
   if (frame !== search.step.frame || client === undefined || !ts.isIdentifier(client)) return null;
@@ -248,6 +272,7 @@ function statementsAround(call: ts.Node, { fn }: TraceFrame): { earlier: ts.Stat
   return { earlier, later };
 }
 
+/** Returns the variables of the frame's function that a node uses and does not declare. */
 function localsIn(node: ts.Node, { fn }: TraceFrame): NonNullable<ReturnType<typeof findVariable>>[] {
   return identifiersIn(node)
     .flatMap((name) => findVariable(name, name.text) ?? [])
@@ -258,7 +283,10 @@ function stepsIn({ steps }: Search, frame: TraceFrame, node: ts.Node): readonly 
   return steps.filter((each) => isUnder(each, { frame, node }));
 }
 
-/** Whether a statement connects, declares or closes, and neither queries nor publishes. A tracer does not enter a timer's callback. */
+/**
+ * Whether a statement connects, declares or closes, and neither queries nor publishes. A tracer does not enter a
+ * timer's callback.
+ */
 function isUpkeep(search: Search, frame: TraceFrame, statement: ts.Statement): boolean {
   const inner = stepsIn(search, frame, statement);
   const isOfBroker = (each: TraceStep): boolean =>
@@ -267,7 +295,10 @@ function isUpkeep(search: Search, frame: TraceFrame, statement: ts.Statement): b
   return isLateClose || (inner.some(isOfBroker) && !inner.some((each) => isQuery(each) || isPublish(each)));
 }
 
-/** Whether a step connects a client. A function such as `ensureConnected` counts even if the tracer has not given it the role `broker`. */
+/**
+ * Whether a step connects a client. A function such as `ensureConnected` counts even if the tracer has not given it the
+ * role `broker`.
+ */
 function connects(step: TraceStep): boolean {
   if (step.kind !== 'external') return false;
   const { role, node, parts = [node] } = step;
@@ -281,11 +312,12 @@ function callNames(node: ts.Node): readonly string[] {
     .map(({ expression }) => expression.getText().replace(/^[^]*\./, ''));
 }
 
-function leadsTo(node: ts.Node, { node: own, frame }: TraceStep): boolean {
+/** True if `node` contains a step, or one of the calls that lead to it. */
+function leadsTo(node: ts.Node, { node: stepNode, frame }: TraceStep): boolean {
   const isAt = (each: ts.Node): boolean => fileOf(each) === fileOf(node) && isInside(each, node);
   for (let each: TraceFrame | null = frame; each !== null; each = each.parent)
     if (each.site && isAt(each.site)) return true;
-  return isAt(own);
+  return isAt(stepNode);
 }
 
 export function usesThis(node: ts.Node): boolean {
@@ -296,7 +328,10 @@ function isThis({ kind }: ts.Node): boolean {
   return kind === ts.SyntaxKind.ThisKeyword || kind === ts.SyntaxKind.SuperKeyword;
 }
 
-/** True for `new Publisher(bus).publish(…)` and `Bus.getInstance().publish(…)`: that object may not exist after a restart. */
+/**
+ * True for `new Publisher(bus).publish(…)` and `Bus.getInstance().publish(…)`: that object may not exist after a
+ * restart.
+ */
 function isMadeByRequest(code: Code, { parent, site, kind }: TraceFrame): boolean {
   const callee = site !== null && ts.isCallExpression(site) && kind === 'call' ? unwrap(site.expression) : null;
   if (parent === null || callee === null || !ts.isPropertyAccessExpression(callee)) return false;
@@ -308,7 +343,7 @@ function isMadeByRequest(code: Code, { parent, site, kind }: TraceFrame): boolea
   return ts.isCallOrNewExpression(made) && isOnTheWay(parent);
 }
 
-function isSameAt(name: ts.Identifier, other: ts.Node): boolean {
+function meansTheSameAt(name: ts.Identifier, other: ts.Node): boolean {
   return fileOf(name) === fileOf(other) && findVariable(name, name.text) === findVariable(other, name.text);
 }
 

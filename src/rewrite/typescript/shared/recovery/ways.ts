@@ -1,9 +1,9 @@
 /**
- * Chooses how recovery reaches the broker of a route.
+ * Writes the fields of a route file that tell recovery how to reach the broker. These fields and their imports are
+ * called a way, and there are two:
  *
- * Recovery sends the stored events that were not sent: through a client that the service lends it with `recoverWith`,
- * or through one of the relay's publishers, which opens its own connection. A way is the fields and imports that the
- * route's file gets for that.
+ *     client: 'amqp', resender: amqpResender   // through a client that the service lends with `recoverWith('amqp', …)`
+ *     publisher: () => …                       // through one of the relay's publishers, with a connection of its own
  */
 import { readTemplate } from '../../../../scaffold/common/files.js';
 import { findBrokerVariables, withBrokerVariables } from '../../../../scaffold/node/broker-variables.js';
@@ -39,16 +39,22 @@ const AWS_COMMANDS: Readonly<Record<string, string>> = {
   sqs: 'SendMessageCommand',
 };
 
-/** Routes that may take the same client share its name: `bullmq`, `amqp:reports`, `nest:orders-bus`. */
+/**
+ * Returns the name under which a route's client is lent, such as `bullmq`, `amqp:reports` or `nest:orders-bus`. Routes
+ * that may use the same client get the same name.
+ */
 export function clientName({ transport, connection, client, findClient, heldClient }: Address): string {
-  const own = (connection ?? client?.text ?? findClient?.text ?? heldClient ?? '').replace(
+  const clientText = (connection ?? client?.text ?? findClient?.text ?? heldClient ?? '').replace(
     /^[^]*it has to return |\bfind\(/g,
     '',
   );
-  return [transport, wordsOf(own).slice(0, 8).join('-')].filter((part) => part !== '').join(':');
+  return [transport, wordsOf(clientText).slice(0, 8).join('-')].filter((part) => part !== '').join(':');
 }
 
-/** Returns null for node-rdkafka, whose serializers would encode a stored message a second time. */
+/**
+ * Returns the way through a lent client. Null for a transport without a resender, and for node-rdkafka, whose
+ * serializers would encode a stored message a second time.
+ */
 export function throughClient(route: Address, bus: BusRewriter): RouteWay | null {
   const [file, name] = RESENDERS[route.transport] ?? [];
   if (file === undefined || name === undefined || bus.file === 'node-rdkafka') return null;
@@ -61,7 +67,10 @@ export function throughClient(route: Address, bus: BusRewriter): RouteWay | null
   };
 }
 
-/** Returns the relay's publisher for a route and the variables that it reads, or null if the service lacks what that needs. */
+/**
+ * Returns the relay's publisher for a route and the variables that it reads, or null if the service lacks what that
+ * needs.
+ */
 export function throughPublisher(
   { context: { workspace, service }, project }: Code,
   { transport, connection }: Address,
