@@ -1,4 +1,11 @@
-/** Finds the project's tests that assert a publish, such as `expect(bus.publish).toHaveBeenCalled()`, which a rewrite may break. */
+/**
+ * Finds the project's tests that assert a handler's publish, so that a rewrite can list those that it may break:
+ *
+ *     expect(bus.publish).toHaveBeenCalledWith('placed', { id });
+ *
+ * At dual-publish such a test fails if the message gains an `eventId`, and at outbox-only because the publish is gone.
+ * Tests are matched by their text: the names of the handler, of its events and of the methods that lead to the broker.
+ */
 import { findEventName } from '../../../../core/finding.js';
 import { note, type Note } from '../../../../core/note.js';
 import type { NewFile } from '../../../../core/outcome.js';
@@ -13,18 +20,22 @@ import type { Workspace } from '../../../../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 
 const ASSERTION = /^(?:await\s+)?(?:expect|verify|(?:\w+\.)?assert)\b|\.should\b/;
-/** These still hold without the publish. */
+/** Assertions that something was not called. They still hold without the publish. */
 const NEGATION = /\.not\.|\bnotCalled\b|CalledTimes\(0\)|\.never\(/;
 
 /** How a test can refer to a handler and its publishes. */
 interface Clues {
+  /** Matches a call of the handler. */
   readonly call: RegExp;
   /** The methods on the way to the broker, in lower case: mocks are named after them. */
   readonly methods: readonly string[];
   readonly events: readonly string[];
 }
 
-/** Names the tests that assert a handler's legacy publish. If there are any, generates the function that they need instead. */
+/**
+ * Names the tests that assert a handler's legacy publish. If there are any, generates the function that they need
+ * instead.
+ */
 export function helpWithTests(
   findings: HandlerFindings,
   context: CodemodContext,
@@ -64,11 +75,12 @@ export function noteExactAssertions(findings: HandlerFindings, context: CodemodC
   ];
 }
 
+/** True if a test file seems to import `file`. */
 export function hasTests(file: string, workspace: Workspace): boolean {
   return projectOf(workspace).filesMentioning(importedAs(file)).some(isTestFile);
 }
 
-/** Returns how an import of a file ends. */
+/** Returns how an import of a file ends: `/orders.service` for `src/orders.service.ts`. */
 function importedAs(file: string): string {
   return `/${file.replace(/^.*\/|(?:\/index)?\.\w+$/g, '')}`;
 }
@@ -117,9 +129,9 @@ function assertionsIn(source: ts.SourceFile, { call, methods, events }: Clues): 
     const subject = text.split(/\)\s*\.(?:to|resolves|rejects)/)[0]?.toLowerCase() ?? '';
     const namesEvent = events.some((event) => [`'${event}'`, `"${event}"`].some((quoted) => text.includes(quoted)));
     const isAboutPublish = [...methods, 'publish', 'sent'].some((method) => subject.includes(method));
-    const isOwn = call.test(codeRunBefore(node));
+    const callsHandler = call.test(codeRunBefore(node));
     // A test through HTTP does not name the handler, so there the event has to be named.
-    if ((isOwn && (isAboutPublish || namesEvent)) || (isAboutPublish && namesEvent)) found.push(node);
+    if ((callsHandler && (isAboutPublish || namesEvent)) || (isAboutPublish && namesEvent)) found.push(node);
   });
   return found;
 }
