@@ -16,7 +16,10 @@ export function importsFile(workspace: Workspace, file: string, text: string, ta
   return findSpecifiers(text).some((specifier) => resolve(specifier, file) === target);
 }
 
-/** Returns an entry without the exports that a rewrite added and nothing uses, and whether that is all of them. */
+/**
+ * Returns the entry file without the exports that a rewrite added and that nothing uses. `isWhole` is true if none of
+ * the added exports is left.
+ */
 export function undoEntry(
   workspace: Workspace,
   { file, before, patch }: UndoFile,
@@ -25,7 +28,7 @@ export function undoEntry(
   const added = namesIn(textAfter(before ?? '', patch)).filter((name) => !namesIn(before).includes(name));
   // At the stage dual-publish a handler stores and sends its event; at outbox-only it only stores it.
   // A handler that returns from outbox-only imports again what it did at dual-publish.
-  const earlier = undoRecords(workspace)
+  const outboxOnlyFiles = undoRecords(workspace)
     .filter(({ stage }) => stage === 'outbox-only')
     .flatMap(({ files }) => files);
   const isUsed = (name: string): boolean => {
@@ -35,7 +38,7 @@ export function undoEntry(
     const present = projectOf(workspace)
       .filesMentioning(name)
       .map((each) => ({ file: each, before: workspace.read(each) }));
-    return [...present, ...earlier].some(
+    return [...present, ...outboxOnlyFiles].some(
       ({ file: user, before: text }) =>
         text !== null && new RegExp(`\\b${name}\\b`).test(text) && importsFile(workspace, user, text, file),
     );

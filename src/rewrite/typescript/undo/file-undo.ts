@@ -1,8 +1,11 @@
 /**
- * Takes a rewrite back in one file. Code is reverted hunk by hunk; imports and routes are reverted by name, because
- * other code may still need them. A hunk turns lines of the rewritten text (`from`) back into the original ones (`to`).
- * A `Body` is a file's lines without its imports and routes. A route is an entry in the generated `routes.ts`, which
- * says where events of one type go.
+ * Takes a rewrite back in one file, which may have been edited since.
+ *
+ * The file's texts before and after the rewrite are diffed into hunks. Each hunk turns lines of the rewritten text
+ * (`from`) back into the original ones (`to`), and is looked up in the present text before it is applied.
+ *
+ * Imports and routes (the entries of the generated `routes.ts`) are left out of that diff, and the remaining lines are
+ * called the `Body`. They are reverted by name instead, because other code may still need them.
  */
 import { applyEdits } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
@@ -26,7 +29,7 @@ export interface Part {
   readonly isInFunctionBody: boolean;
 }
 
-/** The ways back for one file that a rewrite has edited. */
+/** The hunks that take back the rewrite of one file. `body` is that of the rewritten text. */
 export interface FileUndo extends Versions {
   readonly parts: readonly Part[];
   readonly body: Body;
@@ -34,7 +37,9 @@ export interface FileUndo extends Versions {
 
 /** What other code still needs of a rewrite's routes and imports. */
 export interface Needs {
+  /** Whether some code still stores events of this type, and so needs its route. */
   readonly isStored: (type: string) => boolean;
+  /** Whether the project has a shared library that forwards its events to the calling service's outbox. */
   readonly hasLibrary: boolean;
 }
 
@@ -92,9 +97,9 @@ export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], need
   const code = withoutRoutes(undo, applyHunks(bodyOf(undo.file, now), located), needs);
   const hasScope = /\b[wW]ith(?:Out|In)box\(/.test(code);
   // Some generated files are imported only for their side effect, which a remaining scope still needs.
-  const isLoader = (text: string): boolean =>
+  const hasSideEffectImport = (text: string): boolean =>
     /^(?:import |require\()['"].*\/(?:capture|enlist|join-shared)\b/m.test(text);
-  const loadsOutbox = hasScope && (needs.hasLibrary || isLoader(code));
+  const loadsOutbox = hasScope && (needs.hasLibrary || hasSideEffectImport(code));
   // Closes the empty `routes` object that `bodyOf` has spread over two lines.
   const text = undoImports(undo, code, loadsOutbox).replace(/(\bconst routes = \{)\r?\n\}/, '$1}');
   return now === undo.after && isWhole(undo, text, hunks) ? undo.before : text;
@@ -115,13 +120,15 @@ function addedRoutes({ file, before, after }: Versions): ReturnType<typeof route
   return routesIn(parse(file, after)).filter(({ type }) => !old.includes(type));
 }
 
+/** Removes the routes that the rewrite added and that no stored event needs. Throws if one of them has been edited. */
 function withoutRoutes(undo: FileUndo, text: string, { isStored }: Needs): string {
   const { file } = undo;
-  const bare = (node: ts.Node): string => node.getText().replace(/[\s,'"]/g, '');
+  const withoutFormatting = (node: ts.Node): string => node.getText().replace(/[\s,'"]/g, '');
   const edits = addedRoutes(undo).flatMap(({ type, node: added }) => {
     const node = routesIn(parse(file, text)).find((each) => each.type === type)?.node;
     if (node === undefined || isStored(type)) return [];
-    if (bare(node) !== bare(added)) throw changedSince(file, `the route of '${type}' has been edited`);
+    if (withoutFormatting(node) !== withoutFormatting(added))
+      throw changedSince(file, `the route of '${type}' has been edited`);
     const end = node.end + (text[node.end] === ',' ? 1 : 0);
     return { file, ...linesAround(text, { start: node.getStart(), end }), text: '' };
   });

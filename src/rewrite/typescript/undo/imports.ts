@@ -1,4 +1,9 @@
-/** Restores a file's `import` and `require` statements when a rewrite is taken back. */
+/**
+ * Restores a file's `import` and `require` statements when a rewrite is taken back. They cannot be reverted line by
+ * line, because later rewrites and the user add names to the same statements:
+ *
+ *     import { capture, withInbox, withOutbox } from './outbox';   // `withInbox` stays if a subscriber uses it
+ */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { ts } from '../../../core/typescript.js';
 import { lineOf, walk } from '../../../editing/ast.js';
@@ -56,6 +61,7 @@ export function importLines(source: ts.SourceFile): readonly number[] {
   return importsOf(source).flatMap(({ node }) => linesOf(node));
 }
 
+/** Returns the zero-based indexes of the lines that a node covers. */
 export function linesOf(node: ts.Node): readonly number[] {
   return node
     .getText()
@@ -82,8 +88,9 @@ export function addedImports({ file, before, after }: Versions, text: string): r
 }
 
 /**
- * Brings the imports in line with code from which a rewrite was taken back: what the code needs again returns, and what the
- * rewrite added goes unless it is used. `loadsOutbox` says whether an import of generated code is needed for its effect.
+ * Brings the imports in line with code from which a rewrite was taken back: what the code needs again returns, and what
+ * the rewrite added goes unless it is used. `loadsOutbox` says whether an import of generated code is needed for its
+ * effect.
  */
 export function undoImports(versions: Versions, text: string, loadsOutbox: boolean): string {
   const { file, before } = versions;
@@ -94,18 +101,18 @@ export function undoImports(versions: Versions, text: string, loadsOutbox: boole
   const missing = old.flatMap(({ names }) => names).filter((name) => !present.includes(name));
   const needed = missing.filter((name) => used.has(name));
   const restored = old.reduce(
-    (result, each, index) => restore(parse(file, result), each, old.slice(0, index), needed),
+    (result, each, index) => restoreImport(parse(file, result), each, old.slice(0, index), needed),
     text,
   );
   const candidates = [...addedImports(versions, text), ...missing];
   const edits = importsOf(parse(file, restored)).flatMap((each) => {
-    const isLoader =
+    const isForSideEffect =
       /\/(?:capture|enlist|join-shared)(?:\.[jt]s)?$/.test(each.module) &&
       (each.names.length === 0 || !ts.isImportDeclaration(each.node));
-    if (loadsOutbox && isLoader) return [];
+    if (loadsOutbox && isForSideEffect) return [];
     const gone = keysOf(each).filter((key) => candidates.includes(key) && !used.has(key));
     if (gone.length === 0) return [];
-    return remove(each, gone, old).map((edit) => ({ ...edit, file }));
+    return removeNames(each, gone, old).map((edit) => ({ ...edit, file }));
   });
   return applyEdits(restored, edits);
 }
@@ -113,7 +120,12 @@ export function undoImports(versions: Versions, text: string, loadsOutbox: boole
 /**
  * Returns the text with the needed names of an old import back in it. `above` are the imports that preceded that one.
  */
-function restore(source: ts.SourceFile, old: Import, above: readonly Import[], needed: readonly string[]): string {
+function restoreImport(
+  source: ts.SourceFile,
+  old: Import,
+  above: readonly Import[],
+  needed: readonly string[],
+): string {
   const { text } = source;
   const names = old.names.filter((name) => needed.includes(name));
   if (names.length === 0) return text;
@@ -132,7 +144,11 @@ function restore(source: ts.SourceFile, old: Import, above: readonly Import[], n
   return text.slice(0, offset) + line + text.slice(offset);
 }
 
-function remove(from: Import, gone: readonly string[], old: readonly Import[]): readonly Omit<Edit, 'file'>[] {
+/**
+ * Returns the edits that take the names `gone` out of an import, or delete it if none is left. `old` are the file's
+ * imports before the rewrite.
+ */
+function removeNames(from: Import, gone: readonly string[], old: readonly Import[]): readonly Omit<Edit, 'file'>[] {
   const { node, start, end, module, elements } = from;
   const kept = keysOf(from).filter((key) => !gone.includes(key));
   if (kept.length === 0) return [{ start, end, text: '' }];

@@ -1,7 +1,9 @@
 /**
- * Finds the functions that other scopes and handlers still run. An undo has to leave its edits in these. A scope is a
- * `withOutbox(…)`, a `withInbox(…)` or a method under `@WithOutbox`. A place is a function, named by its file and the
- * names around it.
+ * Finds the functions that other scopes and handlers still run. If two rewritten handlers share a publisher, the undo
+ * of one has to leave the `capture(…)` in that publisher for the other.
+ *
+ * A scope is a `withOutbox(…)`, a `withInbox(…)` or a method under `@WithOutbox`. A place is a function, named by its
+ * file and the names around it, such as `src/events.ts#Events.placed`.
  */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
@@ -100,7 +102,10 @@ export function traceScope(callback: FunctionNode, code: Code): readonly TraceSt
   return new Tracer(code, analysis.result.findings, new Verdict(answers)).trace(root, { isBounded: false });
 }
 
-/** The tracer follows listeners and callbacks; the call graph adds functions that only defer a call. */
+/**
+ * Returns a scope's callback and all functions that it runs. The tracer finds listeners and callbacks. The call graph
+ * adds the functions in which the tracer records no step, such as one that only defers a call.
+ */
 export function reachedFrom(callback: FunctionNode, context: CodemodContext): ReadonlySet<ts.Node> {
   const code = new Code(context);
   if (callback.body === undefined) return new Set();

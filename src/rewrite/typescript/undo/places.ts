@@ -1,14 +1,22 @@
-/** Names a place in a file by the classes and functions around it, so that an undo finds it again after edits. */
+/**
+ * Names a place in a file by the classes and functions around it, such as `src/orders.ts#OrderService.place`. Unlike a
+ * line number, that name survives edits, so an undo can find the place again.
+ */
 import { ts } from '../../../core/typescript.js';
 import { findFunction, isFunctionNode, lineOf, walk } from '../../../editing/ast.js';
 
-/** Returns the names of the classes and functions around a node, outermost first. Unlike a position, they survive edits. */
+/**
+ * Returns the names of the classes and functions around a node, outermost first. Unlike a position, they survive edits.
+ */
 export function namesAround(node: ts.Node | undefined): readonly string[] {
   if (node === undefined) return [];
   const name = nameOf(node);
   return [...namesAround(node.parent), ...(name === undefined ? [] : [name])];
 }
 
+/**
+ * Returns the name of a class or function, or of what an anonymous function is assigned to. Undefined if it has none.
+ */
 function nameOf(node: ts.Node): string | undefined {
   if (ts.isConstructorDeclaration(node)) return 'constructor';
   if (ts.isClassLike(node) || ts.isInterfaceDeclaration(node) || ts.isMethodSignature(node))

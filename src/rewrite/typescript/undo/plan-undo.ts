@@ -1,8 +1,10 @@
 /**
- * Plans the undo of a rewrite from its undo record: which hunks, exports and new files go, and which stay for other
- * rewrites. A part is one hunk with its place, the function around it. A scope is a `withOutbox(…)` or `withInbox(…)`,
- * and wraps are calls such as `enlist(repo)` and `capture(bus, client)` in the code that it runs. A remainder is what
- * an undo had to leave, in a record of stage `keptStage`.
+ * Plans the undo of a TypeScript rewrite from its undo record. Rewrites can be undone in any order, but they share
+ * edits: two handlers may rely on one `capture(…)` in a common publisher. So an undo takes back only what no other
+ * rewrite needs, and saves the rest in a new record, from which a later undo removes it.
+ * - A part is one hunk of the rewrite, with its place: the function around it.
+ * - Wraps are calls such as `enlist(repo)` and `capture(bus, client)` in the code that a scope runs.
+ * - A remainder is the record of what an undo had to leave. Its stage is `keptStage`.
  */
 import type { Config } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
@@ -36,10 +38,10 @@ import { isEntry } from '../../../workspace/entry.js';
 import { joinPath } from '../../../workspace/paths.js';
 
 /** Returns the hunk by which a part goes; null if it stays. */
-type Choice = (part: Part, undo: FileUndo) => Hunk | null;
+type PartChoice = (part: Part, undo: FileUndo) => Hunk | null;
 
 /** The new texts by file (null: deleted), and what is still to be taken back. */
-interface Outcome {
+interface UndoOutcome {
   readonly texts: ReadonlyMap<string, string | null>;
   readonly rest: readonly UndoFile[];
 }
@@ -49,61 +51,65 @@ const CAPTURE = /\bcapture(?:Call)?\(/g;
 /** The call that tells recovery, which resends stored events, how to reach a broker's client. */
 const OFFER = /\brecoverWith\(/g;
 /** The calls that mark a function as the rewritten handler or subscriber itself, and not a helper of it. */
-const CORE = /\b(?:[wW]ithOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
+const SUBJECT_MARKER = /\b(?:[wW]ithOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
 
 /**
- * Returns the changes that take a rewrite back. What other rewrites use of it stays, in a record of its own, and goes with
- * the undo of the last of them.
+ * Returns the changes that take a rewrite back. What other rewrites use of it stays, in a record of its own, and goes
+ * with the undo of the last of them.
  */
 export function planUndo(workspace: Workspace, config: Config, record: UndoRecord): UndoPlan {
   const texts = new Map<string, string | null>();
   const current = (): Workspace => overlay(workspace, new Map(texts));
-  const take = (outcome: Outcome): readonly UndoFile[] => {
+  /** Adds an outcome's texts to the plan, and returns what it has left to take back. */
+  const apply = (outcome: UndoOutcome): readonly UndoFile[] => {
     for (const [file, text] of outcome.texts) texts.set(file, text);
     return outcome.rest;
   };
   const others = undoRecords(workspace).filter(({ path, file }) => path !== record.path && !isPhp(file));
-  const remains = others.filter(({ stage }) => stage === keptStage);
+  const remainders = others.filter(({ stage }) => stage === keptStage);
   const undos = editedFiles(record);
   // The places of the undone handler or subscriber itself.
-  const own = new Set(
-    undos.flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, CORE)).map(({ place }) => place)),
+  const subjectPlaces = new Set(
+    undos.flatMap(({ parts }) => parts.filter(({ hunk }) => removes(hunk, SUBJECT_MARKER)).map(({ place }) => place)),
   );
   // True if only a later stage is taken back. The scope then stays, and every hunk of the record must go.
-  const isFinal = keepsScope(record);
-  const inScopes = isFinal ? new Set<string>() : findNeededPlaces(workspace, config, { record, others, undos });
+  const keepsItsScope = keepsScope(record);
+  const neededPlaces = keepsItsScope
+    ? new Set<string>()
+    : findNeededPlaces(workspace, config, { record, others, undos });
   // A capture that stays for another scope still needs its client offered to recovery.
   const keepsCapture = undos.some(({ parts }) =>
-    parts.some(({ place, hunk }) => inScopes.has(place) && removes(hunk, CAPTURE)),
+    parts.some(({ place, hunk }) => neededPlaces.has(place) && removes(hunk, CAPTURE)),
   );
-  const choose: Choice = (part, { file }) => {
-    if (keepsCapture && removes(part.hunk, OFFER) && !own.has(part.place)) return null;
-    if (!inScopes.has(part.place)) return part.hunk;
-    if (!own.has(part.place)) return null;
+  const choose: PartChoice = (part, { file }) => {
+    if (keepsCapture && removes(part.hunk, OFFER) && !subjectPlaces.has(part.place)) return null;
+    if (!neededPlaces.has(part.place)) return part.hunk;
+    if (!subjectPlaces.has(part.place)) return null;
     return keepingWraps(part.hunk) ?? refuseWraps(file);
   };
   // For each remainder, its files that are still to be taken back.
-  const open = new Map(remains.map((each) => [each, each.files]));
-  // What stayed of a later rewrite, for this one's sake, may have moved this one's lines.
-  if (!isFinal && undos.some((undo) => hasLostHunk(workspace, undo, choose)))
-    for (const each of remains) open.set(each, take(takeRemainder(current(), each, inScopes)));
+  const pendingFiles = new Map(remainders.map((each) => [each, each.files]));
+  // A remainder that stayed for this rewrite's sake may have changed this one's lines. Then it has to go first.
+  if (!keepsItsScope && undos.some((undo) => hasLostHunk(workspace, undo, choose)))
+    for (const each of remainders) pendingFiles.set(each, apply(takeRemainder(current(), each, neededPlaces)));
   const start = texts.size === 0 ? workspace : current();
-  const rest = take(takeBack(start, record, choose, (part) => isFinal || own.has(part.place)));
+  const rest = apply(takeBack(start, record, choose, (part) => keepsItsScope || subjectPlaces.has(part.place)));
   texts.set(record.path, null);
-  if (isFinal)
+  if (keepsItsScope)
     for (const other of others.filter(({ stage }) => stage === 'outbox-only'))
-      take(restoreDeclarations(workspace, current(), record, other));
+      apply(restoreDeclarations(workspace, current(), record, other));
   const name = `${keptStage}-${hash(JSON.stringify(rest)).slice(0, 8)}.json`;
   const kept = { ...record, stage: keptStage, path: record.path.replace(/[^.]+\.json$/, name) };
-  open.set(kept, rest);
-  // One remainder can be the last user of another.
-  for (let isChanging = !isFinal && remains.length > 0; isChanging;) {
+  pendingFiles.set(kept, rest);
+  // Take back what the remainders no longer need, until nothing changes: one can be the last user of another.
+  for (let isChanging = !keepsItsScope && remainders.length > 0; isChanging;) {
     const before = JSON.stringify([...texts]);
-    for (const [each, files] of open) open.set(each, take(takeRemainder(current(), { ...each, files }, inScopes)));
+    for (const [each, files] of pendingFiles)
+      pendingFiles.set(each, apply(takeRemainder(current(), { ...each, files }, neededPlaces)));
     isChanging = JSON.stringify([...texts]) !== before;
   }
-  for (const [each, files] of open) texts.set(each.path, files.length === 0 ? null : recordText(each, files));
-  return { record, changes: toChanges(workspace, texts), kept: (open.get(kept) ?? []).map(({ file }) => file) };
+  for (const [each, files] of pendingFiles) texts.set(each.path, files.length === 0 ? null : recordText(each, files));
+  return { record, changes: toChanges(workspace, texts), kept: (pendingFiles.get(kept) ?? []).map(({ file }) => file) };
 }
 
 /** Returns the functions, as `placeOf` names them, whose edits other rewrites rely on. */
@@ -117,13 +123,16 @@ function findNeededPlaces(
   }: { readonly record: UndoRecord; readonly others: readonly UndoRecord[]; readonly undos: readonly FileUndo[] },
 ): ReadonlySet<string> {
   return new Set([
-    ...placesInScopes(workspace, config, (scope) => isRemoved(placeOf(scope), undos)),
+    ...placesInScopes(workspace, config, (scope) => removesScopeAt(placeOf(scope), undos)),
     ...placesOfNotedSends(workspace, config, record, others),
     ...placesOfWrappers(record, others),
   ]);
 }
 
-/** The first inbox behind a wrapper gives it `fromMessage`, and later ones rely on that. */
+/**
+ * Returns the places that keep their `fromMessage(…)`. The first inbox of a subscriber behind a wrapper function adds
+ * that call to the wrapper, and later inboxes rely on it.
+ */
 function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): readonly string[] {
   if (!others.some(({ stage }) => stage === 'inbox')) return [];
   return [record, ...others.filter(({ stage }) => stage === keptStage)]
@@ -132,12 +141,12 @@ function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): re
 }
 
 /** Whether a hunk that is to go can no longer be found in its file. */
-function hasLostHunk(workspace: Workspace, undo: FileUndo, choose: Choice): boolean {
+function hasLostHunk(workspace: Workspace, undo: FileUndo, choose: PartChoice): boolean {
   const hunks = undo.parts.flatMap((part) => choose(part, undo) ?? []);
   return locate(undo, workspace.read(undo.file) ?? '', hunks).includes(null);
 }
 
-function toChanges(workspace: Workspace, texts: Outcome['texts']): readonly Change[] {
+function toChanges(workspace: Workspace, texts: UndoOutcome['texts']): readonly Change[] {
   return [...texts]
     .map(([file, after]) => ({ file, before: workspace.read(file), after }))
     .filter(({ before, after }) => before !== after);
@@ -148,7 +157,7 @@ function removes({ from, to }: Hunk, call: RegExp): boolean {
   return (from.join().match(call)?.length ?? 0) > (to.join().match(call)?.length ?? 0);
 }
 
-function isRemoved(place: string, undos: readonly FileUndo[]): boolean {
+function removesScopeAt(place: string, undos: readonly FileUndo[]): boolean {
   return undos.some(({ parts }) => parts.some((part) => part.place === place && removes(part.hunk, SCOPE)));
 }
 
@@ -163,6 +172,7 @@ function refuseWraps(file: string): never {
   );
 }
 
+/** Returns the hunks for each file that a rewrite edited. New files and the generated entry file are handled apart. */
 function editedFiles({ files }: Pick<UndoRecord, 'files'>): readonly FileUndo[] {
   return files.flatMap(({ file, before, patch }) => {
     if (before === null || isEntry(file, before)) return [];
@@ -172,24 +182,27 @@ function editedFiles({ files }: Pick<UndoRecord, 'files'>): readonly FileUndo[] 
   });
 }
 
-/** Takes back the chosen parts of a record. Those that are not required stay if other code uses them: a parameter, an injection. */
+/**
+ * Takes back the chosen parts of a record. A part that is not required to go stays if other code still uses it, as with
+ * a parameter or an injected property. Such parts are kept or removed together for each member (a function's name).
+ */
 function takeBack(
   workspace: Workspace,
   record: UndoRecord,
-  choose: Choice,
+  choose: PartChoice,
   isRequired: (part: Part) => boolean,
-): Outcome {
+): UndoOutcome {
   const undos = editedFiles(record);
   const chosen = new Map(undos.flatMap((undo) => undo.parts.map((part) => [part, choose(part, undo)] as const)));
   const members = new Set(
     [...chosen].flatMap(([part, hunk]) => (hunk === null || isRequired(part) ? [] : part.member)),
   );
-  const attempt = (staying: ReadonlySet<string>): Outcome =>
+  const attempt = (staying: ReadonlySet<string>): UndoOutcome =>
     revertFiles(workspace, record, undos, (part) => {
       if (staying.has(part.member) && !isRequired(part)) return null;
       return chosen.get(part) ?? null;
     });
-  const isClean = ({ texts }: Outcome): boolean =>
+  const isClean = ({ texts }: UndoOutcome): boolean =>
     leftover(overlay(workspace, texts), toChanges(workspace, texts)) === null;
   const whole = attempt(new Set());
   if (members.size === 0 || isClean(whole)) return withoutNewFiles(workspace, record, whole);
@@ -207,7 +220,7 @@ function revertFiles(
   { files }: UndoRecord,
   undos: readonly FileUndo[],
   hunkOf: (part: Part) => Hunk | null,
-): Outcome {
+): UndoOutcome {
   const texts = new Map<string, string | null>();
   const rest: UndoFile[] = [];
   const needs = {
@@ -239,7 +252,7 @@ function isAsLeft(workspace: Workspace, files: readonly UndoFile[], file: string
 }
 
 /** Takes back the exports that a rewrite added to an entry, except those that something still uses. */
-function withoutNewExports(workspace: Workspace, { files }: UndoRecord, outcome: Outcome): Outcome {
+function withoutNewExports(workspace: Workspace, { files }: UndoRecord, outcome: UndoOutcome): UndoOutcome {
   const entry = files.find(({ file, before }) => isEntry(file, before) && workspace.read(file) !== null);
   if (entry === undefined) return outcome;
   const { text, isWhole: isDone } = undoEntry(overlay(workspace, outcome.texts), entry);
@@ -250,7 +263,7 @@ function withoutNewExports(workspace: Workspace, { files }: UndoRecord, outcome:
 }
 
 /** Deletes the files that a rewrite made, except those that something still imports. */
-function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Outcome): Outcome {
+function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: UndoOutcome): UndoOutcome {
   const { files, stage } = record;
   const outcome = withoutNewExports(workspace, record, reverted);
   const made = files.filter(({ file, before }) => before === null && workspace.read(file) !== null);
@@ -279,10 +292,10 @@ function withoutNewFiles(workspace: Workspace, record: UndoRecord, reverted: Out
 }
 
 /** Takes back what is no longer needed of an earlier undo's remainder. If its lines were edited, it all stays. */
-function takeRemainder(workspace: Workspace, record: UndoRecord, inScopes: ReadonlySet<string>): Outcome {
-  const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => inScopes.has(place)));
-  const choose: Choice = ({ place, hunk }, undo) => {
-    if (inScopes.has(place)) return null;
+function takeRemainder(workspace: Workspace, record: UndoRecord, neededPlaces: ReadonlySet<string>): UndoOutcome {
+  const keepsCapture = editedFiles(record).some(({ parts }) => parts.some(({ place }) => neededPlaces.has(place)));
+  const choose: PartChoice = ({ place, hunk }, undo) => {
+    if (neededPlaces.has(place)) return null;
     if (keepsCapture && removes(hunk, OFFER)) return null;
     if (locate(undo, workspace.read(undo.file) ?? '', [hunk])[0] === null) return null;
     return hunk;
@@ -296,13 +309,15 @@ function takeRemainder(workspace: Workspace, record: UndoRecord, inScopes: Reado
   }
 }
 
-/** The last handler of a class to reach outbox-only removes the client. A handler that publishes again needs it back. */
+/**
+ * The last handler of a class to reach outbox-only removes the client. A handler that publishes again needs it back.
+ */
 function restoreDeclarations(
   original: Workspace,
   workspace: Workspace,
   { file }: UndoRecord,
   other: UndoRecord,
-): Outcome {
+): UndoOutcome {
   const none = { texts: new Map(), rest: [] };
   const [undo] = editedFiles({ files: other.files.filter((each) => each.file === file) });
   const now = workspace.read(file);

@@ -1,6 +1,7 @@
 /**
- * Checks that an undo removes nothing that other code still uses. Here `now` is a file before the undo, and `then` is
- * that file after it.
+ * Checks that an undo removes nothing that other code still uses: an import, an injected property, a parameter or a
+ * route. Code that was written after the rewrite may have come to rely on these. The check uses syntax alone, so it
+ * also works where types cannot be checked.
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingClass, functionLabel, isFunctionNode, lineOf, unwrap, walk } from '../../../editing/ast.js';
@@ -12,30 +13,30 @@ import type { Workspace } from '../../../workspace/workspace.js';
 import { routeTypes } from '../shared/edits/route-table.js';
 
 /**
- * What the rest of the project still uses of what an undo takes away: an import, an injected property, a parameter, a route.
- * Told from the syntax alone, so that it is told where types can't be had. Null: nothing.
+ * Describes the first use of something that the changes remove from a TypeScript file, or returns null. Changes to
+ * JavaScript files are not checked. `after` is the workspace with the changes.
  */
 export function leftover(after: Workspace, changes: readonly Change[]): string | null {
   for (const change of changes) {
     const { file } = change;
     if (!/\.[cm]?tsx?$/.test(file) || change.before === null) continue;
-    const now = parse(file, change.before);
-    const then = parse(file, change.after ?? '');
+    const current = parse(file, change.before);
+    const undone = parse(file, change.after ?? '');
     const found =
-      lostName(file, now, then) ??
-      lostProperty(file, now, then) ??
-      lostParameter(after, now, then) ??
-      lostRoute(after, now, then);
+      lostName(file, current, undone) ??
+      lostProperty(file, current, undone) ??
+      lostParameter(after, current, undone) ??
+      lostRoute(after, current, undone);
     if (found !== null) return found;
   }
   return null;
 }
 
-/** A module name that is gone and still used. */
-function lostName(file: string, now: ts.SourceFile, then: ts.SourceFile): string | null {
-  const left = moduleNames(then);
-  const lost = new Set([...moduleNames(now)].filter((name) => !left.has(name)));
-  return firstIn(then, (node) => {
+/** Describes a use of a top-level name, such as an import, that the undo removes. Null if there is none. */
+function lostName(file: string, current: ts.SourceFile, undone: ts.SourceFile): string | null {
+  const left = moduleNames(undone);
+  const lost = new Set([...moduleNames(current)].filter((name) => !left.has(name)));
+  return firstIn(undone, (node) => {
     if (!ts.isIdentifier(node)) return null;
     if (!lost.has(node.text)) return null;
     if (isMemberName(node)) return null;
@@ -58,10 +59,10 @@ function isMemberName(node: ts.Identifier): boolean {
 }
 
 /** A property of a class, injected or declared, that is gone and still used. */
-function lostProperty(file: string, now: ts.SourceFile, then: ts.SourceFile): string | null {
-  const before = properties(now);
-  const left = properties(then);
-  return firstIn(then, (node) => {
+function lostProperty(file: string, current: ts.SourceFile, undone: ts.SourceFile): string | null {
+  const before = properties(current);
+  const left = properties(undone);
+  return firstIn(undone, (node) => {
     if (!ts.isPropertyAccessExpression(node) || node.expression.kind !== ts.SyntaxKind.ThisKeyword) return null;
     const key = `${enclosingClass(node)?.name?.text ?? ''}.${node.name.text}`;
     if (!before.has(key) || left.has(key)) return null;
@@ -84,10 +85,10 @@ function properties(source: ts.SourceFile): ReadonlySet<string> {
 }
 
 /** A parameter of a function that is gone while a call still gives its argument. */
-function lostParameter(after: Workspace, now: ts.SourceFile, then: ts.SourceFile): string | null {
-  const left = parameterCounts(then);
+function lostParameter(after: Workspace, current: ts.SourceFile, undone: ts.SourceFile): string | null {
+  const left = parameterCounts(undone);
   const project = projectOf(after);
-  for (const [label, count] of parameterCounts(now)) {
+  for (const [label, count] of parameterCounts(current)) {
     const most = left.get(label);
     if (most === undefined || most >= count) continue;
     const name = label.split('.').at(-1) ?? label;
@@ -105,7 +106,10 @@ function lostParameter(after: Workspace, now: ts.SourceFile, then: ts.SourceFile
   return null;
 }
 
-/** A rewrite hands down a manager, as the last argument; other functions of the same name take other things. */
+/**
+ * True if a call's last argument is named like a transaction, which is what a rewrite passes down. This rules out calls
+ * of other functions with the same name.
+ */
 function givesTransaction(call: ts.CallExpression): boolean {
   return /(?:manager|\btx)$/i.test(call.arguments.at(-1)?.getText() ?? '');
 }
@@ -126,9 +130,9 @@ function calledName({ expression }: ts.CallExpression): string | null {
 }
 
 /** A route that is gone while an event of its type is still stored. */
-function lostRoute(after: Workspace, now: ts.SourceFile, then: ts.SourceFile): string | null {
-  const left = new Set(routeTypes(then));
-  const lost = new Set(routeTypes(now).filter((type) => !left.has(type)));
+function lostRoute(after: Workspace, current: ts.SourceFile, undone: ts.SourceFile): string | null {
+  const left = new Set(routeTypes(undone));
+  const lost = new Set(routeTypes(current).filter((type) => !left.has(type)));
   const found = lost.size === 0 ? null : findStore(after, lost);
   if (found === null) return null;
   return `a route would be gone, and ${found}`;

@@ -1,15 +1,23 @@
 /**
- * Removes a scope, `withOutbox(…)`, from code that another scope still runs. That one needs the wraps to stay:
- * `enlist(…)`, which joins a query to its transaction, and `capture(…)`, which diverts a publish to the outbox. A hunk
- * turns the rewritten lines (`from`) back into the original ones (`to`).
+ * Takes a scope out of code that another scope still runs, and keeps the wraps that the other one needs: `enlist(…)`,
+ * which joins a query to its transaction, and `capture(…)`, which diverts a publish to the outbox.
+ *
+ *     await withOutbox(options, () => enlist(this.orders).save(order));   // the hunk's rewritten lines, `from`
+ *     await this.orders.save(order);                                      // its original lines, `to`
+ *     await enlist(this.orders).save(order);                              // the `to` that this file returns
  */
 import type { Hunk } from '../../engine/hunks.js';
 
-/** `enlist(this.orders)` or `capture(kafkaBus, producer)`, with the member or the bracket that follows it. */
+/**
+ * Matches `enlist(this.orders)` or `capture(kafkaBus, producer)`. Group 1 is the wrapped expression, and group 2 is the
+ * member or the bracket that follows the wrap.
+ */
 const WRAP = /\b(?:enlist\(|capture\(\s*[\w$]+(?:\([^()]*\))?,\s*)((?:[^()]|\([^()]*\))+)\)(?=\s*(\??\.[\w$]+|[(<`]))/g;
 const ANY_WRAP = /\b(?:enlist|capture|captureCall|afterCommit|waitFor)\(/g;
 
-/** Returns a hunk that takes the scope away and leaves the wraps, or null if they cannot all be placed in the old lines. */
+/**
+ * Returns a hunk that takes the scope away and leaves the wraps, or null if they cannot all be placed in the old lines.
+ */
 export function keepingWraps(hunk: Hunk): Hunk | null {
   const from = hunk.from.join('\n');
   const original = hunk.to.join('\n');
