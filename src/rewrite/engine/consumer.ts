@@ -1,4 +1,8 @@
-/** Chooses the name under which the inbox table records a subscriber's messages, such as `billing.onOrderPlaced`. */
+/**
+ * Chooses the name under which the inbox table records a subscriber's messages, such as `billing.onOrderPlaced`. The
+ * name has to be unique: of two subscribers with one name, the second would skip every message that the first has
+ * processed.
+ */
 import type { Subscriber } from '../../core/finding.js';
 import type { CodemodContext } from './codemod.js';
 
@@ -6,8 +10,8 @@ import type { CodemodContext } from './codemod.js';
 const GENERIC_NAME = /^(?:each(?:Message|Batch)|(?:handle|process)Message|callback)$/;
 
 /**
- * Returns the name of a subscriber in the inbox table: the shortest that no other subscriber of its service would get.
- * `labelOf` tells apart the callbacks of one function whose destinations are computed.
+ * Returns the first of a subscriber's candidate names that no other subscriber of its service could get, or null if
+ * there is none. `labelOf` tells apart the callbacks of one function whose destinations are computed.
  */
 export function consumerOf(
   subscriber: Subscriber,
@@ -15,34 +19,38 @@ export function consumerOf(
   labelOf: (each: Subscriber) => string | null = () => null,
 ): string | null {
   const prefix = service.root === '.' ? '' : `${service.root}/`;
-  const namesOf = (each: Subscriber): readonly (string | null)[] => {
+  /** Returns the possible names, best first: made of the function's name, the queue or topic, and the file. */
+  const listCandidates = (each: Subscriber): readonly (string | null)[] => {
     const { name, destination, file } = each;
     const label = file === subscriber.file ? labelOf(each) : null;
-    const own = /^[\w$.]+$/.test(name) && !GENERIC_NAME.test(name) ? name : null;
-    const place = file.slice(prefix.length).replace(/^src\/|\.\w+$/g, '');
-    const source = destination?.replace(/['"`$\\\s]/g, '') ?? null;
-    const isBorrowed = each.isInline === true && own !== null && name !== each.forwardsTo?.name;
+    const functionName = /^[\w$.]+$/.test(name) && !GENERIC_NAME.test(name) ? name : null;
+    const path = file.slice(prefix.length).replace(/^src\/|\.\w+$/g, '');
+    const queue = destination?.replace(/['"`$\\\s]/g, '') ?? null;
+    const hasNameOfRegistrar = each.isInline === true && functionName !== null && name !== each.forwardsTo?.name;
     return [
       // The name of the function that registers a callback is the last resort.
-      ...(isBorrowed ? [source, [place, source ?? label].filter(Boolean).join('.')] : []),
-      own,
-      source && [own, source].filter(Boolean).join('.'),
-      [place, own ?? source].filter(Boolean).join('.'),
-      label && `${place}.${label}`,
+      ...(hasNameOfRegistrar ? [queue, [path, queue ?? label].filter(Boolean).join('.')] : []),
+      functionName,
+      queue && [functionName, queue].filter(Boolean).join('.'),
+      [path, functionName ?? queue].filter(Boolean).join('.'),
+      label && `${path}.${label}`,
     ];
   };
-  const others = analysis.result.subscribers
+  const takenNames = analysis.result.subscribers
     .filter(
       ({ file, span }) => file.startsWith(prefix) && (file !== subscriber.file || span.start !== subscriber.span.start),
     )
     .flatMap((each) => [each, { ...each, name: each.forwardsTo?.name ?? each.name }])
-    .flatMap(namesOf);
-  const name = namesOf(subscriber).find((each) => each !== null && each !== '' && !others.includes(each));
+    .flatMap(listCandidates);
+  const name = listCandidates(subscriber).find((each) => each !== null && each !== '' && !takenNames.includes(each));
   if (name === undefined) return null;
   return `${service.name}.${name ?? ''}`.slice(0, 255);
 }
 
-/** Returns the position of a subscriber among those of its file with the same name and destination, or null if it is the only one. */
+/**
+ * Returns the position of a subscriber among those of its file with the same name and destination, or null if it is the
+ * only one.
+ */
 export function rankAmongNamesakes(
   { file, name, destination, span }: Subscriber,
   all: readonly Subscriber[],

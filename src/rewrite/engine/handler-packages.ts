@@ -1,3 +1,7 @@
+/**
+ * Extends the list of services in a monorepo. A handler may lie in a package that cannot import the generated outbox
+ * code of any service, such as a shared library. That package is then treated as a service of its own.
+ */
 import type { Analysis } from '../../analysis/analysis.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { isForOutbox } from '../../core/finding.js';
@@ -10,18 +14,19 @@ import { isPhp } from './languages.js';
 
 type Services = readonly ServiceConfig[];
 
-const knownOf = oncePerObject((_: Analysis['result']) => new Map<Services, Services>());
+const getCache = oncePerObject((_: Analysis['result']) => new Map<Services, Services>());
 
 /**
- * Adds each package that has a handler or subscriber and cannot import the outbox of a service: a library, or an application
- * whose dependencies name no broker. It gets its own generated code and routes, whichever application runs it.
+ * Adds each package that has a handler or subscriber and cannot import the outbox of a service: a library, or an
+ * application whose dependencies name no broker. It gets its own generated code and routes, whichever application runs
+ * it.
  */
 export function withHandlerPackages(
   workspace: Workspace,
   given: Services,
   { result }: Pick<Analysis, 'result'>,
 ): Services {
-  return getOrMake(knownOf(result), given, () => {
+  return getOrMake(getCache(result), given, () => {
     const { findings, subscribers } = result;
     const places = [
       ...findings.filter(isForOutbox).map(({ handler }) => handler),
@@ -42,7 +47,10 @@ export function withHandlerPackages(
   });
 }
 
-/** Returns the root of the package around a file, or null if the file can use the outbox of a service. */
+/**
+ * Returns the root of the package around a file, or null if the file can use the outbox of a service, or has no such
+ * package.
+ */
 function findOwnRoot(workspace: Workspace, services: Services, file: string): string | null {
   const service = serviceOf(services, file) ?? services[0];
   if (isPhp(file) || isBeside(file) || service === undefined || canImportOutbox(workspace, service, file)) return null;

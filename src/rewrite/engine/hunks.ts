@@ -11,7 +11,7 @@ export interface Hunk {
   readonly to: readonly string[];
 }
 
-/** A text as lines, without those that are merged by their meaning: imports and routes. */
+/** A text as the lines that take part in a diff. An undo leaves out imports and routes, which it reverts by name. */
 export interface Body {
   readonly text: string;
   readonly lines: readonly string[];
@@ -21,6 +21,9 @@ export interface Body {
   readonly indexes: readonly number[];
 }
 
+/**
+ * `skipped` are the indexes of the lines to leave out. `owners` has for each line the name of the function around it.
+ */
 export function toBody(text: string, skipped: ReadonlySet<number>, owners: readonly string[]): Body {
   const all = text.split('\n');
   const indexes = [...all.keys()].filter((index) => !skipped.has(index));
@@ -28,6 +31,7 @@ export function toBody(text: string, skipped: ReadonlySet<number>, owners: reado
   return { text, lines: indexes.map((index) => all[index] ?? ''), keys, indexes };
 }
 
+/** Returns the hunks that turn the first text into the second. */
 export function findHunks(first: Body, second: Body): readonly Hunk[] {
   const hunks: { start: number; from: string[]; to: string[] }[] = [];
   let start = 0;
@@ -46,7 +50,10 @@ export function findHunks(first: Body, second: Body): readonly Hunk[] {
   return hunks;
 }
 
-/** Returns a function that moves a hunk of an old text to its place in a newer one. It returns null if the hunk's lines were edited. */
+/**
+ * Returns a function that moves a hunk of an old text to its place in a newer one. It returns null if the hunk's lines
+ * were edited.
+ */
 export function locator(old: Body, now: Body): (hunk: Hunk) => Hunk | null {
   const edits = findHunks(old, now);
   return (hunk) => {
@@ -56,25 +63,25 @@ export function locator(old: Body, now: Body): (hunk: Hunk) => Hunk | null {
     if (!isEdited)
       return { ...hunk, start: before.reduce((start, { from, to }) => start + to.length - from.length, hunk.start) };
     // The function may have been moved or renamed.
-    const [only, second] = placesOf(hunk.from, now);
-    const isDistinct = placesOf(hunk.from, old).length === 1 && hunk.from.some((line) => /\w/.test(line));
+    const [only, second] = findOccurrences(hunk.from, now);
+    const isDistinct = findOccurrences(hunk.from, old).length === 1 && hunk.from.some((line) => /\w/.test(line));
     const isUnique = only !== undefined && second === undefined;
     if (!isUnique || !isDistinct) return null;
     return { ...hunk, start: only };
   };
 }
 
-function placesOf(wanted: readonly string[], { lines }: Body): readonly number[] {
+function findOccurrences(wanted: readonly string[], { lines }: Body): readonly number[] {
   return [...lines.keys()].filter((start) => wanted.every((line, index) => lines[start + index] === line));
 }
 
 /** Returns the whole text with the hunks applied. */
 export function applyHunks({ text, indexes }: Body, hunks: readonly Hunk[]): string {
-  const lines = text.split('\n').map((line) => ({ above: [] as string[], own: [line] }));
+  const lines = text.split('\n').map((line) => ({ above: [] as string[], kept: [line] }));
   const tail: string[] = [];
   for (const { start, from, to } of hunks) {
     (lines[indexes[start] ?? lines.length]?.above ?? tail).push(...to);
-    for (const index of indexes.slice(start, start + from.length)) lines[index]?.own.pop();
+    for (const index of indexes.slice(start, start + from.length)) lines[index]?.kept.pop();
   }
-  return [...lines.flatMap(({ above, own }) => [...above, ...own]), ...tail].join('\n');
+  return [...lines.flatMap(({ above, kept }) => [...above, ...kept]), ...tail].join('\n');
 }

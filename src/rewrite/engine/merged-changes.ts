@@ -1,4 +1,7 @@
-/** Lays the changes of several rewrites over each other, line by line. The result is only verified, and never written. */
+/**
+ * Merges the changes of several rewrites line by line, as git merges branches, so that a preview can verify them
+ * together (see joint-verification.ts). The result is never written.
+ */
 import { getOrMake } from '../../core/memo.js';
 import type { Change } from '../../workspace/sink.js';
 import { applyHunks, findHunks, toBody, type Body, type Hunk } from './hunks.js';
@@ -28,7 +31,9 @@ export class MergedChanges {
     return [...this.files].map(([file, { before, body, hunks }]) => ({ file, before, after: applyHunks(body, hunks) }));
   }
 
-  /** Handlers that share a publisher make the same edit in it. */
+  /**
+   * Returns the hunks of a change that are not merged yet. Handlers that share a publisher make the same edit in it.
+   */
   private findNewHunks({ file, before, after }: Change): readonly Hunk[] {
     const known = this.files.get(file)?.hunks ?? [];
     return findHunks(toLines(before), toLines(after)).filter((hunk) => !known.some((each) => isSame(each, hunk)));

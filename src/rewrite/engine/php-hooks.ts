@@ -1,10 +1,20 @@
+/**
+ * Recognises the Symfony handlers that no scope can protect, because a framework decides when their write is flushed or
+ * their message is sent. There are three cases:
+ * - a bundle flushes after or before the handler;
+ * - the message waits in a buffer until a listener of the framework dispatches it;
+ * - the handler is a Doctrine hook that runs outside the flush's transaction, such as `prePersist`.
+ */
 import { bundles, flushOf } from '../../adapters/symfony-bundles.js';
 import type { Finding } from '../../core/finding.js';
 
 /** Doctrine fires these inside the transaction of a flush, or can be made to. */
 const IN_FLUSH = /^(?:postPersist|preUpdate|postUpdate|postRemove|postFlush)$/;
 
-/** Returns why no scope in a PHP handler can hold both its write and its message, and what to do. Null: no hook is in the way. */
+/**
+ * Returns why no scope in a PHP handler can hold both its write and its message, and what to do. Null: no hook is in
+ * the way.
+ */
 export function findHookObstacle({
   handler,
   publish,

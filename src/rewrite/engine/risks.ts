@@ -1,4 +1,8 @@
-/** A risk is a question with only one choice. The risks of a rewrite form a list with one id, by which they are accepted together. */
+/**
+ * A risk is a question with only one choice: the user can accept it, or leave the handler as it is. The risks of a
+ * rewrite are shown as one list, and accepted together with `--accept <id>`. The id is a hash of the list, so it stops
+ * working when the risks change.
+ */
 import { createHash } from 'node:crypto';
 import type { Question, RiskList } from '../../core/outcome.js';
 import { kindOf, questionKinds } from './questions/kinds.js';
@@ -7,7 +11,7 @@ export function isRisk({ choices }: Question): boolean {
   return choices.length === 1;
 }
 
-/** Returns undefined if no question is a risk. */
+/** Returns the risks among some questions, worst first, or undefined if there are none. */
 export function listRisks(questions: readonly Question[] = []): RiskList | undefined {
   const kinds = [...questionKinds.keys()];
   const items = questions
@@ -17,11 +21,11 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
       choices.map((choice) => ({ id, value: choice.value, text: `${text} If so: ${choice.text}` })),
     );
   if (items.length === 0) return undefined;
-  // The texts quote code, which the rewrite of another handler may edit.
+  // The hash leaves out the texts. They quote code, which the rewrite of another handler may edit.
   return { id: hashOf(items.map(({ id, value }) => `${id}=${value}`)), items };
 }
 
-/** Returns the id of a list, and the one that releases up to 0.4 printed for it. */
+/** Returns the ids that `--accept` takes for a list: its own, and the one that releases up to 0.4 printed for it. */
 export function idsOf({ id: own, items }: RiskList): readonly string[] {
   return [own, hashOf(items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`))];
 }

@@ -1,4 +1,10 @@
-/** A rewrite or an undo is written only if a new scan shows that its subject has changed, and nothing else. */
+/**
+ * The last check of a rewrite or an undo: compares the scans of the project before and after it. The subject, which is
+ * the handler or subscriber being changed, must be at the promised stage, and nothing else may have changed.
+ *
+ * Each `compare…` function returns a sentence about the first unexpected difference, or null. Handlers are matched by
+ * file and name, since their positions move.
+ */
 import type { Analysis } from '../../analysis/analysis.js';
 import { bearsCopies, isMail, isStorable, type Finding, type Stage, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
@@ -8,8 +14,9 @@ import { rankAmongNamesakes } from './consumer.js';
 import { keepsScope, type UndoRecord } from './undo-records.js';
 
 /**
- * What may happen to other handlers. With `follow`, one that runs inside the subject's scope, or calls it, may change its kind
- * and move with it; a rewrite still makes none fall back or appear as a new legacy dual write.
+ * What may happen to other handlers. With 'stay' (TypeScript), nothing. With 'follow' (PHP), one that runs inside the
+ * subject's scope, or calls it, may change its kind and advance with it. A rewrite must still not make one fall back,
+ * or appear as a new legacy dual write.
  */
 export type Others = 'stay' | 'follow';
 
@@ -29,44 +36,45 @@ export function compareRewrite(scans: Scans, promised: Promised, others: Others)
   const { findings, stage } = promised;
   const byHandler = [...groupBy(findings, ({ handler }) => `${handler.file} ${handler.name}`).values()];
   const handlers = byHandler.flatMap(([first]) => first?.handler ?? []);
-  const [ownDifference] = byHandler.flatMap((own) => compareOwn(scans.after, own, stage, others) ?? []);
+  const [ownDifference] = byHandler.flatMap((own) => compareSubject(scans.after, own, stage, others) ?? []);
   if (ownDifference !== undefined) return ownDifference;
   const difference = others === 'stay' ? compareHandlers(scans, handlers) : findWorseHandler(scans, handlers);
   return difference ?? compareSubscribers(scans, () => false);
 }
 
-/** `findings` are those of one handler, before its rewrite. */
-function compareOwn(after: Analysis, findings: readonly Finding[], stage: Stage, others: Others): string | null {
+/** Checks that one handler is at `stage`, and has lost no publish. `findings` are its findings before the rewrite. */
+function compareSubject(after: Analysis, findings: readonly Finding[], stage: Stage, others: Others): string | null {
   const handler = findings[0]?.handler;
   if (handler === undefined) return null;
-  const own = findingsOf(after, handler).filter(isStorable);
-  const wrongStage = findWrongStage(own, stage);
+  const current = findingsOf(after, handler).filter(isStorable);
+  const wrongStage = findWrongStage(current, stage);
   if (wrongStage !== null || stage !== 'dual-publish') return wrongStage;
   // A message for the same database is safe once it is in the transaction.
   const isStored = findings.some(({ publish }) => publish.transport !== 'same-database');
-  const due = others === 'stay' ? findings.length : Number(isStored);
-  if (own.length >= due) return null;
-  return `'${handler.name}' would no longer be found: ${own.length} of ${findings.length} publishes are left.`;
+  const expectedCount = others === 'stay' ? findings.length : Number(isStored);
+  if (current.length >= expectedCount) return null;
+  return `'${handler.name}' would no longer be found: ${current.length} of ${findings.length} publishes are left.`;
 }
 
 /** Returns what a scan after an undo shows besides its subject being back where it was, or null. */
 export function compareUndo(scans: Scans, record: UndoRecord, others: Others): string | null {
   const isInbox = record.stage === 'inbox';
-  const isOwn = (subscriber: Subscriber): boolean => isInbox && isSame(subscriber, record);
-  const guardedIn = ({ result }: Analysis): readonly Subscriber[] =>
-    result.subscribers.filter((each) => isOwn(each) && each.inbox);
-  const functionsIn = (scan: Analysis): number => new Set(guardedIn(scan).map(({ span }) => span.start)).size;
-  const [guarded] = guardedIn(scans.after);
+  const isSubject = (subscriber: Subscriber): boolean => isInbox && isSame(subscriber, record);
+  const subscribersWithInbox = ({ result }: Analysis): readonly Subscriber[] =>
+    result.subscribers.filter((each) => isSubject(each) && each.inbox);
+  const functionsIn = (scan: Analysis): number =>
+    new Set(subscribersWithInbox(scan).map(({ span }) => span.start)).size;
+  const [guarded] = subscribersWithInbox(scans.after);
   // The callbacks of one function have its name, and the others keep their inboxes.
   if (guarded !== undefined && functionsIn(scans.after) !== functionsIn(scans.before) - 1)
     return `'${record.name}' would still be behind its inbox (${guarded.file}:${guarded.line}).`;
-  const isFinal = keepsScope(record);
+  const staysAtDualPublish = keepsScope(record);
   // A handler that follows another one's scope keeps that one's stage.
-  const own = isInbox || (others === 'follow' && !isFinal) ? [] : findingsOf(scans.after, record);
+  const own = isInbox || (others === 'follow' && !staysAtDualPublish) ? [] : findingsOf(scans.after, record);
   return (
-    findWrongStage(own, isFinal ? 'dual-publish' : 'legacy') ??
-    (others === 'stay' ? compareHandlers(scans, [record], guardedIn(scans.before)) : null) ??
-    compareSubscribers(scans, isOwn)
+    findWrongStage(own, staysAtDualPublish ? 'dual-publish' : 'legacy') ??
+    (others === 'stay' ? compareHandlers(scans, [record], subscribersWithInbox(scans.before)) : null) ??
+    compareSubscribers(scans, isSubject)
   );
 }
 
@@ -76,7 +84,8 @@ function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): str
   const [outside] = now.flatMap(({ unguardedWrites = [] }) => unguardedWrites);
   if (now[0] === undefined || !now.every(bearsCopies))
     return `'${subscriber.name}' would not be found behind its inbox${outside === undefined ? '' : `: the write at ${outside.file}:${outside.line} would be outside it`}.`;
-  // What the subscriber publishes is stored from now on, and a handler's kind may change when its caller gets a transaction.
+  // What the subscriber publishes is stored from now on, and a handler's kind may change when its caller gets a
+  // transaction.
   const keysOf = ({ result }: Analysis, { span }: Subscriber): readonly string[] =>
     result.findings
       .filter(({ handler }) => !isWithin(handler.span, span) && !isForwardedTo(handler, now))
@@ -91,14 +100,14 @@ function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): str
 
 /** Returns a test for the subscriptions of one function, which may subscribe to several events. */
 export function subscriptionsOf({ before, after }: Scans, subscriber: Subscriber): (other: Subscriber) => boolean {
-  const twins = before.result.subscribers.filter(
+  const subscriptions = before.result.subscribers.filter(
     ({ file, span }) => file === subscriber.file && span.start === subscriber.span.start,
   );
   const rankOf = (each: Subscriber): number =>
     rankAmongNamesakes(each, (after.result.subscribers.includes(each) ? after : before).result.subscribers) ?? 0;
   return (other) =>
     isSame(other, subscriber) &&
-    twins.some((twin) => twin.destination === other.destination && rankOf(twin) === rankOf(other));
+    subscriptions.some((twin) => twin.destination === other.destination && rankOf(twin) === rankOf(other));
 }
 
 function isSame(one: Named, other: Named): boolean {
@@ -141,6 +150,9 @@ function compareHandlers(
 
 const STAGES: readonly Stage[] = ['legacy', 'dual-publish', 'outbox-only'];
 
+/**
+ * Describes another handler that is at an earlier stage than before, or is a new legacy dual write. Null if none is.
+ */
 function findWorseHandler({ before, after }: Scans, subjects: readonly Named[]): string | null {
   const keyOf = ({ handler, publish }: Finding): string =>
     `${handler.file} ${handler.name} ${publish.destination ?? ''}`;
@@ -157,10 +169,10 @@ function findWorseHandler({ before, after }: Scans, subjects: readonly Named[]):
   return `Another handler would change: '${worse.handler.name}' would be at '${worse.stage}' for its publish in ${worse.publish.file}:${worse.publish.line}.`;
 }
 
-function compareSubscribers({ before, after }: Scans, isOwn: (subscriber: Subscriber) => boolean): string | null {
+function compareSubscribers({ before, after }: Scans, isSubject: (subscriber: Subscriber) => boolean): string | null {
   const keysOf = ({ result }: Analysis): readonly string[] =>
     result.subscribers
-      .filter((each) => !isOwn(each))
+      .filter((each) => !isSubject(each))
       .map(
         ({ file, name, destination, inbox }) =>
           `${file} ${name} ${destination ?? ''} ${inbox ? 'with inbox' : 'without inbox'}`,
@@ -168,6 +180,7 @@ function compareSubscribers({ before, after }: Scans, isOwn: (subscriber: Subscr
   return describeChange('subscriber', keysOf(before), keysOf(after));
 }
 
+/** Compares two lists of keys, regardless of order, and describes one that is gone or new. Null if they are equal. */
 function describeChange(what: string, before: readonly string[], after: readonly string[]): string | null {
   const count = (keys: readonly string[], key: string): number => keys.filter((other) => other === key).length;
   const gone = before.toSorted().find((key) => count(before, key) > count(after, key));

@@ -1,4 +1,4 @@
-/** Refuses a rewrite to a stage that does not follow the present one. */
+/** Refuses a rewrite that does not go to the next stage, in the order legacy, dual-publish, outbox-only. */
 import { shellWord } from '../../core/invocation.js';
 import type { HandlerFindings, RewriteStage } from './codemod.js';
 import { refuse } from './refusal.js';

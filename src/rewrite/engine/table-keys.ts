@@ -1,4 +1,7 @@
-/** What the migrations and models of a service say about the keys of its tables. */
+/**
+ * Reads the primary, unique and foreign keys of a service's tables from its migrations and models. The rules about
+ * deadlocks need them in both languages, because inserts wait for each other only through such keys.
+ */
 import type { ServiceConfig } from '../../core/config.js';
 import { oncePerText } from '../../core/memo.js';
 import { readDefinitions, type Definition } from '../../tables/definitions.js';
@@ -18,7 +21,9 @@ export interface TableKeys {
   readonly hasForeignKey: boolean;
 }
 
-/** Returns a model's or a table's name as `RowChange.table` has it. */
+/**
+ * Like `toTableKey`, but also drops a qualifier and the ending `Model` or `Entity`: `shop.OrderEntity` gives `order`.
+ */
 export function toModelKey(name: string): string {
   return toTableKey(name.replace(/^.*\./, '').replace(/(?<=.)(?:Model|Entity)$/, ''));
 }
@@ -37,6 +42,7 @@ export function tableKeysIn(
       .flatMap(definitionsIn)
       .filter(({ names }) => names.some((name) => toModelKey(name) === table || toTableKey(name) === table));
   return oncePerText((table) => {
+    // A model can name a table differently, so the definitions under each of its names count.
     const aliases = new Set(definitionsOf(table).flatMap(({ names }) => names.map(toModelKey)));
     return merge([...aliases].flatMap(definitionsOf));
   });

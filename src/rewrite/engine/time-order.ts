@@ -1,3 +1,9 @@
+/**
+ * Guesses whether a service sorts a table's rows by a timestamp, as in `ORDER BY created_at`. PostgreSQL's `now()`
+ * stands still in a transaction, so rows that a rewrite puts into one get the same time. The user is asked about that
+ * only if some code seems to depend on their order. The guess is a text search for an ordering near a time column and
+ * the table's name.
+ */
 import { oncePerPair } from '../../core/memo.js';
 import { isInFolder } from '../../workspace/paths.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -18,6 +24,7 @@ export function isOrderedByTime({ workspace, service }: CodemodContext, table: s
   );
 }
 
+/** Returns the text around each ordering by a time, with its file's path, in lower case and without `_` and `-`. */
 const findOrderings = oncePerPair((workspace: Workspace, root: string) =>
   workspace
     .files()

@@ -1,4 +1,8 @@
-/** Writes, reads and looks up the records in `.outboxify/undo`, from which a rewrite is taken back. */
+/**
+ * Writes, reads and looks up the records in `.outboxify/undo`, from which `--undo` takes a rewrite back. Each rewrite
+ * leaves one JSON file. For every file that it changed, the record has the old text, a hash of the new one, and a patch
+ * between them.
+ */
 import { createHash } from 'node:crypto';
 import { createTwoFilesPatch, applyPatch, parsePatch, reversePatch } from 'diff';
 import { ToolError, UsageError } from '../../core/errors.js';
@@ -42,10 +46,10 @@ export interface UndoRecord extends UndoSubject {
   readonly files: readonly UndoFile[];
 }
 
-/** The stage of a record of what an undo had to leave, because other rewrites use it. */
+/** The `stage` of a record that lists what an undo had to leave in place, because other rewrites use it. */
 export const keptStage = 'kept';
 
-/** The stage of a record of the rewrite that gave a released scope one outcome for a failed send. */
+/** The `stage` of a record for the update of an old scope, in which a failed send both threw and was recovered. */
 export const outcomeStage = 'one-outcome';
 
 /** Whether the undo of a record leaves its handler at dual-publish. */
@@ -53,7 +57,9 @@ export function keepsScope({ stage }: UndoSubject): boolean {
   return stage === 'outbox-only' || stage === outcomeStage;
 }
 
-/** File of the undo record of a rewrite: one per handler and stage, also where two services name their handlers alike. */
+/**
+ * File of the undo record of a rewrite: one per handler and stage, also where two services name their handlers alike.
+ */
 export function undoPath({ name, file, destination, stage, id }: UndoSubject): string {
   const key = hash(`${file}#${name}#${id ?? destination ?? ''}`).slice(0, 8);
   return `${folder}/${name.replace(/[^\w.-]+/g, '_')}-${key}.${stage}.json`;
@@ -77,8 +83,8 @@ export function recordText({ name, file, destination, stage, id }: UndoSubject, 
 }
 
 /**
- * The record of the rewrite that a person means, by name, last part of the name, `file#name`, destination or id; the first of `stages` that has one.
- * Throws when there is none, and when several handlers are called so.
+ * Returns the record that the user means by `subject`: a name, its last part, `file#name`, a destination or an id. Of
+ * several stages, the first in `stages` wins. Throws if there is no record, or if several handlers match.
  */
 export function findRecord(workspace: Workspace, subject: string, stages: readonly string[]): UndoRecord {
   const records = undoRecords(workspace).filter(({ stage }) => stages.includes(stage));
@@ -183,7 +189,9 @@ export function changedSince(file: string, why: string): ToolError {
   });
 }
 
-/** Returns the text that a rewrite left, from the text before it and the patch that leads back. */
+/**
+ * Returns the text that a rewrite left, from the text before it and the patch that leads back. Null if they do not fit.
+ */
 export function textAfter(before: string, patch: string): string | null {
   const [parsed] = parsePatch(patch);
   if (parsed === undefined) return null;

@@ -1,11 +1,15 @@
-/** Collects what the rules say about one rewrite: refusals, questions and notes. */
+/**
+ * A `Verdict` collects what the rules say about one rewrite: refusals, questions for the user, and notes. A rule
+ * reports to it and goes on, so that the user sees all obstacles in one run. The plan is blocked if a refusal or an
+ * unanswered question remains.
+ */
 import { listSubjects, note, toNote, type GivenNote, type Note } from '../../core/note.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Choice, Question, Reason } from '../../core/outcome.js';
 import { kindOf } from './questions/kinds.js';
 import type { RefusalCode } from './reasons.js';
 
-/** What the owner is told about a rewrite, each text once. */
+/** The notes that are shown to the user with a rewrite, each text once. */
 class Notes {
   private readonly entries: (() => GivenNote | null)[] = [];
   private readonly subjects = new Map<string, Set<string>>();
@@ -28,7 +32,7 @@ class Notes {
   }
 }
 
-/** A refusal in two parts. Where the rewrite goes on all the same, the advice does not apply. */
+/** A refusal in two parts, so that its cause can be quoted without the advice if the rewrite goes on in another way. */
 interface Objection {
   readonly cause: string;
   readonly advice: string;
@@ -50,10 +54,13 @@ export class Verdict {
   readonly questions: Question[] = [];
   readonly answered: Record<string, string> = {};
   readonly notes = new Notes();
-  private readonly hidden = new Set<Reason>();
+  private readonly hiddenWork = new Set<Reason>();
   private readonly causes = new Map<Reason | Question, string>();
 
-  /** A form that shows no notes must not take defaults: its owner would never hear of them. */
+  /**
+   * `answers` are the user's, by question id. A caller that shows no notes has to turn `takesDefaults` off, or the
+   * user would never hear of a default. `assume` and `require` then ask instead.
+   */
   constructor(
     private readonly answers: Readonly<Record<string, string>>,
     private readonly options = { takesDefaults: true },
@@ -81,20 +88,27 @@ export class Verdict {
     return this.causes.get(question) ?? question.text;
   }
 
-  /** Refuses for work that may run at any time, or never. Unlike other obstacles, this also stops a scope that holds no write. */
+  /**
+   * Refuses because of work that may run at any time, or never, such as a query in a stored callback. Unlike other
+   * refusals, this one also applies to a scope that holds no write.
+   */
   refuseHiddenWork(code: RefusalCode, objection: string | Objection): void {
-    this.hidden.add(this.addReason(code, objection));
+    this.hiddenWork.add(this.addReason(code, objection));
   }
 
+  /** True for a reason from `refuseHiddenWork`. */
   hidesWork(reason: Reason): boolean {
-    return this.hidden.has(reason);
+    return this.hiddenWork.has(reason);
   }
 
   answerTo(id: string): string | undefined {
     return this.answers[id];
   }
 
-  /** Returns the answer. Without one, records the question and returns the recommended or first choice, so that planning goes on. */
+  /**
+   * Returns the answer. Without one, records the question and returns the recommended or first choice, so that planning
+   * goes on.
+   */
   ask(id: string, text: string, choices: readonly [Choice, ...Choice[]]): string {
     return this.decide({ id, text, choices });
   }
@@ -113,7 +127,10 @@ export class Verdict {
     return given?.value ?? question.recommended?.value ?? choices[0].value;
   }
 
-  /** Like `ask`, but without an answer it takes the choice that keeps what the legacy code does, and notes that. */
+  /**
+   * Like `decide`, but without an answer it returns `value`, the choice that keeps the present behaviour, and asks
+   * nothing. `effect` is the note that tells the user so, or null for none.
+   */
   assume(question: Decision, value: string, effect: string | null): string {
     const { id, choices } = question;
     if (this.answers[id] !== undefined || !this.options.takesDefaults) return this.decide(question);
@@ -123,7 +140,9 @@ export class Verdict {
     return value;
   }
 
-  /** Takes a fact about the deployed service for granted, and lists it among what has to be in place first. */
+  /**
+   * Like `assume`, for a fact about the deployed service. Without an answer, `condition` becomes a note on deployment.
+   */
   require(question: Decision, condition: string): void {
     if (this.answers[question.id] !== undefined || !this.options.takesDefaults) this.decide(question);
     else this.notes.add(note('deploy', `Before this goes live, ${condition}`));

@@ -1,3 +1,7 @@
+/**
+ * The types that the verifiers of both languages share (typescript/verify.ts and php/verify.ts), and the helpers that
+ * apply a plan's edits in memory, so that the result can be checked before it is written.
+ */
 import { withLineEndsOf } from '../../core/line-ends.js';
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Config } from '../../core/config.js';
@@ -8,7 +12,9 @@ import type { OnProgress } from '../../core/progress.js';
 import type { Change } from '../../workspace/sink.js';
 import { overlay, type Workspace } from '../../workspace/workspace.js';
 
-/** The files as they become. Throws when edits overlap: a bug of a codemod. */
+/**
+ * Applies edits, and returns each file's text before and after. Throws if edits overlap, which is a bug of a codemod.
+ */
 export function toChanges(
   workspace: Workspace,
   edits: readonly Edit[],
@@ -37,7 +43,10 @@ export function changed(workspace: Workspace, changes: readonly Change[]): Works
   return overlay(workspace, new Map(changes.map(({ file, after }) => [file, after])));
 }
 
-/** What a rewrite promises. The findings may be those of several handlers. */
+/**
+ * What a scan of the result has to show: the findings at `stage`, or the subscriber behind an inbox. The findings may
+ * be those of several handlers.
+ */
 export type Promised =
   | { readonly kind: 'handler'; readonly findings: readonly Finding[]; readonly stage: Stage }
   | { readonly kind: 'subscriber'; readonly subscriber: Subscriber };

@@ -1,4 +1,11 @@
-/** The texts of questions about other calls between a write and its publish. */
+/**
+ * The wording of the questions about calls that run between a write and its publish, such as HTTP requests, cache
+ * changes and ORM hooks. The rules that ask them are in `typescript/` and `php/`, and kinds.ts has an example for each
+ * kind.
+ *
+ * A `…Question` is a whole question. A `…Text` is only its text, to which the rule adds the `Choice` constants that
+ * apply. Parameters such as `call` are quoted code with its place: `'cache.del(id)' (src/users.ts:12)`.
+ */
 import type { Choice } from '../../../core/outcome.js';
 import type { Wording } from '../verdict.js';
 
@@ -56,6 +63,7 @@ export function backgroundText(call: string, block: string): string {
   return `${call} starts work with queries or remote calls, and nothing waits for it.${block} May it start after the commit?`;
 }
 
+/** Asks where an outside call belongs. Without alternatives, asks whether `place`, the only possible one, will do. */
 export function externalText({
   call,
   isAnswer,
@@ -74,7 +82,11 @@ export function externalText({
   place: string;
 }>): string {
   const what = isAnswer ? 'answers the caller or the broker' : effect;
-  return `${call} runs after a write and ${what}.${block}${followsPublish ? (isAnswer ? ' It will run even if the send before it fails, and that error is thrown afterwards.' : ' The message before it is sent only at the commit.') : ''} ${hasAlternatives ? 'Where should it run?' : `May it run ${place}?`}`;
+  const aboutSend = isAnswer
+    ? ' It will run even if the send before it fails, and that error is thrown afterwards.'
+    : ' The message before it is sent only at the commit.';
+  const question = hasAlternatives ? 'Where should it run?' : `May it run ${place}?`;
+  return `${call} runs after a write and ${what}.${block}${followsPublish ? aboutSend : ''} ${question}`;
 }
 
 export function removalQuestion({ call, isReplacement }: Readonly<{ call: string; isReplacement: boolean }>): Wording {

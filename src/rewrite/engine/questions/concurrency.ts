@@ -1,11 +1,16 @@
-/** What every language says and asks when statements that committed one by one share a transaction. */
+/**
+ * The wording, for both languages, of the hazards that arise when statements that committed one by one share a
+ * transaction: deadlocks, equal timestamps, and reads that miss the writes of concurrent requests. The
+ * `transaction-rules/` of each language detect them. Parameters such as `read` and `write` are quoted code with its
+ * place.
+ */
 import type { Choice } from '../../../core/outcome.js';
 import type { Verdict } from '../verdict.js';
 
 export const READ_COMMITTED =
   'The transaction is READ COMMITTED, so its reads see what others commit, as they do today. With binlog_format=STATEMENT every call would fail.';
 
-/** The id's first word, the text and the only choice of a question. */
+/** A question with a single choice. `kind` is the first word of its id. */
 export interface HazardQuestion {
   readonly kind: 'deadlock' | 'time' | 'isolation' | 'visibility';
   readonly text: string;
@@ -14,6 +19,7 @@ export interface HazardQuestion {
   readonly note?: string | undefined;
 }
 
+/** Asks the user about a hazard, or only tells them if it has a `note`. */
 export function raiseHazard(verdict: Verdict, id: string, { text, choice, note }: HazardQuestion): void {
   if (note === undefined) verdict.ask(id, text, [choice]);
   else verdict.assume({ id, text, choices: [choice] }, choice.value, note);

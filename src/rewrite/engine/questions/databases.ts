@@ -1,4 +1,10 @@
-/** The texts of questions about a service's databases and their clients. */
+/**
+ * The wording of the questions about a service's databases, such as which of several pools a query uses. A write
+ * commits with its event only if both use one connection, and the source does not always show that.
+ *
+ * The rules that ask them are in `typescript/` and `php/`, and kinds.ts has an example for each kind. Parameters such
+ * as `write` and `call` are quoted code with its place.
+ */
 import type { Wording } from '../verdict.js';
 
 export function entityManagerQuestion(write: string): Wording {

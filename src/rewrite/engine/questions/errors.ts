@@ -1,4 +1,11 @@
-/** The texts of questions about errors, and queries that now share a transaction. */
+/**
+ * The wording of the questions about what an error does once writes share a transaction. A write that survives a later
+ * `throw` today would be rolled back, and a `catch` would no longer see a failed send. The rules that ask them are in
+ * `typescript/` and `php/`, and kinds.ts has an example for each kind.
+ *
+ * A `…Question` is a whole question. A `…Text` is only its text, to which the rule adds the `Choice` constants that
+ * apply. Parameters such as `call` and `write` are quoted code with its place.
+ */
 import type { Choice } from '../../../core/outcome.js';
 import type { Wording } from '../verdict.js';
 

@@ -1,3 +1,8 @@
+/**
+ * The catalogue of all kinds of question that a rewrite can ask. A question's id begins with its kind, as in
+ * `gap:src/orders.ts:place`. `outboxify explain <kind>` prints the entry, and a list of risks is sorted in this order.
+ */
+
 /** What `explain <kind>` says about the questions whose ids begin with that word. */
 export interface QuestionKind {
   /** Every value that a question of this kind can offer. */

@@ -1,4 +1,10 @@
-/** The texts of questions about messages, and how the relay delivers them. */
+/**
+ * The wording of the questions about a message and its delivery: whether it can be stored, whether subscribers can
+ * recognise a second copy, and how the relay reaches the broker.
+ *
+ * The rules that ask them are in `typescript/` and `php/`, and kinds.ts has an example for each kind. Parameters such
+ * as `call` are quoted code with its place. `position` is an ordinal that precedes the word "argument".
+ */
 import type { Choice } from '../../../core/outcome.js';
 import type { Wording } from '../verdict.js';
 

@@ -1,4 +1,11 @@
-/** What the owner is asked and told about the protection of a handler, in both languages. */
+/**
+ * The wording, for both languages, of a rewrite's protection: what a crash can still lose.
+ * - 'all-writes': nothing, since the writes commit with their event.
+ * - 'last-write': the event of the earlier writes, if the crash comes before the last one.
+ * - 'gap': the event, if the crash comes during an outside call between the last write and the publish.
+ *
+ * The user is asked whether to leave a gap. See docs/rewrites.md.
+ */
 import { note, type Note } from '../../../core/note.js';
 import type { Choice, Protection } from '../../../core/outcome.js';
 import { questionId, type Decision } from '../verdict.js';
@@ -19,8 +26,9 @@ export function libraryReadId({ library, name }: LibraryCall): string {
 }
 
 /**
- * `calls` describes the outside calls that stand between the last write and the publish. `other` explains any other cause.
- * `libraryCalls` is set if nothing else is in the way.
+ * Asks whether to leave a gap. `calls` describes the outside calls between the last write and the publish, and `other`
+ * explains any other cause. If only functions of unknown libraries are in the way, they are `libraryCalls`, and the
+ * choice 'only-reads' is offered.
  */
 export function gapQuestion(
   id: string,
@@ -59,7 +67,10 @@ function offerDeclaration(calls: readonly LibraryCall[]): Choice {
   };
 }
 
-/** Returns the refusal of a scope that has a gap and withdraws a failed send. `gap` and `withdrawal` are sentences. */
+/**
+ * Returns the refusal of a scope that would save nothing: it has a gap, and also deletes the row of a failed send.
+ * `gap` and `withdrawal` are sentences that say why, and `move` is the advice.
+ */
 export function describeUseless(gap: string, withdrawal: string, move: string): string {
   return `A scope would save the event neither in a crash nor in an outage. ${gap} And your code has to get the error of a failed send: ${withdrawal} ${move}`;
 }

@@ -1,4 +1,10 @@
-/** The texts of questions about sends that now follow the commit. */
+/**
+ * The wording of the questions that arise when a rewrite moves a send behind the commit. The code after the publish
+ * then no longer gets the broker's answer or its error.
+ *
+ * The rules that ask them are in `typescript/` and `php/`, and kinds.ts has an example for each kind. Parameters such
+ * as `call` and `publish` are quoted code or its place.
+ */
 import type { Choice } from '../../../core/outcome.js';
 import type { Wording } from '../verdict.js';
 

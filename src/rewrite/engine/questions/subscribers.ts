@@ -1,4 +1,11 @@
-/** The texts of questions about subscribers and their inboxes. */
+/**
+ * The wording of the questions about giving a subscriber an inbox, which records each message's id in the transaction
+ * of its work and skips a second copy. The rules that ask them are in `typescript/` and `php/`, and kinds.ts has an
+ * example for each kind.
+ *
+ * A `…Question` is a whole question. A `…Text` is only its text, to which the rule adds the `Choice` constants that
+ * apply.
+ */
 import type { Choice } from '../../../core/outcome.js';
 import type { Wording } from '../verdict.js';
 
