@@ -1,3 +1,11 @@
+/**
+ * Turns the plan of a rewrite into changes that are safe to write, or into the reasons why there are none. Nothing here
+ * writes a file.
+ *
+ * `prepareRewrite` (for a handler) and `prepareInbox` (for a subscriber) plan the edits, format and lint the result,
+ * and verify it in memory. They then plan once more on that result, which must find nothing left to do.
+ * `previewRewrite` and `previewInbox` only plan.
+ */
 import type { Analysis } from '../analysis/analysis.js';
 import type { ServiceConfig } from '../core/config.js';
 import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/finding.js';
@@ -44,10 +52,10 @@ export interface Prepared {
   readonly typesChecked: boolean;
 }
 
-const NEEDS_MANAGER =
+const MOCKS_NOTE =
   "The handler now opens a transaction and writes through its manager, so a unit test with mocked repositories fails. '--form captured' keeps such tests working.";
 
-const TRY_CAPTURED = "Or try '--form captured', which does not edit the message.";
+const TRY_CAPTURED_ADVICE = "Or try '--form captured', which does not edit the message.";
 
 /** Plans and verifies the rewrite of a handler. Writes nothing. */
 export async function prepareRewrite(
@@ -62,14 +70,15 @@ export async function prepareRewrite(
   if (wishes.form == null && failsTypesAsExplicit(prepared))
     return {
       ...prepared,
-      reasons: prepared.reasons.map((each) => ({ ...each, message: `${each.message} ${TRY_CAPTURED}` })),
+      reasons: prepared.reasons.map((each) => ({ ...each, message: `${each.message} ${TRY_CAPTURED_ADVICE}` })),
     };
   if (prepared.changes.length === 0) return prepared;
+  // The added notes say what the rewrite means for the project's tests, and for the message's body.
   return {
     ...prepared,
     followUps: [
       ...prepared.followUps,
-      ...(prepared.codemod === 'dual-publish-direct' && hasTests(file, input.workspace) ? [toNote(NEEDS_MANAGER)] : []),
+      ...(prepared.codemod === 'dual-publish-direct' && hasTests(file, input.workspace) ? [toNote(MOCKS_NOTE)] : []),
       ...(prepared.codemod === dualPublishScope.id ? [] : [GAINS_ID]),
       ...(prepared.codemod === dualPublishScope.id && !prepared.followUps.some(({ kind }) => kind === 'body-id')
         ? []
@@ -78,7 +87,7 @@ export async function prepareRewrite(
   };
 }
 
-/** Prepares the rewrite. If an optional part may be why it fails, tries again without that part. */
+/** Prepares a handler's rewrite. If recovery or a guessed aggregate may be why it fails, tries again without that. */
 async function prepareHandler(
   input: RewriteInput,
   findings: HandlerFindings,
@@ -93,8 +102,8 @@ async function prepareHandler(
     subject: handler,
     service: context.service,
     promised: { kind: 'handler', findings, stage: to },
-    again: (analysis, workspace) =>
-      againHandler(analysis, findings, to, contextFor({ ...input, analysis, workspace }, handler.file, wishes)),
+    replan: (analysis, workspace) =>
+      replanHandler(analysis, findings, to, contextFor({ ...input, analysis, workspace }, handler.file, wishes)),
   });
   if (first.reasons.length === 0) return first;
   const simpler = withLessRecovery(planned.result, context) ?? withoutInferredAggregate(first, context);
@@ -102,7 +111,10 @@ async function prepareHandler(
   return second.reasons.length === 0 ? second : first;
 }
 
-/** The explicit form infers the aggregate's id from names. Where its type does not fit, the event's own id does. */
+/**
+ * The explicit form guesses the id of the event's aggregate from names, which can cause a type error. Returns a context
+ * in which the event's own id is used instead, or null if the guess cannot be why the rewrite failed.
+ */
 function withoutInferredAggregate(failed: Prepared, context: CodemodContext): CodemodContext | null {
   const { aggregate } = context;
   const isInferred = aggregate.infer && aggregate.id === null;
@@ -129,7 +141,7 @@ export async function prepareInbox(
     subject: subscriber,
     service: context.service,
     promised: { kind: 'subscriber', subscriber },
-    again: (analysis, workspace) => {
+    replan: (analysis, workspace) => {
       const same = analysis.result.subscribers.find(
         ({ file, name, destination }) =>
           file === subscriber.file && name === subscriber.name && destination === subscriber.destination,
@@ -140,32 +152,34 @@ export async function prepareInbox(
   });
 }
 
+/** What the verification needs to know of a planned rewrite, whether of a handler or of a subscriber. */
 interface RewriteTask {
   readonly planned: Planned;
   readonly subject: Finding['handler'] | Subscriber;
   readonly service: ServiceConfig;
   readonly promised: Promised;
-  /** The same plan on the result; null when there is nothing to plan any more. */
-  again(analysis: Analysis, workspace: Workspace): Planned | null;
+  /** Plans the same rewrite on its own result. Null if the scan no longer finds the subject. */
+  replan(analysis: Analysis, workspace: Workspace): Planned | null;
 }
 
-async function prepare(input: RewriteInput, step: RewriteTask): Promise<Prepared> {
+/** Like `formatAndVerify`, but an unexpected error becomes a refusal of this one rewrite. */
+async function prepare(input: RewriteInput, task: RewriteTask): Promise<Prepared> {
   try {
-    return await verify(input, step);
+    return await formatAndVerify(input, task);
   } catch (error) {
-    const reason = toRefusal(error, step.subject);
-    return { changes: [], reasons: [reason], codemod: step.planned.codemod, followUps: [], typesChecked: false };
+    const reason = toRefusal(error, task.subject);
+    return { changes: [], reasons: [reason], codemod: task.planned.codemod, followUps: [], typesChecked: false };
   }
 }
 
-/** No answer lifts a refusal, so nothing is asked beside one. */
+/** Returns the questions to show. There are none beside a refusal, because no answer would lift it. */
 function openQuestions({ reasons, questions }: CodemodResult & { readonly kind: 'blocked' }): readonly Question[] {
   if (reasons.length > 0) return [];
   return questions;
 }
 
-async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared> {
-  const { result, codemod } = step.planned;
+async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<Prepared> {
+  const { result, codemod } = task.planned;
   if (result.kind === 'blocked') {
     const { snippet } = result;
     const questions = openQuestions(result);
@@ -185,16 +199,16 @@ async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared>
     return { changes: [], reasons: [result.reason], codemod, followUps: [], typesChecked: false };
   const plain = toChanges(input.workspace, result.edits, result.newFiles);
   const misread = encodingProblems(input.workspace, input.analysis.facts.keys(), plain);
-  const isOfPhp = isPhp(step.subject.file);
+  const isOfPhp = isPhp(task.subject.file);
   if (misread.length > 0) return { changes: [], reasons: misread, codemod, followUps: [], typesChecked: false };
   const formatted = isOfPhp
     ? plain.map((change) => breakLongPhpLines(change, { isPhp8: codemod !== PLAIN_TRANSACTION }))
     : await format(input.workspace, plain);
   const linted = await lintChanges(input.workspace, formatted);
-  const first = await checkChanges(input, step, linted);
+  const first = await checkChanges(input, task, linted);
   // A fix of ESLint can break what compiled, and must not cost the rewrite.
   const isRetried = first.reasons.length > 0 && linted !== formatted;
-  const { changes, reasons, typesChecked } = isRetried ? await checkChanges(input, step, formatted) : first;
+  const { changes, reasons, typesChecked } = isRetried ? await checkChanges(input, task, formatted) : first;
   if (reasons.length > 0) return { changes: [], reasons, codemod, followUps: [], typesChecked };
   return {
     changes,
@@ -210,15 +224,15 @@ async function verify(input: RewriteInput, step: RewriteTask): Promise<Prepared>
 
 async function checkChanges(
   { workspace, config, analysis: before, onProgress, verifyJointly }: RewriteInput,
-  step: RewriteTask,
+  task: RewriteTask,
   changes: readonly Change[],
 ): Promise<Pick<Prepared, 'changes' | 'reasons' | 'typesChecked'>> {
-  const { promised, service, subject } = step;
+  const { promised, service, subject } = task;
   const input = { workspace, config, before, changes, serviceRoot: service.root, promised, onProgress };
   const joint = await verifyJointly?.(input);
   const { problems, analysis, typesChecked } = joint ?? (isPhp(subject.file) ? verifyPhp : verifyTypescript)(input);
   if (problems.length > 0 || analysis === null) return { changes, reasons: problems, typesChecked };
-  const reasons = secondRun(step.again(analysis, joint?.workspace ?? changed(workspace, changes)));
+  const reasons = checkIdempotence(task.replan(analysis, joint?.workspace ?? changed(workspace, changes)));
   return { changes, reasons, typesChecked };
 }
 
@@ -242,7 +256,8 @@ function noteUnresolvedRoute(file: string | undefined): readonly Note[] {
   ];
 }
 
-function secondRun(planned: Planned | null): readonly Reason[] {
+/** Takes the plan of a second run, and returns a refusal if that would edit the result again, or fails with a bug. */
+function checkIdempotence(planned: Planned | null): readonly Reason[] {
   if (planned?.result.kind === 'skip' && planned.result.reason.code === INTERNAL_ERROR) return [planned.result.reason];
   if (planned === null || planned.result.kind === 'skip' || planned.result.kind === 'blocked') return [];
   return [
@@ -250,7 +265,7 @@ function secondRun(planned: Planned | null): readonly Reason[] {
   ];
 }
 
-function againHandler(
+function replanHandler(
   analysis: Analysis,
   findings: HandlerFindings,
   to: RewriteStage,
@@ -265,7 +280,10 @@ function againHandler(
   return planRewrite(all, to, context);
 }
 
-/** What the next rewrite of a finding's handler would do. Planned, not verified: cheap enough for every finding of a scan. */
+/**
+ * What the next rewrite of a finding's handler would do. Planned, not verified: cheap enough for every finding of a
+ * scan.
+ */
 export interface RewritePreview {
   readonly possible: boolean;
   readonly reasons: readonly Reason[];

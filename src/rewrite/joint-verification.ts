@@ -1,4 +1,10 @@
-/** Verifies the rewrites of a preview together, with one type check and one analysis for all that do not conflict. */
+/**
+ * Speeds up the preview of `rewrite --all`. Verifying a rewrite takes a type check and a new analysis of the project,
+ * so rewrites that do not conflict are merged and verified together.
+ *
+ * Each rewrite calls `request` in place of its own verification, and waits. Once all are planned, `run` groups the
+ * requests into batches and answers them. If a batch fails, each of its rewrites is verified alone.
+ */
 import type { Finding } from '../core/finding.js';
 import { isWithin } from '../core/place.js';
 import { isPhp } from './engine/languages.js';
@@ -20,11 +26,11 @@ interface Batch {
 }
 
 export class JointVerification {
-  /** Null once they are verified. */
+  /** The rewrites that wait for `run`. Null once that has started. */
   private requests: Request[] | null = [];
   private onRequest: (() => void) | undefined;
 
-  /** Resolves in `run`. Null: this rewrite has to be verified alone. */
+  /** Queues a rewrite. The promise resolves during `run`, with null if the rewrite has to be verified alone. */
   readonly request = (input: VerificationInput): Promise<JointResult | null> => {
     const { requests } = this;
     const { promised } = input;
@@ -52,35 +58,39 @@ export class JointVerification {
   }
 }
 
-/** Returns the first request, with all others that fit to it. */
+/** Returns a batch of the first request and all others that can be merged with it. Null if no request is left. */
 function takeBatch([first, ...others]: readonly Request[]): Batch | null {
   if (first === undefined) return null;
   const merged = new MergedChanges();
   const requests: [Request, ...Request[]] = [first];
   if (!merged.add(first.input.changes)) return { requests, merged };
   for (const request of others)
-    if (requests.every((each) => mayJoin(each, request)) && merged.add(request.input.changes)) requests.push(request);
+    if (requests.every((each) => mayShareBatch(each, request)) && merged.add(request.input.changes))
+      requests.push(request);
   return { requests, merged };
 }
 
-/** If one handler calls the other, a rewrite could change that one unnoticed. */
-function mayJoin(one: Request, other: Request): boolean {
+/**
+ * True for two rewrites of one service and language, unless one handler calls the other. Then one rewrite could change
+ * the other's handler, and the joint scan would not notice.
+ */
+function mayShareBatch(one: Request, other: Request): boolean {
   if (one.input.serviceRoot !== other.input.serviceRoot) return false;
   if (isInPhp(one) !== isInPhp(other)) return false;
-  return !runsThrough(one, other) && !runsThrough(other, one);
+  return !callsHandlerOf(one, other) && !callsHandlerOf(other, one);
 }
 
 function isInPhp({ findings }: Request): boolean {
   return findings.some(({ handler }) => isPhp(handler.file));
 }
 
-function runsThrough(caller: Request, callee: Request): boolean {
+function callsHandlerOf(caller: Request, callee: Request): boolean {
   const effects = caller.findings.flatMap(({ publish, writes }) => [publish, ...writes]);
   const places = effects.flatMap((effect) => [effect, ...effect.path]);
   return callee.findings.some(({ handler }) => places.some(({ span }) => isWithin(span, handler.span)));
 }
 
-/** Returns null if anything is wrong, since that does not tell which rewrite is at fault. */
+/** Verifies the merged changes. Returns null on any problem, since that does not tell which rewrite is at fault. */
 function verifyBatch({ requests, merged }: Batch): JointResult | null {
   const [first] = requests;
   const { input } = first;

@@ -1,3 +1,11 @@
+/**
+ * Wraps a codemod as a jscodeshift transform, for the entry points in `codemods/`:
+ *
+ *     npx --no-install jscodeshift -t dist/codemods/<id>/index.js src/orders.service.ts
+ *
+ * jscodeshift only supplies the file and writes the result. The project is analysed, and each rewrite is planned and
+ * verified, as by `outboxify rewrite`.
+ */
 import path from 'node:path';
 import type { API, FileInfo, Options } from 'jscodeshift';
 import { shellWord } from '../core/invocation.js';
@@ -9,9 +17,9 @@ import type { RewriteInput, RewriteWishes } from './engine/context.js';
 export type Transform = (file: FileInfo, api: API, options: Options) => Promise<string | undefined>;
 
 /**
- * Makes a codemod run alone: `npx --no-install jscodeshift -t <this file> src/orders.service.ts`. It analyses the project around the
- * file (or `--project <dir>`) and rewrites what is at the codemod's stage in that file, verified as by the command.
- * What would change other files of the team, too, is reported and left alone: `outboxify rewrite` and `outboxify inbox` do that.
+ * Returns a transform that rewrites each handler or subscriber of a file to which the codemod applies. The project is
+ * the package around the file, or `--project <dir>`. A rewrite that would also change another of the user's files is
+ * reported and skipped.
  */
 export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transform {
   return async (file, api, options) => {
@@ -35,57 +43,59 @@ export function standalone(codemod: HandlerCodemod | SubscriberCodemod): Transfo
     const added = new Map<string, string | null>();
     let text = file.source;
     const refused = new Set<string>();
-    // One at a time: the next one starts from the file as it is then.
+    // One rewrite in each round, because the next has to be planned on a new analysis of the changed text.
     for (;;) {
       const workspace = overlay(disk, new Map([...added, [relative, text]]));
       const config = completeConfig(draft, workspace);
       const input = { workspace, config, analysis: analyse(workspace, config) };
       const next = await prepareNext(input, { codemod: codemod.id, file: relative, refused, options });
       if (next === null) return text === file.source ? undefined : text;
-      const others = next.prepared.changes.filter((change) => change.file !== relative);
-      const isAdded = others.length > 0 && writeRuntimeAdditions(input, relative, others, Boolean(options['dry']));
-      if (isAdded) for (const change of others) added.set(change.file, change.after);
-      const [other] = isAdded ? [] : others;
+      const otherChanges = next.prepared.changes.filter((change) => change.file !== relative);
+      const isAdded =
+        otherChanges.length > 0 && writeRuntimeAdditions(input, relative, otherChanges, Boolean(options['dry']));
+      if (isAdded) for (const change of otherChanges) added.set(change.file, change.after);
+      const [foreignChange] = isAdded ? [] : otherChanges;
       const [reason] = next.prepared.reasons;
       const after = next.prepared.changes.find((change) => change.file === relative)?.after;
       if (reason !== undefined) api.report(`${next.name}: ${reason.message} (${reason.code})`);
-      else if (other !== undefined)
-        api.report(`${next.name}: '${other.file}' would change, too. Run 'outboxify ${next.command}'.`);
+      else if (foreignChange !== undefined)
+        api.report(`${next.name}: '${foreignChange.file}' would change, too. Run 'outboxify ${next.command}'.`);
       else if (after != null) text = after;
-      if (reason !== undefined || other !== undefined || after == null) refused.add(next.name);
+      if (reason !== undefined || foreignChange !== undefined || after == null) refused.add(next.name);
     }
   };
 }
 
-interface Scope {
+/** Which rewrites a transform looks for. `refused` has the names of those that it has already given up on. */
+interface Selection {
   readonly codemod: string;
   readonly file: string;
   readonly refused: ReadonlySet<string>;
   readonly options: Options;
 }
 
-interface Next {
+interface NextRewrite {
   readonly name: string;
   readonly command: string;
   readonly prepared: Prepared;
 }
 
-/** The next handler or subscriber of the file that this codemod is for. */
-async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | null> {
+/** Prepares the next handler or subscriber of the file that this codemod applies to. Null if none is left. */
+async function prepareNext(input: RewriteInput, selection: Selection): Promise<NextRewrite | null> {
   const { contextFor } = await import('./engine/context.js');
   const { prepareInbox, prepareRewrite } = await import('./execute.js');
   const { findingsOfHandler, planInbox, planRewrite } = await import('./planner.js');
   const wishes: RewriteWishes = {
-    form: scope.codemod.endsWith('-scope') ? 'captured' : 'explicit',
-    ...(typeof scope.options['force'] === 'string' ? { force: scope.options['force'] } : {}),
+    form: selection.codemod.endsWith('-scope') ? 'captured' : 'explicit',
+    ...(typeof selection.options['force'] === 'string' ? { force: selection.options['force'] } : {}),
   };
-  const context = contextFor(input, scope.file, wishes);
+  const context = contextFor(input, selection.file, wishes);
   for (const finding of input.analysis.result.findings) {
     const { name, file } = finding.handler;
     const findings = findingsOfHandler(input.analysis, finding);
-    if (file !== scope.file || scope.refused.has(name) || findings === null) continue;
+    if (file !== selection.file || selection.refused.has(name) || findings === null) continue;
     const to = finding.stage === 'legacy' ? 'dual-publish' : 'outbox-only';
-    if (planRewrite(findings, to, context).codemod !== scope.codemod) continue;
+    if (planRewrite(findings, to, context).codemod !== selection.codemod) continue;
     return {
       name,
       command: `rewrite ${shellWord(name)} --to ${to}`,
@@ -94,10 +104,10 @@ async function prepareNext(input: RewriteInput, scope: Scope): Promise<Next | nu
   }
   for (const subscriber of input.analysis.result.subscribers) {
     const { name, file, inbox } = subscriber;
-    if (file !== scope.file) continue;
+    if (file !== selection.file) continue;
     if (inbox) continue;
-    if (scope.refused.has(name)) continue;
-    if (planInbox(subscriber, context).codemod !== scope.codemod) continue;
+    if (selection.refused.has(name)) continue;
+    if (planInbox(subscriber, context).codemod !== selection.codemod) continue;
     return { name, command: `inbox ${shellWord(name)}`, prepared: await prepareInbox(input, subscriber, wishes) };
   }
   return null;

@@ -1,4 +1,7 @@
-/** Hands a handler or a subscriber to the planner of its language. */
+/**
+ * Hands a handler or a subscriber to the planner of its language, TypeScript or PHP. A plan is a list of edits, or else
+ * the refusals and questions that stand in the way. execute.ts formats and verifies it.
+ */
 import type { Analysis } from '../analysis/analysis.js';
 import { isStorable, type Finding, type Subscriber } from '../core/finding.js';
 import type { CodemodContext, HandlerFindings, RewriteStage, Planned } from './engine/codemod.js';
@@ -12,18 +15,24 @@ import { findPhpScopesWithoutOutcome } from './php/quiet/released-scopes.js';
 import { planNodeInbox, planNodeRewrite } from './typescript/planner.js';
 import { findReleasedScopes } from './typescript/quiet/released-scopes.js';
 
-/** Returns all findings of a finding's handler. In-process events are left out if it has events for a broker. */
+/**
+ * Returns all findings of a finding's handler, since they are rewritten together. If the outbox can store any of them,
+ * the others, such as in-process events and mails, are left out. Null if the analysis has none.
+ */
 export function findingsOfHandler(analysis: Analysis, { handler }: Finding): HandlerFindings | null {
   const all = analysis.result.findings.filter(
     (other) => other.handler.file === handler.file && other.handler.span.start === handler.span.start,
   );
-  const leaving = all.filter(isStorable);
-  const [first, ...rest] = leaving.length > 0 ? leaving : all;
+  const storable = all.filter(isStorable);
+  const [first, ...rest] = storable.length > 0 ? storable : all;
   if (first === undefined) return null;
   return [first, ...rest];
 }
 
-/** Whether a handler has a scope of an earlier release, which a rewrite to dual-publish gives one outcome. */
+/**
+ * Whether a handler has a scope from an earlier release of outboxify, in which a failed send both throws and is
+ * recovered. Another rewrite to dual-publish makes it do only one of the two.
+ */
 export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean {
   const { file } = finding.handler;
   const findings = findingsOfHandler(input.analysis, finding);
@@ -31,7 +40,7 @@ export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean
   return findings !== null && find(findings, contextFor(input, file, {})).length > 0;
 }
 
-/** Plans a handler's rewrite. An error on the way is its refusal. */
+/** Plans a handler's rewrite. An unexpected error becomes an 'internal-error' refusal. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   try {
     if (!isPhp(findings[0].handler.file)) return planNodeRewrite(findings, to, context);
@@ -42,7 +51,7 @@ export function planRewrite(findings: HandlerFindings, to: RewriteStage, context
   }
 }
 
-/** Plans a subscriber's inbox. An error on the way is its refusal. */
+/** Plans a subscriber's inbox. An unexpected error becomes an 'internal-error' refusal. */
 export function planInbox(subscriber: Subscriber, context: CodemodContext): Planned {
   try {
     if (!isPhp(subscriber.file)) return planNodeInbox(subscriber, context);

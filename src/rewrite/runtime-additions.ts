@@ -1,3 +1,8 @@
+/**
+ * Lets a rewrite under jscodeshift add files to the run time, outboxify's generated code in the service. jscodeshift
+ * writes only the file that it was given, but a rewrite may import a function that the service's copy does not have
+ * yet.
+ */
 import path from 'node:path';
 import { findEntry } from '../workspace/entry.js';
 import { readGenerated, writeGenerated } from '../workspace/generated.js';
@@ -6,8 +11,8 @@ import { diskSink, type Change } from '../workspace/sink.js';
 import { contextFor, type RewriteInput } from './engine/context.js';
 
 /**
- * jscodeshift writes only the file that it was given. If a rewrite's other changes just add a function to the run time, this
- * writes them and returns true.
+ * `changes` are a rewrite's changes to files other than `file`. If they only add run-time files and edit the `index`
+ * that exports them, writes them (unless `isDry`) and returns true. Otherwise writes nothing and returns false.
  */
 export function writeRuntimeAdditions(
   input: RewriteInput,

@@ -1,3 +1,8 @@
+/**
+ * The entry point of `--undo`. `prepareUndo` finds the record that a rewrite left in `.outboxify/undo`, and has the
+ * planner of its language compute the reverse changes. `verifyUndo` checks them in memory. If a later rewrite is in the
+ * way, both name the command that takes that one back first.
+ */
 import { shellWord } from '../core/invocation.js';
 import { ts } from '../core/typescript.js';
 import { analyseState } from '../analysis/recent.js';
@@ -27,10 +32,13 @@ import { isPhp } from './engine/languages.js';
 import { changed, type UndoVerification } from './engine/verification.js';
 import { compareUndo } from './engine/scan-comparison.js';
 
-/** More files than this are not type-checked besides the changed ones. */
-const maximumImporters = 60;
+/** How many files that import a changed file are type-checked with it. */
+const MAX_IMPORTERS = 60;
 
-/** Verifies an undo in memory: nothing that stays uses what goes, and scanning the result says that one handler or subscriber changed. */
+/**
+ * Verifies an undo in memory: the result parses, uses nothing that was removed, has no new type errors, and its scan
+ * differs only in the undone handler or subscriber.
+ */
 export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan): UndoVerification {
   if (isPhp(plan.record.file)) return verifyPhpUndo(workspace, config, plan);
   const { changes } = plan;
@@ -38,22 +46,27 @@ export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan)
   for (const { file, after: text } of changes) {
     const [error] = text === null || !isSource(file) ? [] : syntaxErrors(parse(file, text));
     if (error !== undefined)
-      return no(workspace, 'syntax-error', `'${file}' would not parse: ${error}.`, others(workspace, plan));
+      return toFailure(
+        workspace,
+        'syntax-error',
+        `'${file}' would not parse: ${error}.`,
+        findOverlappingRewrites(workspace, plan),
+      );
   }
   const used = leftover(after, changes);
-  if (used !== null) return no(workspace, 'still-used', `Other code uses what this rewrite added: ${used}.`, []);
+  if (used !== null) return toFailure(workspace, 'still-used', `Other code uses what this rewrite added: ${used}.`, []);
   const types =
     checkTypes(
       workspace,
-      [...changes.filter(({ file }) => isSource(file)), ...importers(workspace, changes)],
+      [...changes.filter(({ file }) => isSource(file)), ...findImporters(workspace, changes)],
       serviceRoot(workspace, config, changes),
     )?.errors ?? null;
   if (types !== null && types.length > 0)
-    return no(
+    return toFailure(
       workspace,
       'type-errors',
       `The result would have new type errors: ${types.slice(0, 3).join('; ')}.`,
-      others(workspace, plan).filter(({ files }) =>
+      findOverlappingRewrites(workspace, plan).filter(({ files }) =>
         files.some(({ file }) => types.some((error) => error.startsWith(`${file}: `))),
       ),
     );
@@ -62,11 +75,13 @@ export function verifyUndo(workspace: Workspace, config: Config, plan: UndoPlan)
     plan.record,
     'stay',
   );
-  if (differs !== null) return no(workspace, 'scan-differs', differs, others(workspace, plan));
+  if (differs !== null) return toFailure(workspace, 'scan-differs', differs, findOverlappingRewrites(workspace, plan));
   return { reasons: [], typesChecked: types !== null };
 }
 
-/** The changes that take a rewrite back. Where another rewrite has changed the same lines since, the error says which. */
+/**
+ * The changes that take a rewrite back. Where another rewrite has changed the same lines since, the error says which.
+ */
 export function prepareUndo(
   workspace: Workspace,
   config: Config,
@@ -100,13 +115,14 @@ function undoCommand(workspace: Workspace, { name: short, file, stage, id }: Und
   return `'outboxify ${stage === 'inbox' ? `inbox ${shellWord(name)} --undo` : `rewrite ${shellWord(name)} --undo --to ${stage === outcomeStage ? 'dual-publish' : stage}`} --write'`;
 }
 
-function no(
+/** Returns a failed verification. Its advice is to undo the last of the rewrites `inTheWay` first, if there are any. */
+function toFailure(
   workspace: Workspace,
   code: RefusalCode,
   message: string,
   inTheWay: readonly UndoRecord[],
 ): UndoVerification {
-  const first = newest(workspace, inTheWay);
+  const first = findLastRewrites(workspace, inTheWay);
   const commands = first.map((record) => undoCommand(workspace, record));
   const advice =
     commands.length === 0
@@ -115,26 +131,31 @@ function no(
   return { reasons: [{ code, message: `${message} ${advice} No file was changed.` }], typesChecked: false };
 }
 
-/** Of rewrites that build on each other, the last one: its files are as it left them. All of them, if each has been edited since. */
-function newest(workspace: Workspace, records: readonly UndoRecord[]): readonly UndoRecord[] {
+/**
+ * Of rewrites that build on each other, returns the last: the one whose files are still as it left them. Returns all of
+ * them if each has been edited since.
+ */
+function findLastRewrites(workspace: Workspace, records: readonly UndoRecord[]): readonly UndoRecord[] {
   const isAsLeft = ({ files }: UndoRecord): boolean =>
     files.every(({ file, afterHash }) => hash(workspace.read(file) ?? '') === afterHash);
   return records.some(isAsLeft) ? records.filter(isAsLeft) : records;
 }
 
 /** The other recorded rewrites that changed a file which this one changed. */
-function others(workspace: Workspace, { record: own, changes }: UndoPlan): readonly UndoRecord[] {
+function findOverlappingRewrites(workspace: Workspace, { record: undone, changes }: UndoPlan): readonly UndoRecord[] {
   const files = new Set(changes.map(({ file }) => file));
   return undoRecords(workspace).filter(
     (record) =>
-      record.path !== own.path && record.stage !== keptStage && record.files.some(({ file }) => files.has(file)),
+      record.path !== undone.path && record.stage !== keptStage && record.files.some(({ file }) => files.has(file)),
   );
 }
 
-/** Files that may import a changed one, unchanged: they must compile with it, too. */
-function importers(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
-  const own = new Set(changes.map(({ file }) => file));
-  const names = [...own].filter(isSource).map((file) => (file.split('/').at(-1) ?? file).replace(/\.[^.]+$/, ''));
+/** Returns the files that import a changed one, as changes that change nothing, so that they are type-checked too. */
+function findImporters(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
+  const changedFiles = new Set(changes.map(({ file }) => file));
+  const names = [...changedFiles]
+    .filter(isSource)
+    .map((file) => (file.split('/').at(-1) ?? file).replace(/\.[^.]+$/, ''));
   const project = projectOf(workspace);
   const files = new Set(names.flatMap((name) => project.filesMentioning(`/${name}`)));
   // A file of the same name in another service is another module.
@@ -143,12 +164,14 @@ function importers(workspace: Workspace, changes: readonly Change[]): readonly C
       const specifier =
         ts.isImportDeclaration(statement) || ts.isExportDeclaration(statement) ? statement.moduleSpecifier : undefined;
       return (
-        specifier !== undefined && ts.isStringLiteral(specifier) && own.has(project.resolve(specifier.text, file) ?? '')
+        specifier !== undefined &&
+        ts.isStringLiteral(specifier) &&
+        changedFiles.has(project.resolve(specifier.text, file) ?? '')
       );
     }) ?? false;
   return [...files]
-    .filter((file) => !own.has(file) && imports(file))
-    .slice(0, maximumImporters)
+    .filter((file) => !changedFiles.has(file) && imports(file))
+    .slice(0, MAX_IMPORTERS)
     .map((file) => {
       const text = workspace.read(file);
       return { file, before: text, after: text };

@@ -1,4 +1,11 @@
-/** Chooses the kind of scope that a handler gets at dual-publish. */
+/**
+ * The codemod that takes a handler to dual-publish by wrapping its code in `withOutbox(…)`. This file only chooses
+ * between the two kinds of scope:
+ * - A quiet scope (`quiet/`) is the default. It holds only the last write, and rolls nothing back.
+ * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined or its run
+ *   time is too old, if the message precedes every write, or if the user has asked for it with an answer such as
+ *   `gap=close`.
+ */
 import type { CodemodResult } from '../../core/outcome.js';
 import type { Place } from '../../core/place.js';
 import type { FunctionNode } from '../../editing/ast.js';
@@ -22,10 +29,9 @@ export const dualPublishScope = {
   plan: (findings, context) => guarded(() => chooseScope(findings, context)),
 } as const satisfies HandlerCodemod;
 
-/** Answers that only mean something for one transaction around all of the work. */
-const CLOSING = /^(?:external=(?:after|inside)|(?:throw|failure)=roll-back)$/;
+/** Matches `kind=value` of the answers that only mean something for one transaction around all of the work. */
+const ONE_TRANSACTION_ANSWER = /^(?:external=(?:after|inside)|(?:throw|failure)=roll-back)$/;
 
-/** A handler gets a quiet scope, unless its service cannot have one, its message precedes its writes, or its owner closes a gap. */
 function chooseScope(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   checkPublishCount(findings);
   const code = new Code(context, true);
@@ -36,7 +42,7 @@ function chooseScope(findings: HandlerFindings, context: CodemodContext): Codemo
   if (publishesFirst(code, fn, findings)) return askForOrder(inOneTransaction(), findings, context);
   const gapId = findGapId(findings, context);
   if (context.answers[gapId] === 'close') return withAnswer(inOneTransaction(), gapId, 'close');
-  const closed = context.answers[gapId] === undefined ? planByClosingAnswers(findings, context) : null;
+  const closed = context.answers[gapId] === undefined ? planIfAnswersNeedIt(findings, context) : null;
   return closed ?? planQuietly(code, fn, findings, gapId);
 }
 
@@ -48,22 +54,24 @@ function publishesFirst(code: Code, fn: FunctionNode, findings: HandlerFindings)
   return !findings.some((finding) => finding.writes.some((write) => isEarlier(code, fn, write, finding)));
 }
 
-/** In the configuration, the id without a handler answers for all of them. */
+/**
+ * Returns the id under which this handler's gap is answered: its own, or the plain `gap` that answers for all handlers.
+ */
 function findGapId([{ handler }]: HandlerFindings, { answers }: CodemodContext): string {
   const id = questionId('gap', handler.file, handler.name);
   return answers[id] === undefined && answers['gap'] !== undefined ? 'gap' : id;
 }
 
-/** Returns the plan of one transaction if the owner has given an answer that only this kind of scope uses, and else null. */
-function planByClosingAnswers(findings: HandlerFindings, context: CodemodContext): CodemodResult | null {
-  if (!hasClosingAnswer(context.answers)) return null;
+/** Returns the plan of one transaction if it uses an answer that only this kind of scope asks for. Otherwise null. */
+function planIfAnswersNeedIt(findings: HandlerFindings, context: CodemodContext): CodemodResult | null {
+  if (!hasOneTransactionAnswer(context.answers)) return null;
   const result = planOneTransaction(findings, context);
-  if ('answers' in result && hasClosingAnswer(result.answers ?? {})) return result;
+  if ('answers' in result && hasOneTransactionAnswer(result.answers ?? {})) return result;
   return null;
 }
 
-function hasClosingAnswer(answers: Readonly<Record<string, string>>): boolean {
-  return Object.entries(answers).some(([id, value]) => CLOSING.test(`${kindOf(id)}=${value}`));
+function hasOneTransactionAnswer(answers: Readonly<Record<string, string>>): boolean {
+  return Object.entries(answers).some(([id, value]) => ONE_TRANSACTION_ANSWER.test(`${kindOf(id)}=${value}`));
 }
 
 function adviseUpdate({ isJoined }: Code): string {
@@ -80,7 +88,10 @@ function withAnswer(result: CodemodResult, id: string, value: string): CodemodRe
   return result.kind === 'edits' ? { ...result, answers: { ...result.answers, [id]: value } } : result;
 }
 
-/** After a rollback, a `catch` that takes the writes back would do that a second time. */
+/**
+ * True if a `catch` may take the writes back itself, which after a rollback would happen twice. False if the user has
+ * asked for the rollback.
+ */
 function isCompensated(code: Code, fn: FunctionNode, findings: HandlerFindings): boolean {
   const [{ handler }] = findings;
   const asksForRollback = ['throw', 'failure'].some(
@@ -89,7 +100,10 @@ function isCompensated(code: Code, fn: FunctionNode, findings: HandlerFindings):
   return !asksForRollback && anchorsOf(fn, findings).some((node) => findCatchWithEffects(code, node) !== null);
 }
 
-/** A message that precedes every write can only commit with one if its send waits. That is a change, so the owner decides. */
+/**
+ * A message that precedes every write can commit with one only if its send waits. That changes behaviour, so this
+ * blocks the plan with a question until the user has agreed.
+ */
 function askForOrder(result: CodemodResult, findings: HandlerFindings, { answers }: CodemodContext): CodemodResult {
   const [{ handler, publish, writes }] = findings;
   const id = questionId('order', handler.file, handler.name);

@@ -1,4 +1,11 @@
-/** Hands the routes of the scopes that an earlier release wrote to recovery. */
+/**
+ * Turns recovery on for handlers that were rewritten before the service had it. A new rewrite sets recovery up for its
+ * own routes. This does the same for the existing scopes:
+ *
+ *     withOutbox({ stage: 'dual-publish', events: [ordersRoute] }, async () => { … })
+ *
+ * It traces each scope, matches its captured publishes to the routes in `events`, and passes those to `planRecovery`.
+ */
 import type { Edit } from '../../core/edit.js';
 import { note, toSentence } from '../../core/note.js';
 import type { NewFile } from '../../core/outcome.js';
@@ -30,7 +37,7 @@ export interface RecoveredScopes {
   readonly reasons: Verdict['reasons'];
 }
 
-/** The workspace of `context` has the files of recovery already. */
+/** Returns the edits for all scopes of a service. The workspace of `context` must already have recovery's files. */
 export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   const { workspace, service, services } = context;
   const code = new Code(context);
@@ -48,7 +55,7 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   for (const { work, listed } of works) {
     const steps = traceScope(work, code);
     const publishes = steps.filter(isPublish).filter((step) => step.isCaptured);
-    for (const step of publishes.filter((each) => !isNoted(each)))
+    for (const step of publishes.filter((each) => !recordsItsSend(each)))
       verdict.notes.add(
         note(
           'task',
@@ -56,20 +63,23 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
         ),
       );
     for (const route of listed) {
-      const own = publishes.filter((step) => routesOf(code, step, listed).includes(route));
-      if (own.length === 0 || !own.every(isNoted)) continue;
+      const routePublishes = publishes.filter((step) => findRoutesOfPublish(code, step, listed).includes(route));
+      if (routePublishes.length === 0 || !routePublishes.every(recordsItsSend)) continue;
       const file = { file: route.file, content: texts.get(route.file) ?? workspace.read(route.file) ?? '' };
-      texts.set(route.file, planRecovery({ code, steps, verdict, edits }, { route, file, publishes: own }, offers));
+      texts.set(
+        route.file,
+        planRecovery({ code, steps, verdict, edits }, { route, file, publishes: routePublishes }, offers),
+      );
     }
   }
   writeOffers(offers);
-  const ofRoutes = [...texts].flatMap(([file, text]): Edit[] => {
+  const routeEdits = [...texts].flatMap(([file, text]): Edit[] => {
     const before = workspace.read(file) ?? '';
     if (text === before) return [];
     return [{ file, start: 0, end: before.length, text }];
   });
   return {
-    edits: [...edits.finish(), ...ofRoutes],
+    edits: [...edits.finish(), ...routeEdits],
     newFiles: edits.supportFiles(),
     notes: [...verdict.notes].map(toSentence),
     reasons: verdict.reasons,
@@ -89,12 +99,16 @@ function listOptions(scope: ts.Node): readonly ts.Node[] {
   return options ? [options] : [];
 }
 
-function isNoted({ node, call }: PublishStep): boolean {
+/** False for a `captureCall` without `notesSend: true`, which does not record on its row that the send succeeded. */
+function recordsItsSend({ node, call }: PublishStep): boolean {
   return node === call || /\bnotesSend: true\b/.test(node.arguments[1]?.getText() ?? '');
 }
 
-/** Returns none if the source does not show which client's route a publish takes: recovery must not get the wrong client. */
-function routesOf(code: Code, step: PublishStep, listed: readonly Route[]): readonly Route[] {
+/**
+ * Returns those of a scope's routes that a publish may take, by destination or else by transport. Empty if they belong
+ * to several clients, because recovery must not get the wrong one.
+ */
+function findRoutesOfPublish(code: Code, step: PublishStep, listed: readonly Route[]): readonly Route[] {
   const isOfOneClient = (routes: readonly Route[]): boolean => new Set(routes.map(clientName)).size === 1;
   const ofTransport = listed.filter(({ transport }) => transport === step.bus.transport);
   const destinations = destinationsOf(code, step);
@@ -102,7 +116,7 @@ function routesOf(code: Code, step: PublishStep, listed: readonly Route[]): read
   return [named, ofTransport].find(isOfOneClient) ?? [];
 }
 
-/** Reads back what `renderRouteFile` wrote. */
+/** Parses a route file that `renderRouteFile` wrote. Returns one route, or none if the file cannot be read. */
 function toRoute({ file, name, type, transport, connection, destinations }: RouteFile, { project }: Code): Route[] {
   const source = project.source(file);
   const declaration =

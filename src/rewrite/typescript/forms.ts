@@ -1,16 +1,25 @@
-/** Chooses between the captured and the explicit form. */
+/**
+ * Chooses between the two forms of a rewrite or an inbox. The captured form wraps the existing code in a scope. The
+ * explicit form spells the transaction out, and supports fewer stacks:
+ *
+ *     withOutbox(options, async () => { … })                                       // captured
+ *     dataSource.transaction(async (manager) => { …; await store(manager, …); })   // explicit
+ *
+ * A service that uses the explicit form falls back to the captured one. There is no fallback in the other direction.
+ */
 import type { CodemodResult } from '../../core/outcome.js';
 import { isJoined } from '../../workspace/joins.js';
 import type { CodemodContext, Planned } from '../engine/codemod.js';
 
 /** The plan of one form. */
 export interface Attempt extends Planned {
-  /** Why a later form is better than these edits, if it has edits too. */
+  /** Why the captured form is better than these edits, provided that it has edits too. */
   readonly drawback?: string | null;
-  /** True if no later form is tried, although this one has no edits. */
+  /** True if the captured form is not to be tried, even if this one has no edits. */
   readonly isFinal?: boolean;
 }
 
+/** How to plan each form for one handler or subscriber. A form is planned only when it is needed. */
 export interface Candidates {
   readonly isCapturedFirst: boolean;
   captured(): Attempt;
@@ -21,8 +30,8 @@ export interface Candidates {
 }
 
 /**
- * Returns the plan of the service's form. Where that is the explicit one and does not fit, returns the captured one with a note.
- * The explicit form is never taken in place of the captured one.
+ * Returns the plan of the service's form. If that is the explicit one and it is refused or has a drawback, returns the
+ * captured one, with a note if the service's configuration asks for the explicit form.
  */
 export function chooseForm(candidates: Candidates, context: CodemodContext): Planned {
   if (candidates.isCapturedFirst) return candidates.captured();
@@ -39,8 +48,8 @@ export function chooseForm(candidates: Candidates, context: CodemodContext): Pla
 
 /** True if the service's form is the captured one. Only the explicit form takes an aggregate from the command line. */
 export function prefersCaptured({ form, service, workspace, aggregate }: CodemodContext): boolean {
-  const own = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
-  return form === null && own === 'captured' && aggregate.id === null && aggregate.type === null;
+  const serviceForm = service.form ?? (isJoined(workspace, service) ? 'captured' : 'explicit');
+  return form === null && serviceForm === 'captured' && aggregate.id === null && aggregate.type === null;
 }
 
 function settlesChoice({ result, drawback = null, isFinal = false }: Attempt): boolean {

@@ -1,3 +1,11 @@
+/**
+ * The codemod for the last stage, at which a handler only stores its event and the relay delivers it. In a scope, that
+ * changes one option; in the explicit form, it removes the publish:
+ *
+ *     withOutbox({ stage: 'dual-publish', … })   // becomes stage: 'outbox-only'
+ *
+ * It refuses if the gate is not met (nothing shows that the relay delivers), or if the code needs the broker's answer.
+ */
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../engine/codemod.js';
 import { guarded, refuse } from '../engine/refusal.js';
@@ -8,7 +16,6 @@ import { helpWithTests } from './shared/project-tests/publish-tests.js';
 import { findExpectation } from './shared/rules/expected-messages.js';
 import { Code } from './shared/trace/code.js';
 
-/** Removes the legacy publish of a handler that stores its event: from now on the relay delivers it. */
 export const outboxOnly = {
   id: 'outbox-only',
   title: 'Remove the legacy publish',
@@ -29,7 +36,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   return { ...result, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };
 }
 
-/** From now on a message reaches the broker only after the handler and its callers have gone on. */
+/** Refuses code that expects its message in the broker right after the publish. The relay sends it only later. */
 function checkExpectations(findings: HandlerFindings, code: Code): void {
   for (const { publish } of findings) {
     const sites = [...publish.path, publish].flatMap(({ span }) => code.callAt(span) ?? []).reverse();

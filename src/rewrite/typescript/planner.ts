@@ -1,4 +1,9 @@
-/** Chooses the form of a rewrite or an inbox in TypeScript and JavaScript. */
+/**
+ * Plans a handler's rewrite or a subscriber's inbox in TypeScript and JavaScript, by choosing the codemod for it.
+ *
+ * There are two forms: the captured one wraps the code in a scope, and the explicit one spells the transaction out.
+ * forms.ts decides between them. This file says when each form applies, and which refusal to show if neither does.
+ */
 import type { Finding, Subscriber } from '../../core/finding.js';
 import type { CodemodResult, Reason } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
@@ -34,8 +39,14 @@ import { withExplicitCode } from './shared/trace/generated-imports.js';
 import { runsInScope } from './undo/other-scopes.js';
 
 /** Refusals of the explicit form that hold for the captured one, too. */
-const FINAL: ReadonlySet<string> = new Set(['no-outbox', 'already-there', 'nothing-to-rewrite', 'gate-not-met']);
+const REFUSALS_OF_BOTH_FORMS: ReadonlySet<string> = new Set([
+  'no-outbox',
+  'already-there',
+  'nothing-to-rewrite',
+  'gate-not-met',
+]);
 
+/** Plans a handler's rewrite. A scope of an earlier release is updated in place, although its stage stays the same. */
 export function planNodeRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   const released = to === 'dual-publish' ? findReleasedScopes(findings, context) : [];
   if (released.length > 0)
@@ -67,7 +78,7 @@ function attemptExplicit(findings: HandlerFindings, context: CodemodContext): At
   const planned = planExplicit(findings, byTransaction, context);
   const { result } = planned;
   if (result.kind !== 'edits') {
-    const holdsForBothForms = result.kind !== 'skip' || FINAL.has(result.reason.code);
+    const holdsForBothForms = result.kind !== 'skip' || REFUSALS_OF_BOTH_FORMS.has(result.reason.code);
     return { ...planned, isFinal: holdsForBothForms && !sharesCapture };
   }
   if (sharesCapture) return { ...planned, drawback: 'Its publisher is captured already.' };
@@ -86,7 +97,10 @@ function advantageOfCapture(
   return null;
 }
 
-/** Only the explicit form takes a transaction with options, so its refusal is the one that the owner can act on. */
+/**
+ * Returns the refusal of the captured form. If that is about a transaction with options, which only the explicit form
+ * supports, adds why the explicit form was refused, since the user can act on that.
+ */
 function withExplicitCause(captured: Planned, explicit: Planned | null): Planned {
   const { codemod, result } = captured;
   if (result.kind !== 'blocked' || explicit?.result.kind !== 'skip') return captured;
@@ -108,12 +122,14 @@ function isCaptured({ publish: { span } }: Finding, context: CodemodContext): bo
   return call !== null && (findIn(call.expression, isCapture) ?? ts.findAncestor(call, isCapture)) !== undefined;
 }
 
+/** Returns a refusal, together with the code to write by hand if that would help. */
 function withSnippet(reason: Reason, findings: HandlerFindings, context: CodemodContext): CodemodResult {
-  const needsNoSnippet = FINAL.has(reason.code) || reason.code === 'in-process';
+  const needsNoSnippet = REFUSALS_OF_BOTH_FORMS.has(reason.code) || reason.code === 'in-process';
   if (needsNoSnippet || context.form === 'explicit') return { kind: 'skip', reason };
   return { kind: 'blocked', reasons: [reason], questions: [], snippet: renderSnippet(findings, context) };
 }
 
+/** Runs the codemod that `choose` picks: one of the explicit form, or that for outbox-only. `choose` may refuse too. */
 function planExplicit(
   findings: HandlerFindings,
   choose: (findings: HandlerFindings) => HandlerCodemod,
@@ -154,7 +170,10 @@ function attemptExplicitInbox(subscriber: Subscriber, context: CodemodContext): 
   return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
 }
 
-/** One refusal of the explicit form says exactly how to ask the inbox by hand. */
+/**
+ * Returns the refusal of the captured inbox. The explicit form's 'helper-own-transaction' is put first if there is one,
+ * because it says exactly how to add the inbox by hand.
+ */
 function withExplicitAdvice(captured: Planned, explicit: Planned | null): Planned {
   const { result } = captured;
   if (result.kind === 'skip') return { codemod: explicit?.codemod ?? null, result };

@@ -1,4 +1,9 @@
-/** Finds scopes that are not quiet, and that are known to change what their handler does. */
+/**
+ * Finds earlier rewrites that `outboxify status` should advise the user to redo. A scope without `quiet` is one
+ * transaction, and in two cases that is known to change what its handler does:
+ * - a `catch` outside it takes back a write that the scope has already rolled back;
+ * - a call was moved into `afterCommit(…)` by default, and not by the user's answer.
+ */
 import type { Place } from '../../core/place.js';
 import { ts } from '../../core/typescript.js';
 import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../editing/ast.js';
@@ -9,7 +14,7 @@ import { findDecoratorOptions } from './shared/trace/scope-decorator.js';
 import { describe, fileOf } from './shared/trace/trace.js';
 import { findScopes, reachedFrom, workOf } from './undo/other-scopes.js';
 
-/** Closing a client and answering have to follow the send. They were never a matter of choice. */
+/** Calls that have to follow the send, such as closing a client or answering a request. Moving them is always right. */
 const FOLLOWS_SEND = /\.(?:close|disconnect|quit|connect|ack|flush|drain)\(|^(?:res|response|reply)\.|^resolve\(/;
 
 export function findScopesToRedo(input: RewriteInput): readonly (Place & { readonly reason: string })[] {
@@ -28,6 +33,9 @@ export function findScopesToRedo(input: RewriteInput): readonly (Place & { reado
   });
 }
 
+/**
+ * Describes a `catch` around the scope, or around a call of its function, that may undo a write. Null if there is none.
+ */
 function findRepeatedUndo(code: Code, scope: ts.Node): string | null {
   const fn = ts.isCallExpression(scope) ? enclosingFunction(scope) : (scope as FunctionNode);
   const callers = fn === null ? [] : code.callersOf(fn);
@@ -39,6 +47,7 @@ function findRepeatedUndo(code: Code, scope: ts.Node): string | null {
   return `the 'catch' at ${fileOf(found)}:${lineOf(found)} may take back a write that the scope has rolled back already`;
 }
 
+/** Describes a call in `afterCommit(…)` for which no answer `after` is recorded. Null if there is none. */
 function findDefaultMove(code: Code, work: FunctionNode): string | null {
   const answered = Object.entries(code.context.answers).flatMap(([id, value]) => (value === 'after' ? id : []));
   const moved = [...reachedFrom(work, code.context)]

@@ -1,3 +1,11 @@
+/**
+ * Verifies a TypeScript or JavaScript rewrite in memory, before anything is written. The checks run from cheap to
+ * costly:
+ * - every changed file parses;
+ * - no call of the original code has disappeared;
+ * - there are no new type errors;
+ * - a new scan shows the handler at its new stage, or the subscriber behind its inbox, and nothing else changed.
+ */
 import { lostCalls } from '../../editing/lost-calls.js';
 import { analyseState } from '../../analysis/recent.js';
 import { oncePerFileText } from '../../core/memo.js';
@@ -11,15 +19,15 @@ import { compareRewrite, subscriptionsOf, type Scans } from '../engine/scan-comp
 /** The rewrites of several handlers add the same generated files. */
 const syntaxErrorsOf = oncePerFileText((text, file) => syntaxErrors(parse(file, text)));
 
-/** Verifies a rewrite in memory: it parses, has lost no call, has no new type error, and scanning it says what was promised and nothing else. */
+/** Returns the first problem, or none and the analysis of the result. */
 export function verifyTypescript(input: VerificationInput): Verification {
   for (const { file, after } of input.changes) {
     const errors = after === null || file.endsWith('/.gitattributes') ? [] : syntaxErrorsOf(file, after);
     if (errors[0] !== undefined) return failed('syntax-error', `'${file}' would not parse: ${errors[0]}.`);
   }
   const lost = input.changes
-    .flatMap((change) => lostCalls(change).filter((name) => !getsScopeError(name, change)))
-    .find((name) => !mayGo(name, input.promised));
+    .flatMap((change) => lostCalls(change).filter((name) => !isMergedErrorCallback(name, change)))
+    .find((name) => !mayBeRemoved(name, input.promised));
   if (lost !== undefined)
     return failed(
       'call-lost',
@@ -42,20 +50,28 @@ export function verifyTypescript(input: VerificationInput): Verification {
   return { problems: [], analysis, typesChecked: types !== null };
 }
 
-/** In callback style, the calls that pass on an error become one call after the scope. */
-function getsScopeError(callback: string, { before, after }: VerificationInput['changes'][number]): boolean {
+/**
+ * True if the rewrite has added an `error => done(error)` for this callback. In callback style, that one call after the
+ * scope replaces all calls that passed on an error.
+ */
+function isMergedErrorCallback(callback: string, { before, after }: VerificationInput['changes'][number]): boolean {
   const count = (text: string | null): number =>
     text?.replace(/\(error\) =>/g, 'error =>').split(`error => ${callback}(error)`).length ?? 0;
   return count(after) > count(before);
 }
 
-/** The legacy publish goes with all that served it; equal acknowledgements of several branches become one. */
-function mayGo(call: string, promised: Promised): boolean {
+/**
+ * True if a rewrite may remove a call. Outbox-only removes the legacy publish with all that served it. An inbox merges
+ * equal acknowledgements of several branches into one.
+ */
+function mayBeRemoved(call: string, promised: Promised): boolean {
   if (promised.kind === 'handler') return promised.stage === 'outbox-only';
   return /^ack|Ack|^(?:commitOffsets|resolveOffset|get(?:ChannelRef|Message|Consumer))/.test(call);
 }
 
-/** A declaration that only the rewrite leaves unused cannot be removed beforehand, so such errors get their own advice. */
+/**
+ * A declaration that only the rewrite leaves unused cannot be removed beforehand, so such errors get their own advice.
+ */
 function describeTypeErrors(errors: readonly string[]): string {
   const isLeftOver = errors.every((error) => /is declared but (?:its value is )?never (?:read|used)/.test(error));
   const listed = errors.slice(0, 3).map((error) => error.replace(/\.$/, ''));
@@ -68,6 +84,7 @@ function failed(code: RefusalCode, message: string): Verification {
   return { problems: [{ code, message }], analysis: null, typesChecked: false };
 }
 
+/** For an explicit inbox, describes a query that would stay outside its transaction. Null if there is none. */
 function findUnjoinedCall(scans: Scans, promised: Promised): string | null {
   if (promised.kind === 'handler') return null;
   const subscriber = scans.after.result.subscribers.find(subscriptionsOf(scans, promised.subscriber));
