@@ -1,9 +1,13 @@
 /**
- * Writes the captures of a quiet scope, and returns its options.
+ * Turns the plan of one quiet scope into edits, checks its sends, and builds the options of its `withOutbox` call.
  *
- * A quiet scope is the default `withOutbox`, which holds one write until its message is stored. A capture wraps a
- * publish so that the message is stored before it is sent. `commits.stuck` are the outside calls that need a commit
- * before them, where none fits. A phantom is a message that is still sent inside the code's own transaction.
+ * The edits are the `commitSoFar()` calls, the calls that are deferred until after the commit, and a `capture` around
+ * each publish, which stores the message before it is sent:
+ *
+ *   await capture(bullmqBus, queue).add('placed', { id });
+ *
+ * A stuck step is an outside call that needs a commit before it, where no `await commitSoFar()` can be inserted. A
+ * phantom is a message that is still sent inside the user's own transaction, and so survives a rollback.
  */
 import { weakestOf } from '../../../core/protection.js';
 import { quoted } from '../../../editing/style.js';
@@ -34,6 +38,7 @@ export interface QuietScope {
   renderOptions(isDecorator: boolean): string;
 }
 
+/** The outcome of a send that stays inside the user's transaction, where recovery must not take it over. */
 const IN_TRANSACTION: FailedSend = { option: 'withdraw: true', cause: 'it rolls your transaction back.' };
 
 /** Adds the edits inside one scope: its commits, its deferred calls and the captures of its sends. */
@@ -51,19 +56,22 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   }
   for (const place of commits.places) edits.commitBefore(place.node, !isPrivate(state, place));
   for (const { flushAfter } of sends) if (flushAfter !== null) edits.commitAfter(flushAfter.node);
+
   const sendsInTransaction = sends.some((send) => send.isInTransaction);
   if (!sendsFirst || sendsInTransaction)
-    for (const step of commits.stuck.filter(countsOnSend)) placeAfterSend(state, step);
+    for (const step of commits.stuck.filter(mustFollowSend)) placeAfterSend(state, step);
   for (const send of sends) checkSend(state, send);
   if (sendsInTransaction) checkExpectations(state);
+
   // The sends that this scope lists in `events`. A helper's own scope stores the others.
-  const named = sends.filter(({ isScoped }) => !isScoped);
-  // A send in its place needs no mode: the code gets the real error.
-  const usual = named.find(getsStandIn)?.mode ?? 'awaited';
+  const listedSends = sends.filter(({ isScoped }) => !isScoped);
+  // A mode says whether the run time throws or logs the error of a send that is made later. A send that stays in its
+  // place needs none, since the code gets the real error, so it takes the mode of the others.
+  const usualMode = listedSends.find(getsStandIn)?.mode ?? 'awaited';
   const blocks = new Map(sends.map(({ step, block }) => [step, block]));
   const modes = separateModes(
     state,
-    new Map(named.map((send) => [send.step, getsStandIn(send) ? send.mode : usual])),
+    new Map(listedSends.map((send) => [send.step, getsStandIn(send) ? send.mode : usualMode])),
     (step) => blocks.get(step) !== null || isPlainFunction(step),
   );
   const keepsPhantoms = sends.some(({ isPhantom }) => isPhantom);
@@ -74,10 +82,11 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   writeCaptures(state, blocks);
   checkFound(state);
   const events = planEvents(state, modes);
-  const deferred = planRoutes(state, [...modes.keys()])
+  const deferredTypes = planRoutes(state, [...modes.keys()])
     .filter(({ steps }) => sends.some(({ step, isDeferred }) => isDeferred && steps.includes(step)))
     .map(({ route }) => route.type);
   const { style } = edits.set.open(fileOf(span.fn));
+
   const hasQueries = state.steps.some(
     (step) =>
       step.kind !== 'publish' &&
@@ -90,9 +99,9 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const omitsHolds = commits.holds === 'all' || (commits.holds === 'none' && !hasQueries);
   if (!omitsHolds) fields.push(`holds: ${quoted(style, commits.holds)}`);
   if (sendsFirst) fields.push('sendFirst: true');
-  if (deferred.length > 0) {
-    const types = `[${deferred.map((type) => quoted(style, type)).join(', ')}]`;
-    fields.push(deferred.length === events.length ? 'defer: true' : `defer: ${types}`);
+  if (deferredTypes.length > 0) {
+    const types = `[${deferredTypes.map((type) => quoted(style, type)).join(', ')}]`;
+    fields.push(deferredTypes.length === events.length ? 'defer: true' : `defer: ${types}`);
   }
   fields.push(failedSend.option);
   if (isInOuterTransaction || keepsPhantoms) fields.push(`inTransaction: ${String(!keepsPhantoms)}`);
@@ -103,7 +112,10 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   };
 }
 
-/** States the protection of each event if only some have a gap. */
+/**
+ * Renders the `protection` option: one value, or `{ placed: 'all-writes', paid: 'gap' }` if only some events have a
+ * gap.
+ */
 function renderProtection({ edits, span }: ScopeState, part: Part, events: readonly ScopeEvent[]): string {
   const { style } = edits.set.open(fileOf(span.fn));
   const byType = events.map(({ route, steps }) => ({
@@ -122,6 +134,10 @@ function getsStandIn({ isDeferred, isSynchronous, isInTransaction }: Send): bool
   return isDeferred || isSynchronous || isInTransaction;
 }
 
+/**
+ * Checks that a send can be captured, and that the code can do without its real result and error where it loses them.
+ * Also makes the scope wait for unawaited work that leads to the send.
+ */
 function checkSend(state: ScopeState, send: Send): void {
   const { edits, verdict } = state;
   const { step, flow, block } = send;
@@ -141,28 +157,36 @@ function checkSend(state: ScopeState, send: Send): void {
 
 /** The send of a synchronous client follows the commit, so a `catch` inside the scope does not get its error. */
 function checkCatch(state: ScopeState, { step, flow, flushAfter }: Send): void {
-  const skipped = catchesAround(step).find((each) => !passesOn(each));
+  const skipped = catchesAround(step).find((handler) => !passesOn(handler));
   if (skipped === undefined || isLogOnly(skipped) || flushAfter !== null) return;
   if (flow.isUnawaited && !flow.detached.every((work) => isUnder(skipped, work))) return;
   const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
   state.verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(skipped.node)) });
 }
 
-/** A call before which no commit fits would overtake a send that waits for its row. Such a scope holds no write of its own. */
+/**
+ * True if the scope needs `sendFirst`: a stuck step that cannot be deferred would otherwise run before a message that
+ * is still waiting for its commit. Such a scope holds no write of its own.
+ */
 function mustSendFirst({ commits, sends }: Draft): boolean {
   return (
-    !commits.stuck.every((step) => countsOnSend(step) && isDeferrable(step)) &&
+    !commits.stuck.every((step) => mustFollowSend(step) && isDeferrable(step)) &&
     !sends.every(({ isInTransaction }) => isInTransaction)
   );
 }
 
-/** The code gets the client's own result and error. */
+/**
+ * Returns the send as it is under `sendFirst`: made in its place, so the code gets the client's own result and error.
+ */
 function sentAtOnce(send: Send): Send {
   return send.isInTransaction ? send : { ...send, isSynchronous: false, isDeferred: false, flushAfter: null };
 }
 
-/** Closing the client or acknowledging a message waits for the commit where it can, so that the message is stored first. */
-function countsOnSend(step: TraceStep): step is ExternalStep {
+/**
+ * True for a step that assumes that the message has left, such as closing the client or acknowledging a message. Where
+ * it can, it is deferred until after the commit, so that the message is stored first.
+ */
+function mustFollowSend(step: TraceStep): step is ExternalStep {
   return step.kind === 'external' && /^(?:broker|timer|answer|queue)$/.test(step.role);
 }
 

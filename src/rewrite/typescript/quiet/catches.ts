@@ -1,4 +1,9 @@
-/** What code does with the error of a send. */
+/**
+ * Finds the `catch` blocks and rejection callbacks that receive the error of a step, and classifies them.
+ *
+ * A quiet scope may make a send later than the code did, so that its error misses a `catch`. That is harmless if the
+ * `catch` only logs or rethrows.
+ */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { onlyLogs } from '../shared/rules/deferral.js';
@@ -18,6 +23,7 @@ export function catchesAround(step: Level): readonly Catch[] {
   return levelsOf(step).flatMap(catchesAt);
 }
 
+/** Returns the catches around a node within its own function, innermost first. */
 export function catchesAt(level: Level): readonly Catch[] {
   return ancestorsOf(level).flatMap((node) => {
     const body = findCatchBody(node, level.node);
@@ -27,18 +33,19 @@ export function catchesAt(level: Level): readonly Catch[] {
 }
 
 /** Returns the code of `host` that runs when `inner` fails. */
-function findCatchBody(host: ts.Node, inner: ts.Node): ts.Node | undefined {
-  if (ts.isTryStatement(host) && isInside(inner, host.tryBlock)) return host.catchClause?.block;
-  if (ts.isCallExpression(host) && isInside(inner, host.expression)) return rejectionCallbackOf(host);
+function findCatchBody(ancestor: ts.Node, inner: ts.Node): ts.Node | undefined {
+  if (ts.isTryStatement(ancestor) && isInside(inner, ancestor.tryBlock)) return ancestor.catchClause?.block;
+  if (ts.isCallExpression(ancestor) && isInside(inner, ancestor.expression)) return rejectionCallbackOf(ancestor);
   return undefined;
 }
 
+/** Returns `onError` of `.catch(onError)`, Bluebird's `.tapCatch(onError)` or `.then(onValue, onError)`. */
 function rejectionCallbackOf(call: ts.CallExpression): ts.Node | undefined {
-  const given = { catch: call.arguments.at(-1), tapCatch: call.arguments.at(-1), then: call.arguments[1] }[
+  const callback = { catch: call.arguments.at(-1), tapCatch: call.arguments.at(-1), then: call.arguments[1] }[
     methodOf(call)
   ];
-  if (given === undefined) return undefined;
-  return unwrap(given);
+  if (callback === undefined) return undefined;
+  return unwrap(callback);
 }
 
 function statementsOf({ body }: Catch): readonly ts.Node[] {
@@ -47,19 +54,20 @@ function statementsOf({ body }: Catch): readonly ts.Node[] {
 }
 
 /** True for `catch (error) { log(error); }`, also with a bare `return` at its end. */
-export function isLogOnly(each: Catch): boolean {
-  if (/^(?:console|\w*[lL]ogger)\.\w+$|^noop$/.test(each.body.getText())) return true;
+export function isLogOnly(handler: Catch): boolean {
+  // A callback that is passed by name, as in `.catch(console.error)`.
+  if (/^(?:console|\w*[lL]ogger)\.\w+$|^noop$/.test(handler.body.getText())) return true;
   const isBareReturn = (node: ts.Node): boolean => ts.isReturnStatement(node) && node.expression === undefined;
   // A `return` counts only in a helper: in the handler's own frame it would skip the rest of the handler.
-  return statementsOf(each).every((node) => isLog(node) || (each.frame.parent !== null && isBareReturn(node)));
+  return statementsOf(handler).every((node) => isLog(node) || (handler.frame.parent !== null && isBareReturn(node)));
 }
 
 /** True for `catch (error) { log(error); throw error; }`. */
-export function passesOn(each: Catch): boolean {
-  const statements = statementsOf(each);
+export function passesOn(handler: Catch): boolean {
+  const statements = statementsOf(handler);
   const last = statements.at(-1);
   if (last === undefined || !ts.isThrowStatement(last)) return false;
-  return last.expression.getText() === findErrorName(each) && statements.slice(0, -1).every(isLog);
+  return last.expression.getText() === findErrorName(handler) && statements.slice(0, -1).every(isLog);
 }
 
 function findErrorName({ body }: Catch): string | undefined {
@@ -68,11 +76,13 @@ function findErrorName({ body }: Catch): string | undefined {
   return undefined;
 }
 
-/** Also true for a declaration that only prepares a log line, such as `const text = error.message;`. */
+/** True for a log statement, or a declaration that only prepares one, such as `const text = error.message;`. */
 export function isLog(node: ts.Node): boolean {
   if (!ts.isVariableStatement(node)) return onlyLogs(node);
-  const acts = (each: ts.Node): boolean =>
-    ts.isAwaitExpression(each) ||
-    (ts.isCallExpression(each) && !isLogging(each) && !/^(?:String|JSON\.stringify)$/.test(each.expression.getText()));
-  return findIn(node, acts) === undefined;
+  const hasSideEffect = (inner: ts.Node): boolean =>
+    ts.isAwaitExpression(inner) ||
+    (ts.isCallExpression(inner) &&
+      !isLogging(inner) &&
+      !/^(?:String|JSON\.stringify)$/.test(inner.expression.getText()));
+  return findIn(node, hasSideEffect) === undefined;
 }

@@ -1,9 +1,12 @@
 /**
- * Finds the statements at which a quiet scope can commit.
+ * Finds the statement before which a quiet scope inserts `await commitSoFar()`:
  *
- * A barrier is a step that others can observe, such as an HTTP call, so `await commitSoFar()` has to precede it. The
- * open work is the earlier writes and sends that this commit has to complete. The span is the statements that
- * `withOutbox` wraps.
+ *   await orders.insert(order);    // open work: a write or a send that the commit has to complete
+ *   await commitSoFar();           // inserted
+ *   await payments.charge(order);  // the barrier: a step that others can observe
+ *
+ * The place must be in an async function, and must not change the order in which concurrent requests see shared state.
+ * The span is the statements that `withOutbox` wraps.
  */
 import { ts } from '../../../core/typescript.js';
 import {
@@ -30,31 +33,31 @@ import { useOf } from '../shared/trace/uses.js';
 import { precedes, runsWith } from './order.js';
 
 /**
- * Returns the outermost statement that leads to a barrier and begins after all the open work has ended. A commit lets other
- * requests run, so it stands where the code has just waited anyway.
+ * Returns the outermost statement that leads to a barrier and begins after all the open work has ended, or undefined if
+ * there is none. A commit lets other requests run, so it is placed where the code has just awaited something anyway.
  */
 export function findPlace(state: PlanState, barrier: TraceStep, open: readonly TraceStep[]): Level | undefined {
   const publishes = indexOf(state.steps).publishes.all;
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
-    // Whether a commit can stand before this statement, and all the open work has ended by then.
-    const fits = (each: ts.Node): boolean => {
-      const place = { frame, node: each };
+    const canCommitBefore = (candidate: ts.Node): boolean => {
+      const place = { frame, node: candidate };
       if (!canCommitAt(state, place) && !precedesOwnWrite(state, barrier, place)) return false;
-      return open.every((step) => (step === barrier ? isInLoopBody(each) : hasEnded(step, place)));
+      return open.every((step) => (step === barrier ? isInLoopBody(candidate) : hasEnded(step, place)));
     };
-    if (statement === undefined || !fits(statement)) continue;
-    const canPass = (each: ts.Node): boolean =>
-      fits(each) && !publishes.some((step) => isUnder(step, { frame, node: each }));
-    for (let own: ts.Node | undefined = statement; own !== undefined;) {
-      const [first, last] = hoist(own, canPass);
+    if (statement === undefined || !canCommitBefore(statement)) continue;
+    const canPass = (candidate: ts.Node): boolean =>
+      canCommitBefore(candidate) && !publishes.some((step) => isUnder(step, { frame, node: candidate }));
+    for (let current: ts.Node | undefined = statement; current !== undefined;) {
+      const [first, last] = hoist(current, canPass);
       if (!splitsSharedState(first, last)) return { frame, node: first };
-      // Around a branch, the commit happens on every path. The stated protection allows for that only if the barrier leads to a publish.
+      // Try the enclosing statement. Before a branch, the commit happens on every path, and the stated protection
+      // allows for that only if the barrier leads to the publishes.
       const outer: ts.Node | undefined = statementOf(last.parent)?.statement;
-      const isStated = publishes.every(
+      const keepsProtection = publishes.every(
         (step) => !precedes(state.steps, open[0] ?? barrier, step) || !cannotFollow(barrier, step),
       );
-      own = outer !== undefined && isStated && canPass(outer) ? outer : undefined;
+      current = outer !== undefined && keepsProtection && canPass(outer) ? outer : undefined;
     }
     return undefined;
   }
@@ -66,7 +69,7 @@ export function findPlace(state: PlanState, barrier: TraceStep, open: readonly T
  * that run. From the start of a `try` it moves out, because the `catch` must not get the commit's error.
  */
 function hoist(statement: ts.Node, canPass: (statement: ts.Node) => boolean): readonly [ts.Node, ts.Node] {
-  const earlier = runBefore(statement);
+  const earlier = synchronousRunBefore(statement);
   const first = earlier[earlier.findLastIndex((each) => !canPass(each)) + 1] ?? statement;
   const host = first.parent.parent;
   const opensTry = ts.isTryStatement(host) && host.tryBlock.statements[0] === first;
@@ -74,10 +77,10 @@ function hoist(statement: ts.Node, canPass: (statement: ts.Node) => boolean): re
   return [first, statement];
 }
 
-/** Returns the statements directly before one that never wait. */
-function runBefore(statement: ts.Node): readonly ts.Node[] {
+/** Returns the statements directly before `statement`, back to the last one that contains an `await`. */
+function synchronousRunBefore(statement: ts.Node): readonly ts.Node[] {
   const earlier = statementOf(statement)?.list.statements.filter((each) => each.end <= statement.pos) ?? [];
-  return earlier.slice(earlier.findLastIndex(waits) + 1);
+  return earlier.slice(earlier.findLastIndex(containsAwait) + 1);
 }
 
 /** A step that is its own barrier has ended when the next round of its loop begins. */
@@ -89,7 +92,7 @@ function isInLoopBody(statement: ts.Node): boolean {
   return host !== undefined && ts.isIterationStatement(host, false);
 }
 
-function waits(node: ts.Node): boolean {
+function containsAwait(node: ts.Node): boolean {
   const isPause = (each: ts.Node): boolean => ts.isAwaitExpression(each) || each.kind === ts.SyntaxKind.AwaitKeyword;
   return findIn(node, (each) => isPause(each) && enclosingFunction(each) === enclosingFunction(node)) !== undefined;
 }
@@ -99,12 +102,12 @@ function splitsSharedState(first: ts.Node, last: ts.Node): boolean {
   const before: ts.Node[] = [];
   for (let node = first; !isFunctionNode(node) && !ts.isCatchClause(node); node = node.parent) {
     const { parent } = node;
-    const own = statementOf(node);
-    if (ts.isIfStatement(parent) && waits(parent.expression)) break;
+    const position = statementOf(node);
+    if (ts.isIfStatement(parent) && containsAwait(parent.expression)) break;
     if (ts.isIfStatement(parent)) before.push(parent.expression);
-    if (own?.statement !== node) continue;
-    before.push(...runBefore(node));
-    if (own.list.statements.some((each) => each.end <= node.pos && waits(each))) break;
+    if (position?.statement !== node) continue;
+    before.push(...synchronousRunBefore(node));
+    if (position.list.statements.some((each) => each.end <= node.pos && containsAwait(each))) break;
   }
   const after =
     statementOf(first)?.list.statements.filter((each) => each.pos >= first.pos && each.end <= last.end) ?? [];
@@ -119,16 +122,19 @@ function splitsSharedState(first: ts.Node, last: ts.Node): boolean {
   return [...before, ...after].some((root) => findIn(root, isShared) !== undefined);
 }
 
+/** True if a step is over when the code reaches `place`, so that a commit there includes it. */
 function hasEnded(step: TraceStep, place: Level): boolean {
   if (isUnder(step, place)) return false;
   if (!isQuery(step)) return true;
-  const [own, other] = commonFrameOf(step, place) ?? [];
-  if (own === undefined || other === undefined || flowOf(step, true).isUnawaited) return false;
+  const [query, commit] = commonFrameOf(step, place) ?? [];
+  if (query === undefined || commit === undefined || flowOf(step, true).isUnawaited) return false;
   // In `Promise.all([save(), notify()])` both run at once.
-  const { node } = useOf(own.node);
-  return own.node.pos >= other.node.end || node.end <= other.node.getStart() || isContinuedBy(own.node, other.node);
+  const { node } = useOf(query.node);
+  const isApart = query.node.pos >= commit.node.end || node.end <= commit.node.getStart();
+  return isApart || isContinuedBy(query.node, commit.node);
 }
 
+/** True if `call` is chained to the promise, as in `save().then(…)`. */
 function isContinuedBy(promise: ts.Node, call: ts.Node): boolean {
   return ts.isCallExpression(call) && isInside(promise, call.expression);
 }
@@ -165,6 +171,7 @@ export function isPrivate({ code }: PlanState, place: Level): boolean {
   );
 }
 
+/** True if a file can import the outbox module, and so `commitSoFar`. */
 const reachesOutbox = oncePerView(({ context: { workspace, service } }, file: string) =>
   canImportOutbox(workspace, service, file),
 );

@@ -1,8 +1,13 @@
 /**
- * Decides where a quiet scope commits, so that no outside call runs while its transaction is open.
+ * Decides which writes a quiet scope holds in its transaction and where it commits them, so that no outside call runs
+ * while that transaction is open:
  *
- * A barrier is a step that must find the earlier writes committed: a call that others can observe, or the start of a
- * transaction of the code's own. A write or a send is open at a barrier unless every run passes a commit between the
+ *   await orders.insert(order);
+ *   await commitSoFar();           // planned here
+ *   await payments.charge(order);  // a barrier
+ *
+ * A barrier is a step that must find the earlier writes committed: a call that others can observe, or the start of one
+ * of the user's own transactions. A write or a send is open at a barrier unless every run passes a commit between the
  * two. An unseen write is an awaited call that the analysis could not resolve, and that may write.
  */
 import { ts } from '../../../core/typescript.js';
@@ -47,13 +52,16 @@ export interface Commits {
   readonly stuck: readonly TraceStep[];
 }
 
-/** A commit: where it stands, and the step whose place in the trace it has. */
-interface Closer {
+/** A commit. `level` is its place in the code, and `step` gives its position in the trace. */
+interface CommitPoint {
   readonly level: Level;
   readonly step: TraceStep;
 }
 
-/** With `stopsIfStuck`, the plan ends at the first barrier before which no commit fits. */
+/**
+ * Plans the commits in three passes: before barriers, before writes that follow an unfinished send, and after unseen
+ * writes. With `stopsIfStuck`, it returns at the first barrier before which no commit can be inserted.
+ */
 export function planCommits(
   state: PlanState,
   sends: readonly Send[],
@@ -63,19 +71,20 @@ export function planCommits(
   const { steps } = state;
   const { holds, writes } = chooseWrites(state, sends, holdsWrites);
   const barriers: TraceStep[] = [];
-  const places: Closer[] = [];
+  const places: CommitPoint[] = [];
   const stuck: TraceStep[] = [];
   const stillOpen = (earlier: readonly TraceStep[], step: TraceStep): readonly TraceStep[] => {
     const sent = sends.filter((send) => isAwaitedBy(send, step) || isFlushedBefore(send, step));
     return earlier.filter((each) => {
       // A commit that was placed for a step stands before it, and a send commits in its own step.
-      const closers = [
+      const points = [
         ...places.filter((place) => place.step !== each),
         ...sent.map(({ step }) => ({ level: step, step })),
       ];
-      return !closers.some((closer) => closes(state, closer, each, step));
+      return !points.some((point) => commitsBetween(state, point, each, step));
     });
   };
+
   const observable = steps.filter((each) => isBarrier(state, sends, each));
   for (const step of observable) {
     // A send that the code does not wait for is still under way, and a deferred one has not begun.
@@ -97,18 +106,21 @@ export function planCommits(
     else if (stopsIfStuck) return { holds, writes, barriers, afterUnseen: [], stuck: [step], places: [] };
     else stuck.push(step);
   }
+
   // A write or a transaction needs a commit before it if a send may still be under way.
   const openers = observable.filter(isQuery);
   for (const write of [...indexOf(steps).writes.all, ...openers]) {
     const pending = findPendingSend(state, sends, write);
-    if (pending === undefined || places.some((closer) => closes(state, closer, pending, write))) continue;
+    if (pending === undefined) continue;
+    if (places.some((point) => commitsBetween(state, point, pending, write))) continue;
     const level = findPlace(state, write, [pending]);
     if (level === undefined) continue;
     places.push({ level, step: write });
-    const isCommitted = precedes(steps, pending, write) && runsWith(pending, write);
-    if (!isCommitted && !openers.includes(write) && writes.some((each) => mayPrecede(steps, each, write)))
-      barriers.push(write);
+    const isCommittedBySend = precedes(steps, pending, write) && runsWith(pending, write);
+    if (isCommittedBySend || openers.includes(write)) continue;
+    if (writes.some((each) => mayPrecede(steps, each, write))) barriers.push(write);
   }
+
   // An unresolved call may have written, so the outside calls after it need a commit too.
   const unseen = holds === 'none' ? [] : observable.filter((step) => mayWriteUnseen(state, step));
   const isHeld = (step: TraceStep): boolean => holds === 'all' || !followsSend(state, sends, step);
@@ -171,7 +183,7 @@ function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryS
   return last.step;
 }
 
-/** A write that follows the last message has nothing to commit with. */
+/** Chooses the writes to hold. One that follows the last message has nothing to commit with, hence `until-send`. */
 function chooseWrites(
   state: PlanState,
   sends: readonly Send[],
@@ -179,14 +191,14 @@ function chooseWrites(
 ): Pick<Commits, 'holds' | 'writes'> {
   const { steps } = state;
   // No code can count on a write that nothing waits for.
-  const all = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
+  const awaited = indexOf(steps).writes.all.filter((write) => isAwaited(steps, write, sends));
   if (!holdsWrites) return { holds: 'none', writes: [] };
-  const follows = (write: TraceStep): boolean => sends.some(({ step }) => mayPrecede(steps, step, write));
-  const leads = (write: TraceStep): boolean => sends.some(({ step }) => leadsTo(steps, write, step));
-  const trailing = all.filter(follows);
-  if (trailing.length === 0 || trailing.some(leads) || sends.some((send) => send.isInTransaction))
-    return { holds: 'all', writes: all };
-  return { holds: 'until-send', writes: all.filter((write) => !followsSend(state, sends, write)) };
+  const mayFollowSend = (write: TraceStep): boolean => sends.some(({ step }) => mayPrecede(steps, step, write));
+  const leadsToSend = (write: TraceStep): boolean => sends.some(({ step }) => leadsTo(steps, write, step));
+  const trailing = awaited.filter(mayFollowSend);
+  if (trailing.length === 0 || trailing.some(leadsToSend) || sends.some((send) => send.isInTransaction))
+    return { holds: 'all', writes: awaited };
+  return { holds: 'until-send', writes: awaited.filter((write) => !followsSend(state, sends, write)) };
 }
 
 /** True if no run reaches a step without having published a message. */
@@ -196,7 +208,10 @@ function followsSend(state: PlanState, sends: readonly Send[], later: TraceStep)
   );
 }
 
-/** A query that is built up in a variable has a second step, where it is awaited. */
+/**
+ * True if the code waits for a write before it publishes. A query builder that is kept in a variable has a second step,
+ * where it is awaited.
+ */
 function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: readonly Send[]): boolean {
   const { detached, lost, isUnawaited } = flowOf(write, true);
   if (!isUnawaited) return true;
@@ -209,6 +224,7 @@ function isAwaited(steps: readonly TraceStep[], write: QueryStep, sends: readonl
   return lost === null && detached.length > 0 && detached.every(isAround);
 }
 
+/** True if the send gets a commit directly after its statement, and `step` is outside that statement. */
 function isFlushedBefore({ flushAfter }: Send, step: TraceStep): boolean {
   return flushAfter !== null && !isUnder(step, flushAfter);
 }
@@ -222,6 +238,7 @@ function isBarrier(state: PlanState, sends: readonly Send[], step: TraceStep): b
   );
 }
 
+/** True if `opener` begins a transaction inside another one of the span. */
 function isNested({ steps }: PlanState, opener: QueryStep): boolean {
   return (
     opener.enlistment === 'handle' ||
@@ -231,9 +248,12 @@ function isNested({ steps }: PlanState, opener: QueryStep): boolean {
   );
 }
 
-/** Nobody observes a client's connect, and one that happens on first use rarely waits. If it does, the run time commits. */
+/**
+ * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. That
+ * is no barrier: nobody observes it, and it rarely waits. If it does, the run time commits.
+ */
 function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): boolean {
-  const checks = (node: ts.Node): boolean =>
+  const isCondition = (node: ts.Node): boolean =>
     ts.isIfStatement(node) || (ts.isBinaryExpression(node) && /^(?:\?\?|\|\|)=?$/.test(node.operatorToken.getText()));
   const isIdempotent = /\.(?:waitUntilReady|isReady)\(|^[\w$.]*(?:producer|client)\.connect\(/i.test(
     step.node.getText(),
@@ -242,7 +262,7 @@ function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): bool
     isIdempotent ||
     !ts.isCallExpression(step.node) ||
     !runsWith(step, send.step) ||
-    calleeFunctions(code, step.node).some((fn) => findIn(fn, checks) !== undefined)
+    calleeFunctions(code, step.node).some((fn) => findIn(fn, isCondition) !== undefined)
   );
 }
 
@@ -252,22 +272,22 @@ function isHeldByCode(state: PlanState, earlier: TraceStep, step: TraceStep): bo
 }
 
 /** True if every run from an earlier step to a barrier passes a commit. */
-function closes(state: PlanState, closer: Closer, earlier: TraceStep, barrier: TraceStep): boolean {
+function commitsBetween(state: PlanState, point: CommitPoint, earlier: TraceStep, barrier: TraceStep): boolean {
   const { positionOf } = indexOf(state.steps);
-  const [commit, start, end] = [positionOf(closer.step), positionOf(earlier), positionOf(barrier)];
+  const [commit, start, end] = [positionOf(point.step), positionOf(earlier), positionOf(barrier)];
   // A step that follows the barrier reaches it in the next round of a loop.
-  const isOnWay = start < end ? start <= commit : mayPrecede(state.steps, earlier, closer.step);
-  return commit <= end && isOnWay && isPassedFirst(state, closer, barrier);
+  const isOnWay = start < end ? start <= commit : mayPrecede(state.steps, earlier, point.step);
+  return commit <= end && isOnWay && isPassedFirst(state, point, barrier);
 }
 
 /** True if no run reaches `later` without having passed a commit. */
-function isPassedFirst({ steps }: PlanState, closer: Closer, later: TraceStep): boolean {
+function isPassedFirst({ steps }: PlanState, point: CommitPoint, later: TraceStep): boolean {
   const canFail = (block: Level): boolean =>
     stepsUnder(steps, block).some(
       (step) =>
         step.kind !== 'await' &&
-        precedes(steps, step, closer.step) &&
+        precedes(steps, step, point.step) &&
         !(step.kind === 'external' && step.role === 'broker'),
     );
-  return dominates(closer.level, later, canFail);
+  return dominates(point.level, later, canFail);
 }

@@ -1,9 +1,11 @@
 /**
- * Finds code of a handler or its publisher that undoes or replaces the work when a send fails. No event may follow
- * then.
+ * Finds compensation: code in a handler or its publisher that undoes or replaces the work when a send fails.
  *
- * An example is `catch { await orders.delete(id); }` around a publish. A level is a node in one call frame; `levelsOf`
- * lists a step and the calls that lead to it, innermost first.
+ *   try { await publish(order); } catch { await orders.delete(order.id); }
+ *
+ * Such code must still get the error, and recovery must not send the event later. The search follows the error up the
+ * call stack. A level is a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost
+ * first.
  */
 import { ts } from '../../../core/typescript.js';
 import {
@@ -55,6 +57,7 @@ export function findCatchWithEffects(code: Code, call: ts.Node): ts.Node | null 
   return catchesAt(levelAt(call)).find((each) => hasEffects(code, each))?.body ?? null;
 }
 
+/** Returns a node as a level whose frame is the whole enclosing function, with no callers. */
 function levelAt(node: ts.Node): Level {
   const fn = enclosingFunction(node);
   if (fn === null) throw new Error('a scope is in a function');
@@ -62,8 +65,9 @@ function levelAt(node: ts.Node): Level {
 }
 
 /**
- * Follows an error up the calls, and returns the code that reacts to it. With `startsAsPromise`, the error rejects the promise
- * of the innermost call.
+ * Follows an error up the call stack, and returns the code that reacts to it, or null. `writesLater`: the handler
+ * writes after the publish. `startsAsPromise`: the error rejects the promise of the innermost call, and is not thrown
+ * synchronously.
  */
 function followError(
   code: Code,
@@ -81,20 +85,20 @@ function followError(
     const rejects: boolean =
       !isStarted && catches.every(passesOn) && (isAsync(frame.fn) || (isPromise && kind === 'returned'));
     isPromise = rejects && (frame.kind === 'call' || frame.kind === 'root');
-    for (const each of catches) {
-      if (hasEffects(code, each)) return each.body;
-      if (mayThrow(each)) continue;
+    for (const handler of catches) {
+      if (hasEffects(code, handler)) return handler.body;
+      if (mayThrow(handler)) continue;
       // The code goes on. It may look at a flag or a result, and take the write back or do the work itself then.
-      const mayAct = writesLater || actsAfter(code, each) || isResultRead(frame);
-      if (!tellsOutcome(each) || !mayAct) return null;
-      return each.body;
+      const mayAct = writesLater || actsAfter(code, handler) || isResultRead(frame);
+      if (!revealsFailure(handler) || !mayAct) return null;
+      return handler.body;
     }
     const cleanUp = ancestorsOf(level).find((node) => undoesInFinally(code, level, node));
     if (cleanUp !== undefined) return cleanUp;
-    const settled = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
-    if (settled === undefined) continue;
-    const goesOnToAct = writesLater || actsAfter(code, { frame, node: settled });
-    return goesOnToAct ? settled : null;
+    const swallower = useOf(level.node).swallowers.find((call) => !catches.some(({ node }) => node === call));
+    if (swallower === undefined) continue;
+    const goesOnToAct = writesLater || actsAfter(code, { frame, node: swallower });
+    return goesOnToAct ? swallower : null;
   }
   return null;
 }
@@ -117,11 +121,11 @@ function isResultRead({ parent, site }: TraceFrame): boolean {
 function actsAfter(code: Code, { frame: { fn }, node }: Level): boolean {
   const statements: ts.Node[] = [];
   for (
-    let own = statementOf(node);
-    own && enclosingFunction(own.statement) === fn;
-    own = statementOf(own.statement.parent)
+    let position = statementOf(node);
+    position && enclosingFunction(position.statement) === fn;
+    position = statementOf(position.statement.parent)
   )
-    statements.push(...own.list.statements.filter((each) => each.pos >= node.end));
+    statements.push(...position.list.statements.filter((each) => each.pos >= node.end));
   return trace(code, fn, statements).some((step) => isEffect(code, step));
 }
 
@@ -132,17 +136,22 @@ function trace(code: Code, fn: FunctionNode, statements: readonly ts.Node[]): re
   );
 }
 
-function stepsOf(code: Code, { frame, node }: Level): readonly TraceStep[] {
+/** Returns the steps of a block, of an inline callback, or of the functions that a callback's name refers to. */
+function traceBody(code: Code, { frame, node }: Level): readonly TraceStep[] {
   if (ts.isBlock(node)) return trace(code, frame.fn, [node]);
   const functions = isFunctionNode(node) ? [node] : calleeFunctions(code, node).filter(isFunctionNode);
   return functions.flatMap((fn) => trace(code, fn, [fn.body ?? fn]));
 }
 
-function hasEffects(code: Code, each: Catch): boolean {
-  return !isLogOnly(each) && stepsOf(code, { frame: each.frame, node: each.body }).some((step) => isEffect(code, step));
+function hasEffects(code: Code, handler: Catch): boolean {
+  if (isLogOnly(handler)) return false;
+  return traceBody(code, { frame: handler.frame, node: handler.body }).some((step) => isEffect(code, step));
 }
 
-/** Logging, reporting, pausing, reconnecting and answering with the error do not count. */
+/**
+ * True for a step that changes something. Logging, reporting, pausing, reconnecting and answering with the error do not
+ * count.
+ */
 export function isEffect(code: Code, step: TraceStep): boolean {
   if (step.kind !== 'external') return isWrite(step) || isPublish(step);
   if (step.role === 'answer' || step.role === 'broker' || step.role === 'timer') return false;
@@ -150,7 +159,7 @@ export function isEffect(code: Code, step: TraceStep): boolean {
   return !isCallOnLocalValue(code, step) && !isThrown(step.node);
 }
 
-/** `throw toHttpError(error)` */
+/** True for a call that only builds the error to throw, as in `throw toHttpError(error)`. */
 function isThrown(node: ts.Node): boolean {
   return ts.isThrowStatement(node.parent) && !flowOf(levelAt(node), true).swallowers.length;
 }
@@ -161,15 +170,15 @@ function mayThrow({ body }: Catch): boolean {
 }
 
 /** Whether later code can tell that a `catch` has run, by a flag or a result. */
-function tellsOutcome(each: Catch): boolean {
-  const { node, body } = each;
-  const tells = (inner: ts.Node): boolean =>
+function revealsFailure(handler: Catch): boolean {
+  const { node, body } = handler;
+  const recordsOutcome = (inner: ts.Node): boolean =>
     (isAssignment(inner) && !setsResponse(inner)) ||
     (ts.isReturnStatement(inner) &&
       inner.expression !== undefined &&
       !/^(?:res|reply|next)\b/.test(inner.expression.getText()));
   if (ts.isTryStatement(node))
-    return findIn(body, tells) !== undefined || /\b(?:= true|return true)\b/.test(node.tryBlock.getText());
+    return findIn(body, recordsOutcome) !== undefined || /\b(?:= true|return true)\b/.test(node.tryBlock.getText());
   const use = useOf(node);
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   return kind !== 'discarded';
@@ -184,10 +193,12 @@ function setsResponse(node: ts.Node): boolean {
   );
 }
 
-/** `finally { if (!isDone) await undo(); }` */
+/**
+ * True for a `try` around the level with a conditional write or publish in its `finally`: `if (!isDone) await undo();`.
+ */
 function undoesInFinally(code: Code, level: Level, node: ts.Node): boolean {
   if (!ts.isTryStatement(node) || node.finallyBlock === undefined || !isInside(level.node, node.tryBlock)) return false;
-  return stepsOf(code, { frame: level.frame, node: node.finallyBlock }).some(
+  return traceBody(code, { frame: level.frame, node: node.finallyBlock }).some(
     (step) =>
       (isWrite(step) || isPublish(step)) &&
       ancestorsOf(levelsOf(step).at(-1) ?? step).some((each) => ts.isIfStatement(each)),

@@ -1,8 +1,9 @@
 /**
- * Applies the owner's declarations that a function of a library only reads.
+ * Applies the user's answer `only-reads`, which declares that a library function reaches nothing but the database.
  *
- * A call of an unknown library counts as an outside call, before which the scope has to commit. The answer `only-reads`
- * lifts that. A step's `parts` are the outside calls that a helper of the project makes.
+ * A call of an unknown library counts as an outside call, before which the scope has to commit. Between a write and its
+ * publish, that leaves a gap in which a crash loses the event. A declared call is removed from the trace, which closes
+ * the gap. A step's `parts` are the outside calls that a helper of the project makes.
  */
 import { isOutsideClient } from '../../../adapters/outside-effects.js';
 import { ts } from '../../../core/typescript.js';
@@ -29,7 +30,9 @@ export function withoutDeclaredReads(code: Code, steps: readonly TraceStep[]): r
   });
 }
 
-/** Returns the function that a call runs, if it is a library's and its effect is not known. */
+/**
+ * Returns the package and function that a call runs, or null if the call is not one that can be declared to only read.
+ */
 export function findLibraryCall(code: Code, call: ts.CallExpression): LibraryCall | null {
   const library = findPackage(code, call);
   if (library === undefined || library === 'database' || findOrmRewriter(library) !== undefined) return null;
@@ -58,6 +61,7 @@ function isOtherCall(step: TraceStep): step is ExternalStep {
   return step.kind === 'external' && step.role === 'other';
 }
 
+/** Returns the id of the `only-reads` answer that covers a call, or null. */
 function findDeclaration(code: Code, node: ts.Node): string | null {
   if (!ts.isCallExpression(node)) return null;
   const call = findLibraryCall(code, node);

@@ -1,9 +1,13 @@
 /**
- * Decides which sends wait for the next commit, so that the messages of one write are stored together.
+ * Decides which sends are deferred until the next commit, so that all messages of one write are stored together:
  *
- * In `await save(); await publish(a); await publish(b);`, sending `a` would commit the write before `b` is stored, so
- * `a` is deferred. A phantom is a message that is sent inside the code's own transaction; it is cured by sending it
- * after the commit. `flushAfter` is a statement after which the scope commits, so that a `catch` gets a send's error.
+ *   await save();
+ *   await publish(a);  // deferred: sending it here would commit the write before `b` is stored
+ *   await publish(b);
+ *
+ * A send is deferred only if the code cannot tell: nothing reads its result, and its error still reaches the same code.
+ * A send inside the user's own transaction moves behind that commit, unless the code needs the broker's answer; it then
+ * stays a phantom, which a rollback cannot take back. `Send` in sends.ts explains the fields.
  */
 import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
@@ -32,17 +36,17 @@ import { readSend, type Send } from './sends.js';
 
 /** Returns the sends of a span, each with whether it is deferred and how its error reaches the code. */
 export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayDefer: boolean): readonly Send[] {
-  const read = (keepsPhantoms: boolean): readonly Send[] =>
+  const readAll = (keepsPhantoms: boolean): readonly Send[] =>
     indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction, keepsPhantoms));
-  const cured = read(false);
-  const mustKeepPhantoms = cured.some((send) => send.isInTransaction && needsAnswer(state, send));
-  const sends = mustKeepPhantoms ? read(true) : cured;
-  const inPlace = (send: Send, deferred: readonly Send[]): Send => {
+  const withoutPhantoms = readAll(false);
+  const mustKeepPhantoms = withoutPhantoms.some((send) => send.isInTransaction && needsAnswer(state, send));
+  const sends = mustKeepPhantoms ? readAll(true) : withoutPhantoms;
+  const withoutDeferral = (send: Send, deferred: readonly Send[]): Send => {
     if (!send.isSynchronous || send.isInTransaction) return send;
     return { ...send, ...routeError(state, sends, send, deferred) };
   };
   const wanted = sends.filter((send) => {
-    const undeferred = inPlace(send, []);
+    const undeferred = withoutDeferral(send, []);
     return mayDefer && sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
   });
   // A send that nothing awaits could not pass on the error of an earlier one, so it waits too, and the scope's end does.
@@ -55,24 +59,25 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
   );
   let deferred = withSameRoutes(state, sends, [...new Set([...wanted, ...followers])]);
   // Drops the sends that cannot wait. That changes how the errors of the others travel, so it repeats until none is dropped.
-  for (let count = -1; count !== deferred.length;) {
+  for (let previousCount = -1; previousCount !== deferred.length;) {
     const chosen = deferred;
     const refused = chosen.filter(
-      (send) => !hasNoReader(state, send) || routeError(state, sends, send, chosen) === null,
+      (send) => !canDoWithoutAnswer(state, send) || routeError(state, sends, send, chosen) === null,
     );
-    const rest = withSameRoutes(state, sends, refused);
-    [count, deferred] = [chosen.length, chosen.filter((send) => !rest.includes(send))];
+    const dropped = withSameRoutes(state, sends, refused);
+    [previousCount, deferred] = [chosen.length, chosen.filter((send) => !dropped.includes(send))];
   }
   return sends.map((send) => {
     if (deferred.includes(send))
       return { ...send, ...routeError(state, sends, send, deferred), isDeferred: true, isAnswered: false };
-    return inPlace(send, deferred);
+    return withoutDeferral(send, deferred);
   });
 }
 
 /**
- * Returns the pause at which an earlier send would commit the write that a later message belongs to, or null. Messages that are
- * published without a pause between them share their commit anyway.
+ * Returns the step (an `await`, or the earlier send itself) at which `earlier` would commit the write that `later` also
+ * announces. Null if both are stored in one commit, or if `later` has a write of its own. Messages that are published
+ * without an `await` between them always share their commit.
  */
 export function findCommitBetween(
   state: ScopeState,
@@ -88,6 +93,7 @@ export function findCommitBetween(
   if (!mayPrecede(steps, first, second)) return null;
   // A message in a `catch` announces the failure, and not the write.
   if (isInFailurePath(second) && !isInFailurePath(first)) return null;
+  // Otherwise the later send is in a later iteration of a loop.
   const isSameRound = precedes(steps, first, second);
   const loop = loopsAround(second).find((each) => isInLoop(first, each));
   if (!isSameRound && loop !== undefined && leavesLoop(first, loop)) return null;
@@ -111,12 +117,13 @@ export function findCommitBetween(
   const hasCallbacks = 'callbacks' in state.span && state.span.callbacks !== undefined;
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
-  const waits = (pause: TraceStep): boolean => !earlier.isSynchronous || stepsUnder(steps, pause).some(isAsynchronous);
-  const holdsUp = (pause: TraceStep): boolean =>
+  const yieldsToEventLoop = (pause: TraceStep): boolean =>
+    !earlier.isSynchronous || stepsUnder(steps, pause).some(isAsynchronous);
+  const separatesSends = (pause: TraceStep): boolean =>
     !sends.some(({ parts }) => parts.has(pause)) &&
     (isBetween(pause) || (!isSameRound && isRepeatedWith(pause, first) && isRepeatedWith(pause, second))) &&
-    waits(pause);
-  return pausesOnStack(steps, second).find(holdsUp) ?? null;
+    yieldsToEventLoop(pause);
+  return pausesOnStack(steps, second).find(separatesSends) ?? null;
 }
 
 function isAsynchronous(step: TraceStep): boolean {
@@ -149,29 +156,31 @@ function withSameRoutes(state: ScopeState, sends: readonly Send[], chosen: reado
             [...destinations, ...each.destinations].join().includes('*')),
       ),
     );
-  const all = sends.filter((send) => chosen.some((each) => each === send || shareRoute(each, send)));
-  return all.length === chosen.length ? all : withSameRoutes(state, sends, all);
+  const widened = sends.filter((send) => chosen.some((each) => each === send || shareRoute(each, send)));
+  return widened.length === chosen.length ? widened : withSameRoutes(state, sends, widened);
 }
 
 /** True if code inside its own transaction goes on with the broker's answer, or after its error. Such a send cannot follow the commit. */
 function needsAnswer({ code, steps }: ScopeState, { step, flow, block, isSynchronous }: Send): boolean {
-  const goesOn = (each: Catch): boolean =>
-    !isLogOnly(each) &&
-    !(ts.isBlock(each.body) && alwaysFails(each.body)) &&
-    !indexOf(steps).controls.all.some((control) => isUnder(control, each));
+  const continuesTransaction = (handler: Catch): boolean =>
+    !isLogOnly(handler) &&
+    !(ts.isBlock(handler.body) && alwaysFails(handler.body)) &&
+    !indexOf(steps).controls.all.some((control) => isUnder(control, handler));
   if (flow.isUnawaited || isSynchronous) return false;
-  if (catchesAround(step).some(goesOn)) return true;
+  if (catchesAround(step).some(continuesTransaction)) return true;
   if (flow.reader === null) return false;
   const { jobIdReads, realAnswerUses } = findResultUses(code, step, { isInBlock: block !== null });
   return jobIdReads.length + realAnswerUses.length > 0;
 }
 
+/** True for the statement `emitter.emit(…);`, which ignores what its listeners return. */
 function dropsListenersResult(call: ts.Node): boolean {
   return ts.isCallExpression(call) && methodOf(call) === 'emit' && ts.isExpressionStatement(call.parent);
 }
 
 /** True if no code needs the broker's answer, or counts on the message being there. */
-function hasNoReader({ code }: ScopeState, { step, flow, block, isScoped, isInTransaction, lostWork }: Send): boolean {
+function canDoWithoutAnswer({ code }: ScopeState, send: Send): boolean {
+  const { step, flow, block, isScoped, isInTransaction, lostWork } = send;
   if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
   if (flow.lost !== null && (lostWork !== null || !dropsListenersResult(flow.lost.node))) return false;

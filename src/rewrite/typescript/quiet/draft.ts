@@ -1,9 +1,10 @@
 /**
  * Works out what a quiet scope around one span would do, without editing anything.
  *
- * The span is the statements that `withOutbox` wraps. A draft is the plan for one candidate span; the caller tries
- * several, which begin at different writes. A scope holds a write if it keeps it uncommitted until the message is
- * stored.
+ * The span is the statements that `withOutbox` wraps. spans.ts tries several, which begin at different writes, and
+ * compares their drafts. A draft is made by tracing the span, and then planning its sends, its commits and the
+ * protection that results. Traces and plans are cached per handler. A scope holds a write if it keeps it uncommitted
+ * until the message is stored.
  */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
 import { getOrMake, oncePerPair } from '../../../core/memo.js';
@@ -53,14 +54,14 @@ export interface Draft {
   readonly coverage: Coverage;
   /** A transaction that the span does not open may be open at its publishes. */
   readonly isInOuterTransaction: boolean;
-  /** A call that follows the commit, in its old order with the sends. */
+  /** A notification, such as a mail, that moves behind the commit to close a gap (see moves.ts). */
   readonly notice: ExternalStep | null;
   /** Why the scope cannot hold these writes, or null. */
   readonly obstacle: string | null;
 }
 
 /** What a span does. Drafts share it if they differ only in the writes that they hold. */
-interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'declaredReads' | 'isInOuterTransaction'> {
+interface TracedSpan extends Pick<Draft, 'state' | 'span' | 'traced' | 'declaredReads' | 'isInOuterTransaction'> {
   readonly tracers: readonly Tracer[];
   /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
   readonly plans: Map<boolean, Plan | Refusal>;
@@ -69,24 +70,28 @@ interface SpanReading extends Pick<Draft, 'state' | 'span' | 'traced' | 'declare
 type Plan = Pick<Draft, 'sends' | 'commits' | 'coverage'>;
 
 /** What the drafts of one handler have found out so far. */
-interface Drafting {
-  readonly readings: SpanReading[];
+interface DraftCache {
+  readonly readings: TracedSpan[];
   /** The spans that were too large to hold a write. */
   readonly tooLarge: { readonly span: Draft['span']; readonly refusal: Refusal }[];
 }
 
-const getDrafting = oncePerPair((_code: Code, _fn: FunctionNode): Drafting => ({ readings: [], tooLarge: [] }));
+const getDraftCache = oncePerPair((_code: Code, _fn: FunctionNode): DraftCache => ({ readings: [], tooLarge: [] }));
 
-/** `findings` list only the writes that the scope is to hold. Returns null if they are not statements of one function. */
+/**
+ * Drafts the scope for `findings`, which list only the writes that it is to hold. Returns null if those writes and the
+ * publishes are not statements of one function. Throws a `Refusal` if the span is too large to analyse.
+ */
 export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
-  const span = spanOf(code, fn, findings);
+  const span = chooseSpan(code, fn, findings);
   if (span === null) return null;
-  if (!holdsWrites(findings)) return toDraft(readOnce(code, fn, span, findings), findings);
-  const { tooLarge } = getDrafting(code, fn);
+  if (!holdsWrites(findings)) return toDraft(traceOnce(code, fn, span, findings), findings);
+  const { tooLarge } = getDraftCache(code, fn);
+  // A span that contains one that was too large is too large as well.
   const inner = tooLarge.find((each) => each.span.statements.every((statement) => covers(span, statement)));
   if (inner !== undefined) throw inner.refusal;
   try {
-    const reading = readOnce(code, fn, span, findings);
+    const reading = traceOnce(code, fn, span, findings);
     checkHeldSteps(reading.state.steps);
     return toDraft(reading, findings);
   } catch (error) {
@@ -100,10 +105,10 @@ function holdsWrites(findings: HandlerFindings): boolean {
 }
 
 /** Traces each span once for a list of publishes. */
-function readOnce(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): SpanReading {
-  const { readings } = getDrafting(code, fn);
-  const known = readings.find((each) => isSameReading(each, span, findings));
-  const reading = known ?? readSpan(code, fn, span, findings);
+function traceOnce(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): TracedSpan {
+  const { readings } = getDraftCache(code, fn);
+  const known = readings.find((each) => canReuseTrace(each, span, findings));
+  const reading = known ?? traceNewSpan(code, fn, span, findings);
   if (known === undefined) readings.push(reading);
   const [step] = reading.state.steps;
   if (step !== undefined && known !== undefined) resetComparisons(step.frame);
@@ -114,7 +119,7 @@ function hasSamePublishes(one: readonly Finding[], other: readonly Finding[]): b
   return one.length === other.length && one.every(({ publish }, at) => publish === other[at]?.publish);
 }
 
-function isSameReading(known: SpanReading, span: Draft['span'], findings: HandlerFindings): boolean {
+function canReuseTrace(known: TracedSpan, span: Draft['span'], findings: HandlerFindings): boolean {
   const { statements, chain, callbacks, isInTransaction } = known.span;
   return (
     hasSamePublishes(known.state.findings, findings) &&
@@ -128,6 +133,7 @@ function isSameReading(known: SpanReading, span: Draft['span'], findings: Handle
   );
 }
 
+/** True if a write that is not committed at its publish belongs to a transaction that begins outside the span. */
 function hasOuterTransaction({ statements }: Draft['span'], findings: HandlerFindings): boolean {
   const isOuter = (write: Write): boolean =>
     write.order !== 'committed' &&
@@ -137,7 +143,7 @@ function hasOuterTransaction({ statements }: Draft['span'], findings: HandlerFin
   return findings.some(({ writes }) => writes.some(isOuter));
 }
 
-function readSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): SpanReading {
+function traceNewSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): TracedSpan {
   const { answers } = code.context;
   const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
   const tracers: Tracer[] = [];
@@ -165,7 +171,7 @@ function readSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: H
 }
 
 /** A send waits for a later one only so that both commit with the write. */
-function chooseSends({ state, isInOuterTransaction }: SpanReading, hasWrites: boolean): readonly Send[] {
+function chooseSends({ state, isInOuterTransaction }: TracedSpan, hasWrites: boolean): readonly Send[] {
   const together = planSends(state, isInOuterTransaction, hasWrites);
   // A call before which no commit fits would overtake a deferred send.
   const isOvertaken =
@@ -173,19 +179,19 @@ function chooseSends({ state, isInOuterTransaction }: SpanReading, hasWrites: bo
   return isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
 }
 
-function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
+function toDraft(reading: TracedSpan, findings: HandlerFindings): Draft {
   const { span, traced, declaredReads, isInOuterTransaction, plans } = reading;
-  const state = { ...reading.state, findings };
+  const fullState = { ...reading.state, findings };
   const hasWrites = holdsWrites(findings);
-  const moved = new Verdict(state.code.context.answers);
-  if ('list' in span) checkMovable(span, moved);
-  const planFor = (own: ScopeState, sends: readonly Send[]): Plan => {
-    const commits = planCommits(own, sends, hasWrites);
-    return { sends, commits, coverage: findCoverage(own, sends, commits) };
+  const moveVerdict = new Verdict(fullState.code.context.answers);
+  if ('list' in span) checkMovable(span, moveVerdict);
+  const planFor = (scope: ScopeState, sends: readonly Send[]): Plan => {
+    const commits = planCommits(scope, sends, hasWrites);
+    return { sends, commits, coverage: findCoverage(scope, sends, commits) };
   };
   const plan = getOrMake(plans, hasWrites, () => {
     try {
-      return planFor(state, chooseSends(reading, hasWrites));
+      return planFor(fullState, chooseSends(reading, hasWrites));
     } catch (error) {
       if (error instanceof Refusal) return error;
       throw error;
@@ -193,18 +199,21 @@ function toDraft(reading: SpanReading, findings: HandlerFindings): Draft {
   });
   if (plan instanceof Refusal) throw plan;
   const { sends } = plan;
-  const notice = findMovableNotice(state, sends, plan.coverage.gaps);
-  const own = notice === null ? state : { ...state, steps: state.steps.filter((step) => step !== notice) };
-  const { commits, coverage } = notice === null ? plan : planFor(own, sends);
-  const obstacle = hasWrites ? findObstacle(own, traced, commits, moved) : null;
-  return { state: own, span, traced, declaredReads, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
+  const notice = findMovableNotice(fullState, sends, plan.coverage.gaps);
+  // A notice that moves behind the commit is no barrier any more, so the commits are planned again without it.
+  const state =
+    notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
+  const { commits, coverage } = notice === null ? plan : planFor(state, sends);
+  const obstacle = hasWrites ? findObstacle(state, traced, commits, moveVerdict) : null;
+  return { state, span, traced, declaredReads, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }
 
 /**
- * Inside a transaction of the code's own, the scope leaves that transaction as it is. It finds it by a write before the
- * publish. A write's `order` is `pending` if it is uncommitted at the publish, and `after` if it follows the publish.
+ * Returns the statements to wrap. If all writes are in a transaction of the user's, the span lies inside it and leaves
+ * it as it is; the run time finds that transaction by a write before the publish. A write's `order` is `pending` if it
+ * is uncommitted at the publish, and `after` if it follows the publish.
  */
-function spanOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {
+function chooseSpan(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {
   const isOpen = ({ order }: Write): boolean => order === 'pending' || order === 'after';
   const isInTransaction = findings.every(
     ({ writes }) => writes.some(({ order }) => order === 'pending') && writes.every(isOpen),
@@ -221,7 +230,10 @@ function spanOf(code: Code, fn: FunctionNode, findings: readonly Finding[]): Sta
   return spanAround(code, fn, [...anchors, ...anchors.map((anchor) => findPassingOf(fn, anchor, anchors))]);
 }
 
-/** A callback that is not async cannot wait for a scope, so the span takes in the call that runs it, or the promise that it settles. */
+/**
+ * Returns the span that covers the anchors, the handler's calls that lead to a write or a publish. A callback that is
+ * not async cannot await a scope, so the span grows to include the call that runs it, or the promise that it settles.
+ */
 function spanAround(code: Code, fn: FunctionNode, anchors: readonly ts.Node[]): StatementSpan | ExpressionSpan | null {
   const found = findSpan(code, fn, anchors);
   if (found === null) return findExpressionSpan(fn, anchors);

@@ -1,11 +1,15 @@
 /**
- * Gives the failed sends of a scope one outcome: recovery takes them over, or the code gets the error and no event
- * follows.
+ * Chooses what a failed send leads to. With `recover: true`, the code goes on and recovery sends the event later. With
+ * `withdraw: true`, the code gets the error and no event follows. `recover` is chosen unless the code depends on the
+ * error.
  *
- * For recovery to take over, the error has to stop somewhere. A stop is a call of the project's publisher that gets
- * `sendAs('recovered', …)`, so that the code inside it still sees the error. Without one, the client's call returns a
- * stand-in for the broker's answer. A level is a node in one call frame; `levelsOf` lists a step and the calls that
- * lead to it, innermost first.
+ * Under `recover`, the error has to stop somewhere. By default, the client's call returns a stand-in for the broker's
+ * answer. If the project's publisher has to see the error, for example to reconnect, the stop is the call of that
+ * publisher:
+ *
+ *   await sendAs('recovered', () => events.placed(order));
+ *
+ * A level is a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost first.
  */
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
@@ -67,9 +71,9 @@ function findCause(state: ScopeState, stops: ReadonlyMap<Send, ts.Node | null>):
     if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
     const reader = findReader(state, send, stop);
     if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
-    const watcher = stop === null ? findWatcher(send) : undefined;
-    if (watcher !== undefined)
-      return `${describeReaction(watcher)} has to see that error, and no statement calls only the publisher.`;
+    const consumer = stop === null ? findErrorConsumer(send) : undefined;
+    if (consumer !== undefined)
+      return `${describeReaction(consumer)} has to see that error, and no statement calls only the publisher.`;
   }
   const calls = sends.map(({ step }) => step.call);
   if (state.edits.hasFeature('oneOutcome', calls)) return null;
@@ -81,28 +85,31 @@ function describeReaction(node: ts.Node): string {
   return isCatch ? `the 'catch' at ${fileOf(node)}:${lineOf(node)}` : describe(node);
 }
 
-/** Returns where a publisher puts something aside in place of its send, in a list that outlives the call. */
+/**
+ * Finds a publisher's own retry buffer, such as `catch { this.pending.push(message); }`. With recovery, both would send
+ * the message.
+ */
 function findBuffer(send: Send): ts.Node | undefined {
-  const isKept = (node: ts.Node): boolean => {
+  const addsToOuterList = (node: ts.Node): boolean => {
     if (!ts.isCallExpression(node) || !/\.(?:push|unshift|enqueue)$/.test(node.expression.getText())) return false;
     const variable = findVariable(node, /^[\w$]*/.exec(node.getText())?.[0] ?? '');
     return variable === null || enclosingFunction(variable) !== enclosingFunction(node);
   };
   const catches = listLevels(send).slice(0, -1).flatMap(catchesAt);
   const places = [...catches.map(({ body }) => body), ...(send.block?.setUp ?? []), ...(send.block?.statements ?? [])];
-  return places.flatMap((place) => findIn(place, isKept) ?? [])[0];
+  return places.flatMap((place) => findIn(place, addsToOuterList) ?? [])[0];
 }
 
 /** Returns code that would notice a stand-in for the broker's answer. A publisher whose own result is dropped may keep an id. */
 function findReader({ code }: ScopeState, send: Send, stop: ts.Node | null): ts.Node | undefined {
-  if (!isInPlace(send) || send.flow.reader === null) return undefined;
+  if (!isAnsweredInPlace(send) || send.flow.reader === null) return undefined;
   const { realAnswerUses, jobIdReads, doubtfulUses } = findResultUses(code, send.step, { isInBlock: false });
   if (stop !== null) return realAnswerUses[0];
   return realAnswerUses[0] ?? jobIdReads[0] ?? doubtfulUses[0];
 }
 
 /** Whether the message is sent where the code sends it, and the code waits for the broker's answer. */
-function isInPlace({ isAnswered, isDeferred }: Send): boolean {
+function isAnsweredInPlace({ isAnswered, isDeferred }: Send): boolean {
   return isAnswered && !isDeferred;
 }
 
@@ -114,8 +121,8 @@ function listLevels({ step }: Send): readonly Level[] {
 }
 
 /** Returns code that cannot do without the error: a publisher's `catch` that does more than log, or a timeout. */
-function findWatcher(send: Send): ts.Node | undefined {
-  if (!isInPlace(send)) return undefined;
+function findErrorConsumer(send: Send): ts.Node | undefined {
+  if (!isAnsweredInPlace(send)) return undefined;
   const levels = listLevels(send);
   const catches = levels.slice(0, -1).flatMap((level) => listCatchesOutsideBlock(send, level));
   const reconnects = catches.find(
@@ -124,12 +131,12 @@ function findWatcher(send: Send): ts.Node | undefined {
   return reconnects?.body ?? levels.find(({ node }) => isRaced(node))?.node.parent;
 }
 
-/** The callback of `captureCall` gets the error in any case. */
+/** Returns a level's catches, without those that move into the callback of `captureCall`: they get the error anyway. */
 function listCatchesOutsideBlock({ block }: Send, level: Level): ReturnType<typeof catchesAt> {
   return catchesAt(level).filter(({ node }) => block?.statements.some((each) => isInside(node, each)) !== true);
 }
 
-/** Whether a promise or an observable goes to other code, which may stop waiting for it. */
+/** True if a call's promise or observable seems to be raced against a timer, as in `withTimeout(publish(), 500)`. */
 function isRaced(call: ts.Node): boolean {
   const { kind, node } = useOf(call);
   const statement = statementOf(node)?.statement;
@@ -143,14 +150,15 @@ function isRaced(call: ts.Node): boolean {
  * one, the error stops at the client's call.
  */
 function findStop(state: ScopeState, send: Send): ts.Node | null {
-  if (!isInPlace(send) || send.lateWork.length > 0) return null;
+  if (!isAnsweredInPlace(send) || send.lateWork.length > 0) return null;
   let stop: ts.Node | null = null;
   let isNoticed = false;
+  // The previous level, which lies in the function that the current level calls.
   let callee: Level | null = null;
   for (const level of listLevels(send)) {
     if (callee !== null && !passesOneError(send, callee)) break;
     if (callee !== null) isNoticed ||= noticesError(send, callee);
-    const call = findWholeCall(level, callee);
+    const call = findWrappableCall(level, callee);
     if (!onlyPublishes(state, send, { frame: level.frame, node: call ?? level.node })) break;
     isNoticed ||= isRaced(level.node);
     const isInBlock = callee === null && send.block !== null;
@@ -168,7 +176,7 @@ function passesOneError({ step }: Send, level: Level): boolean {
   return ancestorsOf(level).every((node) => !ts.isIterationStatement(node, false) || isRetryLoop(level, node));
 }
 
-/** A `while` or a counting `for` that a successful send leaves. */
+/** True for a `while` or a counting `for` that catches a failed send, and that a successful one leaves. */
 function isRetryLoop(level: Level, loop: ts.Node): boolean {
   if (ts.isForOfStatement(loop) || ts.isForInStatement(loop)) return false;
   const statement = statementOf(level.node);
@@ -184,8 +192,11 @@ function noticesError(send: Send, level: Level): boolean {
   return listCatchesOutsideBlock(send, level).length > 0 || !isTail(last, level.frame.fn);
 }
 
-/** Returns the expression around a level's call whose value nothing uses, or null. `callee` is the level below. */
-function findWholeCall({ node }: Level, callee: Level | null): ts.Node | null {
+/**
+ * Returns the expression at this level that `sendAs` could wrap, or null if its value is used. `callee` is the level
+ * below.
+ */
+function findWrappableCall({ node }: Level, callee: Level | null): ts.Node | null {
   const use = useOf(node);
   if (use.kind === 'value' || (use.isStarted && !ts.isArrayLiteralExpression(node.parent))) {
     const statement = statementOf(node)?.statement;
@@ -205,12 +216,15 @@ function returnsValue({ frame: { fn } }: Level): boolean {
   return fn.body === undefined || !ts.isBlock(fn.body) || findIn(fn.body, givesValue) !== undefined;
 }
 
-/** An error that skips other work must not be stopped. */
+/**
+ * True if a call has no effect but this send. If it had, stopping the error there would hide that other work was
+ * skipped.
+ */
 function onlyPublishes({ code, steps }: ScopeState, { step, parts }: Send, level: Level): boolean {
   return stepsUnder(steps, level).every((each) => each === step || parts.has(each) || !isEffect(code, each));
 }
 
 function canWrap({ code: { context }, edits }: ScopeState, level: Level): boolean {
-  const isOwn = canImportOutbox(context.workspace, context.service, fileOf(level.node));
-  return isOwn && fitsInCallback(level) && !edits.isWrapped(level.node, 'sendAs');
+  const canImport = canImportOutbox(context.workspace, context.service, fileOf(level.node));
+  return canImport && fitsInCallback(level) && !edits.isWrapped(level.node, 'sendAs');
 }

@@ -1,8 +1,12 @@
 /**
- * Says what stands between a write and its publish, and lets the owner declare that a library's function only reads.
+ * Explains the gaps of a scope, for the question that `rewrite` asks about them. A gap is a step between the last write
+ * and its publish at which the write has committed already, so that a crash loses the event:
  *
- * A gap is a point between the last write and its publish at which the write has committed already, so that a crash
- * loses the event.
+ *   await orders.insert(order);
+ *   await payments.charge(order);  // the gap
+ *   await queue.add('placed', { id });
+ *
+ * If a gap only calls unknown libraries, those functions are listed, because the user may declare that they only read.
  */
 import { ts } from '../../../core/typescript.js';
 import { libraryReadId, type LibraryCall } from '../../engine/questions/protection.js';
@@ -14,14 +18,18 @@ import { mayTimeOut } from './outside.js';
 
 export interface Gap {
   readonly node: ts.Node;
-  /** Set if it is a read or a send, and no outside call. */
+  /** A sentence that says why a read, a transaction or a send is a gap. Null for an ordinary outside call. */
   readonly cause: string | null;
   /** Empty unless all of its outside calls go to libraries that outboxify does not know. */
   readonly libraryCalls: readonly LibraryCall[];
 }
 
 export function explainGaps(draft: Draft, gaps: readonly Level[]): readonly Gap[] {
-  return gaps.map((gap) => ({ node: gap.node, cause: causeOf(draft, gap), libraryCalls: libraryCallsOf(draft, gap) }));
+  return gaps.map((gap) => ({
+    node: gap.node,
+    cause: explainCause(draft, gap),
+    libraryCalls: findUnknownLibraryCalls(draft, gap),
+  }));
 }
 
 /** Returns the functions that would close all gaps if they only read. Empty if anything else is in the way too. */
@@ -31,7 +39,7 @@ export function listLibraryCalls(gaps: readonly Gap[]): readonly LibraryCall[] {
   return [...new Map(calls.map((call) => [libraryReadId(call), call])).values()];
 }
 
-function libraryCallsOf({ state: { code, steps } }: Draft, gap: Level): readonly LibraryCall[] {
+function findUnknownLibraryCalls({ state: { code, steps } }: Draft, gap: Level): readonly LibraryCall[] {
   const step = steps.find((each) => each === gap);
   if (step?.kind !== 'external' || step.role !== 'other') return [];
   const calls = (step.parts ?? [step.node]).map((part) =>
@@ -41,7 +49,7 @@ function libraryCallsOf({ state: { code, steps } }: Draft, gap: Level): readonly
   return calls;
 }
 
-function causeOf({ sends, state: { code, steps } }: Draft, gap: Level): string | null {
+function explainCause({ sends, state: { code, steps } }: Draft, gap: Level): string | null {
   if (steps.some((step) => step === gap && isQuery(step) && step.action === 'transaction'))
     return `The write has to commit before ${describe(gap.node)}, which begins a transaction of its own.`;
   if (isInvocation(gap.node) && findChain(code, gap.node) !== null && mayTimeOut(code, gap))

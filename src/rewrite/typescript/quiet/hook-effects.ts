@@ -1,4 +1,9 @@
-/** Finds what the hooks of an ORM do that others can observe, or that writes. */
+/**
+ * Finds ORM hooks, such as TypeORM's `@AfterInsert()` or Sequelize's `afterCreate`, that make outside calls or write.
+ *
+ * If a scope held the write, an outside call in its hook would run before the commit, and no longer after it. A hook
+ * that writes matters for the protection: the handler then has more than one write.
+ */
 import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
@@ -32,8 +37,10 @@ export function findEffectsOfHooks(state: PlanState, writes: readonly QueryStep[
   const followsCommit = (hook: FunctionNode): boolean =>
     !isSingleWrite || (!hasOrmTransaction(first) && isAfterHook(hook));
   const hooks = narrowHooks(state, findHooks(state, first.orm), hookNames).filter(followsCommit);
-  const opens = steps.some((step) => isQuery(step) && step.action === 'transaction');
-  const commitHooks = findCommitHooks(code, null).filter(({ text }) => opens || text === 'afterTransactionCommit');
+  const opensTransaction = steps.some((step) => isQuery(step) && step.action === 'transaction');
+  const commitHooks = findCommitHooks(code, null).filter(
+    ({ text }) => opensTransaction || text === 'afterTransactionCommit',
+  );
   return [...hooks.flatMap((hook) => findEffectsOfHook(code, hook)), ...commitHooks];
 }
 
@@ -62,9 +69,12 @@ const HOOK_HANDLE =
 function runsOnlySql(code: Code, step: TraceStep): boolean {
   const isOnHandle = (call: ts.Node): boolean => {
     const text = call.getText();
-    const isGiven = text.startsWith('this.') || findVariable(call, /^[\w$]*/.exec(text)?.[0] ?? '') !== null;
+    const isFieldOrVariable = text.startsWith('this.') || findVariable(call, /^[\w$]*/.exec(text)?.[0] ?? '') !== null;
     return (
-      isGiven && isUnresolved(code.resolved(call)) && HOOK_HANDLE.test(text) && !/\.(?:emit|send|publish)/.test(text)
+      isFieldOrVariable &&
+      isUnresolved(code.resolved(call)) &&
+      HOOK_HANDLE.test(text) &&
+      !/\.(?:emit|send|publish)/.test(text)
     );
   };
   return step.kind === 'external' && (step.parts ?? [step.node]).every(isOnHandle);

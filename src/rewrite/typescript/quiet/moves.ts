@@ -1,9 +1,12 @@
 /**
- * Finds the only kind of call that is moved after the commit to close a gap: a notice, if no code can tell that it has
- * moved.
+ * Closes a gap by moving a notice (mail, SMS, push, chat, analytics or a broadcast to browsers) behind the commit:
  *
- * A notice is mail, SMS, push, chat, analytics or a broadcast to browsers. A gap is a point between the last write and
- * its publish at which the write has committed already, so that a crash loses the event.
+ *   await orders.insert(order);
+ *   await mailer.sendMail({ to });  // runs after the message is stored, and before it is sent
+ *   await queue.add('placed', { id });
+ *
+ * A gap is a step between the last write and its publish before which the write has to commit, so that a crash loses
+ * the event. No other kind of call is moved for that, and a notice only if no code can tell that it has moved.
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
@@ -18,7 +21,10 @@ import { findCompensation } from './compensation.js';
 import { loopsAround, mayPrecede } from './order.js';
 import type { Send } from './sends.js';
 
-/** `gaps` are the steps between the last write and the publish. */
+/**
+ * Returns the notice if it is the only gap, stands in the handler itself and is followed by nothing but sends.
+ * Otherwise null.
+ */
 export function findMovableNotice(
   state: PlanState,
   sends: readonly Send[],
@@ -26,24 +32,27 @@ export function findMovableNotice(
 ): ExternalStep | null {
   const { code, steps } = state;
   const call = steps.find((step) => step === gaps[0]);
-  if (gaps.length !== 1 || call?.kind !== 'external' || call.frame.parent !== null) return null;
+  if (gaps.length !== 1 || call?.kind !== 'external') return null;
+  const isInHelper = call.frame.parent !== null;
+  if (isInHelper) return null;
   const { node } = call;
   if (!ts.isCallExpression(node)) return null;
   if (code.resolved(node)?.callee.kind === 'project') return null;
   if (mainEffectOf(code, call) !== 'notice') return null;
   const isPlain = isDeferrable(call) && useOf(node).node === node.parent && loopsAround(call).length === 0;
-  // Its error is thrown by the publish that follows.
-  const passesError = (step: Level): boolean =>
+  // The notice's error will be thrown by the publish that follows, so no `catch` may tell the two apart.
+  const isUncaught = (step: Level): boolean =>
     catchesAround(step).length === 0 && !levelsOf(step).flatMap(ancestorsOf).some(ts.isTryStatement);
   const isFollowedBySends = steps
     .filter((step) => step !== call && step.kind !== 'await' && mayPrecede(steps, call, step))
     .every((step) =>
       sends.some(
-        (send) => (send.step === step || send.parts.has(step)) && !send.flow.isUnawaited && passesError(send.step),
+        (send) => (send.step === step || send.parts.has(step)) && !send.flow.isUnawaited && isUncaught(send.step),
       ),
     );
-  const isUnshared = node.arguments.every(isPlainData) && !readsChangingVariable(call) && !seesOtherValues(state, call);
-  const isMovable = isPlain && passesError(call) && isFollowedBySends && isUnshared;
+  const hasStableArguments =
+    node.arguments.every(isPlainData) && !readsChangingVariable(call) && !seesOtherValues(state, call);
+  const isMovable = isPlain && isUncaught(call) && isFollowedBySends && hasStableArguments;
   if (!isMovable) return null;
   // A relay could send the stored message before a failed notice has withdrawn it.
   if (findCompensation(state, sends) !== null) return null;

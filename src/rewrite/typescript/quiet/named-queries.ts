@@ -1,4 +1,11 @@
-/** Prisma runs a query only when it is awaited, so in `$transaction([a, b])` both run there, and not where they are made. */
+/**
+ * Corrects the trace for Prisma batches whose queries are kept in variables:
+ *
+ *   const create = prisma.order.create({ data });
+ *   await prisma.$transaction([create, update]);
+ *
+ * The tracer lists `create` where it is built. Prisma's queries are lazy, though, so it runs inside the transaction.
+ */
 import { ts } from '../../../core/typescript.js';
 import { isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -11,8 +18,8 @@ export function withNamedQueriesInPlace(steps: readonly TraceStep[]): readonly T
     if (!isQuery(step) || step.orm.id !== 'prisma' || step.action !== 'transaction') return step;
     const earlier = steps.slice(0, index).filter(isQuery);
     const named = listNames(step.node).flatMap((name) => {
-      const makers = findMakers(name, step);
-      const queries = earlier.filter((query) => isMadeIn(query, makers, step));
+      const sources = findQuerySources(name, step);
+      const queries = earlier.filter((query) => isMadeIn(query, sources, step));
       for (const query of queries) moved.add(query);
       return queries.map((query): QueryStep => ({ ...query, frame: step.frame, node: name, madeAt: query.node }));
     });
@@ -31,18 +38,18 @@ function listNames(call: ts.Node): readonly ts.Identifier[] {
 }
 
 /** Returns the code that gives a variable its queries: its initializer, and the arguments of `push`. */
-function findMakers(name: ts.Identifier, { frame }: QueryStep): readonly ts.Node[] {
+function findQuerySources(name: ts.Identifier, { frame }: QueryStep): readonly ts.Node[] {
   const declaration = findVariable(name, name.text);
   if (declaration === null || !ts.isVariableDeclaration(declaration)) return [];
   const pushed = identifiersIn(frame.fn)
     .filter((each) => each.text === name.text && each.parent.getText() === `${name.text}.push`)
     .flatMap(({ parent: { parent: call } }) => (ts.isCallExpression(call) ? [...call.arguments] : []));
-  return [declaration.initializer ?? [], pushed].flat().filter((maker) => !/\bawait\b/.test(maker.getText()));
+  return [declaration.initializer ?? [], pushed].flat().filter((source) => !/\bawait\b/.test(source.getText()));
 }
 
-function isMadeIn(query: QueryStep, makers: readonly ts.Node[], { frame }: QueryStep): boolean {
+function isMadeIn(query: QueryStep, sources: readonly ts.Node[], { frame }: QueryStep): boolean {
   const nodes = [nodeIn(query, frame) ?? [], query.node].flat();
   return nodes.some((node) =>
-    makers.some((maker) => maker.getSourceFile() === node.getSourceFile() && isInside(node, maker)),
+    sources.some((source) => source.getSourceFile() === node.getSourceFile() && isInside(node, source)),
   );
 }

@@ -1,8 +1,9 @@
 /**
- * Finds why a quiet scope cannot hold the writes of a span. It then begins later, and those writes commit as they did.
+ * Finds an obstacle: a reason why a quiet scope cannot hold the writes of a span, that is, keep them uncommitted until
+ * the message is stored. Examples are a write that nothing awaits, and a hook that makes an outside call.
  *
- * The span is the statements that `withOutbox` wraps. To hold a write is to keep it uncommitted until its message is
- * stored.
+ * The span is the statements that `withOutbox` wraps. An obstacle is no refusal: the scope then begins later, and those
+ * writes commit by themselves, as before.
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
@@ -27,7 +28,7 @@ export function findObstacle(
   { stuck, writes }: Commits,
   moved: Verdict,
 ): string | null {
-  const { externals, publishes, writes: all } = indexOf(state.steps);
+  const { externals, publishes, writes: allWrites } = indexOf(state.steps);
   const verdict = new Verdict({});
   checkSharedConnection({ ...state, verdict });
   if (state.code.context.service.database === 'mongodb') checkCollections({ ...state, verdict });
@@ -41,7 +42,7 @@ export function findObstacle(
     publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
   const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));
   if (background !== undefined) return `Nothing waits for ${describe(background.node)}.`;
-  const unawaited = writes.some(leadsToSend) ? undefined : all.all.find(leadsToSend);
+  const unawaited = writes.some(leadsToSend) ? undefined : allWrites.all.find(leadsToSend);
   if (unawaited !== undefined) return `Nothing waits for ${describe(unawaited.node)}.`;
   const race = findRace(state);
   if (race !== undefined) return `A query that ${describe(race)} stops waiting for would still hold up the message.`;
@@ -56,11 +57,11 @@ export function findObstacle(
 /** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */
 function findRace({ code, steps }: PlanState): ts.Node | undefined {
   const hasRace = (text: string): boolean => /\bPromise\.(?:race|any)\b/.test(text);
-  const races = (call: ts.CallExpression): boolean =>
+  const isRacingCall = (call: ts.CallExpression): boolean =>
     hasRace(call.expression.getText()) ||
     /(?<!set|\.)timeout$|deadline$/i.test(call.expression.getText()) ||
     calleeFunctions(code, call).some((fn) => hasRace(fn.getText()));
-  const isQuery = (node: ts.Node): boolean => {
+  const isQueryValue = (node: ts.Node): boolean => {
     const value = ts.isIdentifier(node) ? findVariable(node, node.text)?.initializer : node;
     if (value === undefined) return false;
     const effects = ts.isCallExpression(value) ? code.resolved(value)?.effects : undefined;
@@ -69,8 +70,10 @@ function findRace({ code, steps }: PlanState): ts.Node | undefined {
   };
   const racesQuery = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
-    node.arguments.flatMap((each) => (ts.isArrayLiteralExpression(each) ? [...each.elements] : each)).some(isQuery) &&
-    races(node);
+    node.arguments
+      .flatMap((each) => (ts.isArrayLiteralExpression(each) ? [...each.elements] : each))
+      .some(isQueryValue) &&
+    isRacingCall(node);
   const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
   return roots.map((root) => findIn(root, racesQuery)).find((found) => found !== undefined);
 }

@@ -1,8 +1,9 @@
 /**
- * Order and dominance between the steps of a trace.
+ * Answers control-flow questions about two steps of a trace: can one run before the other, and does it always?
  *
- * A trace lists the queries, publishes and outside calls of some statements in the order in which they run. A level is
- * a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost first.
+ * A trace lists the queries, publishes and outside calls of some statements in the order in which they run, with all
+ * branches in one list. Position alone therefore says little: in `if (a) save(); else publish();`, neither precedes the
+ * other. A level is a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost first.
  */
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
@@ -43,29 +44,31 @@ export function leadsTo(steps: readonly TraceStep[], first: TraceStep, second: T
 export function loopsAround(step: Level): readonly Level[] {
   return levelsOf(step).flatMap((level) => {
     const { frame } = level;
-    const own = ancestorsOf(level).filter((node) => ts.isIterationStatement(node, false));
+    const statements = ancestorsOf(level).filter((node) => ts.isIterationStatement(node, false));
     const isRepeated = /^(?:map|for-each|retry)$/.test(frame.kind) || frame.isRecursive === true;
-    const loops: readonly ts.Node[] = isRepeated ? [...own, frame.fn] : own;
+    const loops: readonly ts.Node[] = isRepeated ? [...statements, frame.fn] : statements;
     return loops.map((node) => ({ frame, node }));
   });
 }
 
+/** `loop` comes from `loopsAround`: a loop statement, or a function that runs repeatedly as a whole. */
 export function isInLoop(step: Level, loop: Level): boolean {
   return loop.node === loop.frame.fn ? isInFrame(step, loop.frame) : isUnder(step, loop);
 }
 
+/** The frames whose function runs at least once if its call does. A callback of `map` or `catch` may never run. */
 const ALWAYS_ENTERED: ReadonlySet<FrameKind> = new Set(['call', 'then', 'executor', 'transaction', 'scope', 'retry']);
 
 /** Returns the code around a step that a run may skip and still reach `other`: branches, loop bodies and the like. */
 function guardsOf(step: Level, other: Level): readonly Level[] {
-  const [meeting, met] = commonFrameOf(step, other) ?? [];
+  const [stepInCommon, otherInCommon] = commonFrameOf(step, other) ?? [];
   const guards: Level[] = [];
   for (const level of levelsOf(step)) {
     const { frame } = level;
-    const isShared = frame === meeting?.frame;
+    const isCommonFrame = frame === stepInCommon?.frame;
     for (const node of optionalNodesAround(frame, level.node))
-      if (!isShared || !isInside(met?.node ?? node, node)) guards.push({ frame, node });
-    if (isShared) break;
+      if (!isCommonFrame || !isInside(otherInCommon?.node ?? node, node)) guards.push({ frame, node });
+    if (isCommonFrame) break;
     if (!ALWAYS_ENTERED.has(frame.kind) || firstExitEnd(frame.fn) <= level.node.pos)
       guards.push({ frame, node: frame.fn });
   }
@@ -76,6 +79,10 @@ const optionalNodesAround = oncePerPair((frame: TraceFrame, node: ts.Node): read
   [node, ...ancestorsOf({ frame, node })].filter(isOptional),
 );
 
+/**
+ * True for a node that its parent may skip: a branch, a loop body, a `case`, a `catch`, or the right side of `&&`, `||`
+ * or `??`.
+ */
 function isOptional(node: ts.Node): boolean {
   const { parent } = node;
   if (ts.isIfStatement(parent)) return parent.expression !== node;
@@ -96,14 +103,14 @@ const firstExitEnd = oncePerObject((fn: FunctionNode): number =>
  * counts as well, as in `if (row) await update(); else await insert();`.
  */
 export function runsWith(step: Level, other: Level, alternatives: readonly Level[] = []): boolean {
-  return guardsOf(step, other).every((guard) => hasTwin(guard, alternatives));
+  return guardsOf(step, other).every((guard) => isCoveredByOtherBranch(guard, alternatives));
 }
 
 /** True if the other branch always runs one of the alternatives. */
-function hasTwin({ frame, node }: Level, alternatives: readonly Level[]): boolean {
-  const twin = listBranches(node.parent).find((each) => each !== node);
-  if (twin === undefined) return false;
-  const branch = { frame, node: twin };
+function isCoveredByOtherBranch({ frame, node }: Level, alternatives: readonly Level[]): boolean {
+  const otherBranch = listBranches(node.parent).find((each) => each !== node);
+  if (otherBranch === undefined) return false;
+  const branch = { frame, node: otherBranch };
   const inner = alternatives.filter((each) => isUnder(each, branch));
   return inner.some((each) => runsWith(each, branch, inner));
 }

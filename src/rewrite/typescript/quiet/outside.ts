@@ -1,8 +1,9 @@
 /**
- * Finds what others can observe of a span. None of it may run while the scope's transaction is open.
+ * Decides which steps of a span others can observe. None of those may run while the scope's transaction is open.
  *
- * The span is the statements that `withOutbox` wraps. Its trace lists its steps; an `external` one has the role
- * `broker` if it connects or disconnects, and `other` if it has no special role.
+ * The span is the statements that `withOutbox` wraps. The tracer lists plain outside calls, such as HTTP, as `external`
+ * steps. This file adds less obvious ones, such as `lock.release()`, and rules out harmless ones, such as a read of a
+ * cache. An `external` step has the role `broker` if it connects or disconnects, and `other` if it has no special role.
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
@@ -50,13 +51,13 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
   const levels = [
     ...[...releases, ...marks].flatMap((change) => locate(change, frames)),
     ...cacheChanges.filter((level) => !getsClient(steps, toOutsideCall(level))),
-    ...frames.filter(isReleasedScope).map((frame) => ({ frame, node: frame.fn.body ?? frame.fn })),
+    ...frames.filter(isNonQuietScope).map((frame) => ({ frame, node: frame.fn.body ?? frame.fn })),
   ];
   const needsCommit = (step: TraceStep): boolean => {
     if (!isQuery(step) || step.action !== 'read' || writes.length === 0) return false;
-    const isForeign = writes.every(({ orm }) => orm !== step.orm);
+    const usesOtherOrm = writes.every(({ orm }) => orm !== step.orm);
     const mustFollowCommit = mayTimeOut(code, step) || runsOutsideHook(code, step);
-    return isForeign || (mustFollowCommit && !isUndoneWith(state, step, step));
+    return usesOtherOrm || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
   const all = steps.map((step): TraceStep => {
     if (needsCommit(step)) return toOutsideCall(step);
@@ -75,6 +76,7 @@ function findPosition(steps: readonly TraceStep[], level: Level): number {
   return steps.findLastIndex((step) => endsFirst(step, level)) + 1;
 }
 
+/** A timeout on one query: `.timeout(500)`, `.maxTimeMS(500)`, or an option such as `query_timeout: 500`. */
 const OWN_TIMEOUT = /\.(?:timeout|maxTimeMS)\(|\b(?:query_timeout|timeout|timeoutMS|maxTimeMS)\s*:/;
 
 /** Whether an option gives all statements of a pool a timeout. Beside a statement's text, it is that statement's own. */
@@ -86,7 +88,10 @@ const hasPoolTimeout = oncePerService((code, _: null): boolean => {
   return findInSources(code, names, isOption).some(({ parent }) => !isOfStatement(parent.parent));
 });
 
-/** The run time commits before such a read, since the client would leave the connection with the write on it. */
+/**
+ * True if the client may time a read out. The run time commits before such a read, since the client would abandon the
+ * connection that holds the write.
+ */
 export function mayTimeOut(code: Code, { node }: Level): boolean {
   return OWN_TIMEOUT.test(node.getText()) || hasPoolTimeout(code, null);
 }
@@ -108,29 +113,32 @@ function makesClientOnce(code: Code, steps: readonly TraceStep[], step: External
     .filter(isPublish)
     .filter(({ frame }) => frame === step.frame)
     .map(({ client }) => client.getText());
-  const tests = (statement: ts.Node | undefined, prefix: string): statement is ts.IfStatement =>
+  const testsClient = (statement: ts.Node | undefined, prefix: string): statement is ts.IfStatement =>
     statement !== undefined &&
     ts.isIfStatement(statement) &&
     clients.some((client) => statement.expression.getText() === `${prefix}${client}`);
-  const returnsIfMade = (fn: ts.Node): boolean => {
+  const skipsIfClientExists = (fn: ts.Node): boolean => {
     if (!isFunctionNode(fn) || fn.body === undefined || !ts.isBlock(fn.body)) return false;
     const [first, second] = fn.body.statements;
-    if (tests(first, '!')) return first.elseStatement === undefined && second === undefined;
-    return tests(first, '') && /^[{\s]*return\b[^(]*$/.test(first.thenStatement.getText());
+    // The body is `if (!this.client) { … }`, or begins with `if (this.client) return;`.
+    if (testsClient(first, '!')) return first.elseStatement === undefined && second === undefined;
+    return testsClient(first, '') && /^[{\s]*return\b[^(]*$/.test(first.thenStatement.getText());
   };
   const functions = calleeFunctions(code, step.node);
-  if (functions.length > 0 && functions.every(returnsIfMade)) return true;
-  const assigns = (statement: ts.IfStatement): boolean =>
+  if (functions.length > 0 && functions.every(skipsIfClientExists)) return true;
+  const assignsClient = (statement: ts.IfStatement): boolean =>
     clients.some((client) => statement.thenStatement.getText().includes(`${client} = `));
-  return ancestorsOf(step).some((node) => tests(node, '!') && isInside(step.node, node.thenStatement) && assigns(node));
+  return ancestorsOf(step).some(
+    (node) => testsClient(node, '!') && isInside(step.node, node.thenStatement) && assignsClient(node),
+  );
 }
 
 /** The steps that `withSharedState` has made. All of them are observable. */
-const added = new WeakSet<TraceStep>();
+const addedSteps = new WeakSet<TraceStep>();
 
 function toOutsideCall({ frame, node }: Level): ExternalStep {
   const step = { kind: 'external', role: 'other', frame, node: node as ts.Expression } as const;
-  added.add(step);
+  addedSteps.add(step);
   return step;
 }
 
@@ -138,24 +146,25 @@ function toOutsideCall({ frame, node }: Level): ExternalStep {
 function locate({ node, calls }: Change, frames: readonly TraceFrame[]): readonly Level[] {
   // A lock that a decorator or `using` holds is released when its function returns.
   const chain = holdsLock(node) && calls.length > 0 ? calls : [...calls, node];
-  for (const each of chain.toReversed()) {
-    const own = frames.filter(({ fn, statements = [fn] }) =>
-      statements.some((top) => top.getSourceFile() === each.getSourceFile() && isInside(each, top)),
+  for (const site of chain.toReversed()) {
+    const containing = frames.filter(({ fn, statements = [fn] }) =>
+      statements.some((top) => top.getSourceFile() === site.getSourceFile() && isInside(site, top)),
     );
-    const direct = own.filter(({ fn }) => fn === enclosingFunction(each));
-    const found = direct.length > 0 ? direct : own;
-    if (found.length > 0) return found.map((frame) => ({ frame, node: holdsLock(each) ? each.parent : each }));
+    const direct = containing.filter(({ fn }) => fn === enclosingFunction(site));
+    const found = direct.length > 0 ? direct : containing;
+    if (found.length > 0) return found.map((frame) => ({ frame, node: holdsLock(site) ? site.parent : site }));
   }
   return [];
 }
 
+/** True if a step ends no later than `level`, compared in the innermost function that runs both. */
 function endsFirst(step: TraceStep, level: Level): boolean {
   const [one, other] = commonFrameOf(step, level) ?? [];
   return one !== undefined && other !== undefined && one.node.end <= other.node.end;
 }
 
 /** True for a scope inside the span that is not quiet. */
-function isReleasedScope({ kind, fn, site, parent }: TraceFrame): boolean {
+function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
   const isScopeCall = kind === 'scope' && site !== null && ts.isCallExpression(site);
   const options = isScopeCall ? site.arguments[0] : findDecoratorOptions(fn);
   if (parent === null || options === null || options === undefined) return false;
@@ -163,13 +172,14 @@ function isReleasedScope({ kind, fn, site, parent }: TraceFrame): boolean {
 }
 
 /**
- * False for a read of a cache, which is over before the run time commits, and for a call on the function's own data, such as
- * `order.addLine(line)` on an object whose class is not known.
+ * True for an outside call that needs a commit before it. False for a read of a cache, which is over before the run
+ * time commits, and for a call on the function's own data, such as `order.addLine(line)` on an object whose class is
+ * not known.
  */
 export function isObservable(state: PlanState, step: TraceStep): step is ExternalStep {
   const { code } = state;
   if (step.kind !== 'external') return false;
-  if (added.has(step)) return true;
+  if (addedSteps.has(step)) return true;
   const effects = effectsOf(code, step);
   const readsCache = step.role === 'other' && effects.length > 0 && effects.every((each) => each === 'cache-read');
   const isLocal = isCallOnLocalValue(code, step) && useOf(step.node).kind !== 'returned' && !isRelease(step);
@@ -189,7 +199,9 @@ function guardsEviction({ code, steps }: PlanState, read: ExternalStep): boolean
   );
 }
 
-/** `release()` and `lock.unlock()` are calls on local variables too. */
+/**
+ * True for `release()`, `lock.unlock()` or `socket.send(…)`: calls on local variables that others can still observe.
+ */
 function isRelease({ node, parts = [node] }: ExternalStep): boolean {
   return parts.some((part) => /^[\w$]+\(|\.(?:emit|send|write|end|close|release|unlock)\w*\(/.test(part.getText()));
 }

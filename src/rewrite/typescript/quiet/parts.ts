@@ -1,8 +1,11 @@
 /**
- * Divides a handler into quiet scopes: one for each write that publishes follow, and one for each publish behind a gap.
+ * Divides a handler into quiet scopes, called parts. Each finding (a publish with its writes) goes into one of them:
  *
- * A part is one such scope with its findings, the pairs of writes and a publish that it covers. A gap is a point
- * between the last write and its publish at which the write has committed already, so that a crash loses the event.
+ *   await save(a); await publish(a);  // first part
+ *   await save(b); await publish(b);  // second part
+ *
+ * Findings are grouped by the nearest write before their publish, and groups whose statements overlap are merged. A
+ * part with a gap, an outside call between the last write and the publish, may be split again (split-at-gap.ts).
  */
 import type { Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
@@ -13,7 +16,10 @@ import { anchorsOf, covers } from '../shared/trace/span.js';
 import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './spans.js';
 import { splitAtGap } from './split-at-gap.js';
 
-/** Returns one scope if all is quiet from the first write on. Returns null if a write and its publish fit into no scope. */
+/**
+ * Returns the parts: a single one if it protects all writes without a commit inside. Returns null if a write and its
+ * publish fit into no scope.
+ */
 export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindings): readonly Part[] | null {
   // A publish that follows no write gets a negative key, by its own position.
   const nearestWrite = (finding: Finding): number => startsOf(code, fn, [finding])[0] ?? -1 - endOf(fn, finding);

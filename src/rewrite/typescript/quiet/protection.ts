@@ -1,9 +1,12 @@
 /**
- * States what a crash can leave of a span's work.
+ * Computes the protection of each message in a span, which says what a crash can still lose:
+ *
+ * - `all-writes`: the message commits together with all of its writes.
+ * - `last-write`: it commits with its last write, and earlier writes have committed before.
+ * - `gap`: the last write commits before the message is stored, so a crash in between loses the event.
  *
  * The span is the statements that `withOutbox` wraps. A barrier is a step, such as an HTTP call, before which the scope
- * commits. One between the last write and its publish is a `gap`: a crash there loses the event. Otherwise the message
- * commits with `all-writes`, or only with the `last-write`.
+ * commits. One between the last write and its publish is the usual cause of a gap.
  */
 import type { Protection } from '../../../core/outcome.js';
 import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
@@ -58,9 +61,9 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
   const followsCommit = (send: Send): boolean => {
     const isEarlier = (step: TraceStep): boolean => precedes(steps, step, send.step);
     // A write that the scope does not hold, and that commits by itself.
-    const isLoose = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
+    const commitsByItself = (write: QueryStep): boolean => !writes.includes(write) && !isInFailurePath(write);
     return (
-      indexOf(steps).writes.all.some((write) => isLoose(write) && isEarlier(write)) ||
+      indexOf(steps).writes.all.some((write) => commitsByItself(write) && isEarlier(write)) ||
       commits.afterUnseen.some(isEarlier) ||
       barriers.some((barrier) => isEarlier(barrier) && !followsSend(state, sends, barrier)) ||
       !followsOneWrite(state, sends, send)
@@ -91,6 +94,7 @@ function followsSend({ steps }: ScopeState, sends: readonly Send[], barrier: Tra
     );
 }
 
+/** Returns the steps at which the last write before a send commits without that message. Empty if there is no gap. */
 function findGaps(
   state: ScopeState,
   sends: readonly Send[],
@@ -105,7 +109,7 @@ function findGaps(
   if (!writes.some((write) => mayPrecede(steps, write, step))) return [];
   if (send.lostWork !== null) return [send.lostWork];
   // A barrier leaves no gap if another write follows it, since that write commits with the message.
-  const isMended = (barrier: TraceStep): boolean => {
+  const isFollowedByWrite = (barrier: TraceStep): boolean => {
     const isSameRound = precedes(steps, barrier, step);
     const loop = loopsAround(step).find((each) => isInLoop(barrier, each));
     const followsBarrier = (write: QueryStep): boolean => {
@@ -123,7 +127,8 @@ function findGaps(
   const earlierSends = sends
     .filter((each) => findCommitBetween(state, sends, each, send) !== null)
     .map((each) => levelsOf(each.step).at(-1) ?? each.step);
-  return [...barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isMended(barrier)), ...earlierSends];
+  const barrierGaps = barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isFollowedByWrite(barrier));
+  return [...barrierGaps, ...earlierSends];
 }
 
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */

@@ -1,9 +1,10 @@
 /**
- * The default rewrite to dual-publish. Unless the process dies, the handler does what it did before.
+ * Entry point of the default rewrite to dual-publish. Unless the process dies, the handler does what it did before.
  *
- * A handler gets one or more scopes (`withOutbox`), each planned as a part. A gap is a point between the last write and
- * its publish at which the write has committed already, so that a crash loses the event. An obstacle is a reason why a
- * scope cannot hold a write at all.
+ * It divides the handler into parts, one for each `withOutbox` (parts.ts), asks the user about any gap, checks and
+ * writes each scope (capture.ts), and states the resulting protection. A gap is a point between the last write and its
+ * publish at which the write has committed already, so that a crash loses the event. An obstacle is a reason why a
+ * scope cannot keep a write uncommitted at all.
  */
 import type { CodemodResult, Protection } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
@@ -41,17 +42,18 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
   const parts = chooseParts(code, fn, findings) ?? [];
   if (parts.length === 0) refuseSpan(findings, verdict);
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
-  const worst = parts.filter((part) => part.protection === protection);
-  const gaps = worst.flatMap((part) => part.gaps);
-  const calls = [...new Set(gaps.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
-  const obstacle = worst.find((part) => part.obstacle !== null)?.obstacle ?? null;
+  const weakestParts = parts.filter((part) => part.protection === protection);
+  const gaps = weakestParts.flatMap((part) => part.gaps);
+  const gapCalls = [...new Set(gaps.filter((gap) => gap.cause === null).map(({ node }) => describe(node)))];
+  const obstacle = weakestParts.find((part) => part.obstacle !== null)?.obstacle ?? null;
   const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
   const cause = gaps.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
   const libraryCalls = obstacle === null ? listLibraryCalls(gaps) : [];
   if (libraryCalls.length > 0 && verdict.answerTo(gapId) === ONLY_READS)
     return planQuietly(withDeclarations(code, gapId, libraryCalls), fn, findings, gapId);
-  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, calls, cause, libraryCalls));
+  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, gapCalls, cause, libraryCalls));
   for (const id of parts.flatMap(({ draft }) => draft.declaredReads)) verdict.answered[id] = ONLY_READS;
+
   const scopes = parts.map((part) => {
     const state = { ...part.draft.state, verdict, edits };
     checkPart(part, verdict);
@@ -62,12 +64,13 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
     return { state, span: part.draft.span, onError: null, ...writeScope(state, part) };
   });
   refuseUseless(parts, scopes, cause, verdict);
+
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
-  const [start = fn] = worst.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
-  const place = protection === 'gap' ? calls[0] : describe(start);
-  const stated = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
-  const result = finishScopes({ code, findings, verdict, edits }, scopes, stated, protection);
+  const [start = fn] = weakestParts.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
+  const place = protection === 'gap' ? gapCalls[0] : describe(start);
+  const statement = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
+  const result = finishScopes({ code, findings, verdict, edits }, scopes, statement, protection);
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';
   if (!hasProtection) return result;
   return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
@@ -83,11 +86,12 @@ function withDeclarations({ context }: Code, gapId: string, calls: readonly Libr
 /** Returns the protection of each finding, by its id. */
 function listProtections({ findings, protection, protections }: Part): readonly (readonly [string, Protection])[] {
   return findings.map(({ id, publish }) => {
-    const own = [...protections].filter(([{ call }]) => isSameSpan(publish.span, rangeOf(call)));
+    const ofSameCall = [...protections].filter(([{ call }]) => isSameSpan(publish.span, rangeOf(call)));
+    // A shared publisher has one step for each of its callers, so prefer the step on the finding's own call path.
     const isOnPath = (step: Level): boolean =>
       publish.path.every(({ span }) => levelsOf(step).some(({ node }) => isSameSpan(rangeOf(node), span)));
-    const onPath = own.filter(([step]) => isOnPath(step));
-    const matches = onPath.length > 0 ? onPath : own;
+    const onPath = ofSameCall.filter(([step]) => isOnPath(step));
+    const matches = onPath.length > 0 ? onPath : ofSameCall;
     return [id, weakestOf(matches.map(([, each]) => each)) ?? protection];
   });
 }
@@ -117,7 +121,10 @@ function refuseUseless(
   verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
 }
 
-/** A scope that holds no write has only these refusals left: its code cannot move, or may never reach its publish. */
+/**
+ * Adds the refusals that apply even to a scope that holds no write: its code cannot move into a callback, or may never
+ * reach its publish.
+ */
 function checkPart({ draft: { span, traced } }: Part, verdict: Verdict): void {
   if ('list' in span && span.callbacks !== undefined) noteLateError(span, verdict);
   if ('list' in span) checkMovable(span, verdict);

@@ -1,4 +1,8 @@
-/** Finds the reads that may run a hook which reaches outside the process, such as an `@AfterLoad` that signs an address. */
+/**
+ * Finds the reads that may run an ORM hook with an outside call, such as an `@AfterLoad()` that has a URL signed.
+ *
+ * Such a read counts as an outside call itself, so the scope commits before it.
+ */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, walk, type FunctionNode } from '../../../editing/ast.js';
 import { listHooks } from '../shared/rules/hooks.js';
@@ -17,7 +21,8 @@ const IS_RAW = /^(?:[\w$.]+\.)?(?:query|raw)\(\s*['"`]/;
 
 export function runsOutsideHook(code: Code, read: QueryStep): boolean {
   const hooks = findOutsideHooks(code, read.orm);
-  return hooks.length > 0 && !IS_RAW.test(read.node.getText()) && hooks.some((hook) => mayConcern(code, hook, read));
+  if (hooks.length === 0 || IS_RAW.test(read.node.getText())) return false;
+  return hooks.some((hook) => mayTriggerHook(code, hook, read));
 }
 
 const findOutsideHooks = oncePerView((code, { readHooks }: OrmRewriter): readonly FunctionNode[] => {
@@ -26,11 +31,13 @@ const findOutsideHooks = oncePerView((code, { readHooks }: OrmRewriter): readonl
 });
 
 /** False only if the read names another model than the hook's, and loads nothing with it. */
-function mayConcern(code: Code, { parent }: FunctionNode, { node, root }: QueryStep): boolean {
+function mayTriggerHook(code: Code, { parent }: FunctionNode, { node, root }: QueryStep): boolean {
   if (!ts.isClassDeclaration(parent) || decoratorNames(parent).includes('EventSubscriber')) return true;
-  const owner = parent.name?.text ?? '';
+  const model = parent.name?.text ?? '';
   if (LOADS_OTHERS.test(node.getText())) return true;
-  if (isInSources(code, new RegExp(String.raw`\beager: true|\bextends ${owner}\b`))) return true;
+  if (isInSources(code, new RegExp(String.raw`\beager: true|\bextends ${model}\b`))) return true;
+  // Guess the read's model from the class names in the query, and in the declarations of its root and its `this.x`
+  // fields.
   const fields: ts.Expression[] = [];
   walk(node, (each) => {
     if (ts.isPropertyAccessExpression(each) && each.expression.kind === ts.SyntaxKind.ThisKeyword) fields.push(each);
@@ -39,5 +46,5 @@ function mayConcern(code: Code, { parent }: FunctionNode, { node, root }: QueryS
   const sources = [node, ...origins.filter((origin) => !ts.isClassLike(origin))];
   const names = sources.flatMap((each) => each.getText().match(/\b[A-Z]\w*/g) ?? []);
   const isClass = (name: string): boolean => isInSources(code, new RegExp(String.raw`\bclass ${name}\b`));
-  return names.includes(owner) || !names.some(isClass);
+  return names.includes(model) || !names.some(isClass);
 }

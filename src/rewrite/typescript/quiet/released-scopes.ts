@@ -1,4 +1,9 @@
-/** Gives one outcome to the scopes of earlier releases, in which a failed send both throws and is recovered. */
+/**
+ * Upgrades scopes that an earlier release of outboxify wrote, by adding `recover: true` or `withdraw: true`.
+ *
+ * Without either option, a failed send throws and is also sent again by recovery, so a caller that retries doubles the
+ * event.
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import { supports } from '../../../scaffold/api-level.js';
@@ -15,7 +20,10 @@ import { planFailedSends } from './failed-sends.js';
 import { readSend } from './sends.js';
 import { traceRewritten } from './stand-ins.js';
 
-/** Returns the options of a handler's scopes at dual-publish that choose no outcome, where recovery runs. */
+/**
+ * Returns the option objects of a handler's dual-publish scopes that have neither option. Empty if the service has no
+ * recovery.
+ */
 export function findReleasedScopes(
   findings: HandlerFindings,
   context: CodemodContext,
@@ -52,6 +60,7 @@ export function planReleasedScopes(
   for (const options of scopes) {
     const option = hasOption(options, 'quiet') ? quietOption : null;
     const last = options.properties.at(-1) ?? options;
+    // The new option gets its own line if the last one has.
     const separator = /\r?\n[ \t]*$/.exec(last.getFullText().slice(0, last.getLeadingTriviaWidth()))?.[0] ?? ' ';
     edits.set.insert(fileOf(options), last.end, `,${separator}${option ?? 'recover: true'}`);
   }

@@ -1,9 +1,14 @@
 /**
- * Finds a way for the error of a send to reach the same code as before, although the send is made later.
+ * Finds a way for the error of a send to reach the same code as before, although the send is made later. That applies
+ * to a deferred send, which waits for the next commit, and to a synchronous client, which is called just after the
+ * commit.
  *
- * The `Route` of an error is its `mode` (whether the run time throws or logs it) and, if needed, a flush: a commit
- * after a statement, which makes the waiting sends and throws their errors there. A deferred send waits for the next
- * commit. `flow.swallowers` are the `try` statements and calls that swallow the error.
+ * The result has a `mode` (whether the run time throws or logs the error) and, if needed, a flush: a commit after a
+ * statement, which makes the waiting sends and throws their errors there.
+ *
+ *   try { channel.publish(…); await commitSoFar(); } catch (error) { … }
+ *
+ * `flow.swallowers` are the `try` statements and calls that swallow the error.
  */
 import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
@@ -29,7 +34,7 @@ import { canCommitAt } from './commit-places.js';
 import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { hasEffect, type Send } from './sends.js';
 
-type Route = Pick<Send, 'mode' | 'flushAfter'>;
+type ErrorRoute = Pick<Send, 'mode' | 'flushAfter'>;
 
 /** Returns how the run time has to treat the error, or null if the code could tell the difference. */
 export function routeError(
@@ -37,24 +42,26 @@ export function routeError(
   sends: readonly Send[],
   send: Send,
   deferred: readonly Send[],
-): Route | null {
+): ErrorRoute | null {
   const { step, flow } = send;
-  const catches = catchesOf(state, step);
+  const catches = findHandlingCatches(state, step);
   const [innermost] = catches;
-  const logged = { mode: send.mode, flushAfter: null };
+  const withoutFlush = { mode: send.mode, flushAfter: null };
+  // frame.kind === 'retry')) => A retry needs the error at the call itself.
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
-  if (innermost !== undefined && isLogOnly(innermost) && endsTry(step, innermost)) return logged;
+  if (innermost !== undefined && isLogOnly(innermost) && skipsOnlyLogs(step, innermost)) return withoutFlush;
   if (flow.isUnawaited) {
     const isCaughtInWork = catches.some((each) => flow.detached.every((work) => isUnder(each, work)));
-    return isCaughtInWork ? null : logged;
+    return isCaughtInWork ? null : withoutFlush;
   }
   if (innermost === undefined && flow.swallowers.length > 0)
-    return flow.swallowers.every(isIgnoredOutcome) ? logged : null;
+    return flow.swallowers.every(isIgnoredOutcome) ? withoutFlush : null;
+  // A synchronous client's send, which follows the commit. The rest of the function is about a deferred one.
   if (!deferred.includes(send)) {
-    if (innermost === undefined) return flushBeforeCatch(state, sends, send) ?? logged;
+    if (innermost === undefined) return flushBeforeCatch(state, sends, send) ?? withoutFlush;
     return flushAfter(state, innermost, statementOf(nodeIn(step, innermost.frame) ?? step.node)?.statement);
   }
-  if (!failsAlike(state, sends, send, catches, deferred)) return null;
+  if (!reachesSameCatches(state, sends, send, catches, deferred)) return null;
   const isThrownInTime = (other: Send): boolean =>
     other.isAnswered &&
     !deferred.includes(other) &&
@@ -63,9 +70,9 @@ export function routeError(
   if (innermost === undefined || sends.some(isThrownInTime)) return { mode: 'awaited', flushAfter: null };
   // A commit in each round would leave nothing to defer.
   if (loopsAround(innermost).length > 0 && sends.length === 1) return null;
-  const publishes = (node: ts.Node): boolean =>
+  const hasSend = (node: ts.Node): boolean =>
     sends.some((each) => isUnder(each.step, { frame: innermost.frame, node }));
-  const last = ts.isTryStatement(innermost.node) ? innermost.node.tryBlock.statements.findLast(publishes) : undefined;
+  const last = ts.isTryStatement(innermost.node) ? innermost.node.tryBlock.statements.findLast(hasSend) : undefined;
   return flushAfter(state, innermost, last);
 }
 
@@ -73,8 +80,8 @@ export function routeError(
  * Returns the catches around a step that do not pass its error on. A `finally` with effects counts too: an error that came up
  * only there would end it early.
  */
-function catchesOf(state: ScopeState, step: TraceStep): readonly Catch[] {
-  const acts = (block: Level): boolean =>
+function findHandlingCatches(state: ScopeState, step: TraceStep): readonly Catch[] {
+  const hasEffects = (block: Level): boolean =>
     stepsUnder(state.steps, block).some(
       (each) => isPublish(each) || (hasEffect(state, each) && !(each.kind === 'external' && each.role === 'broker')),
     );
@@ -82,24 +89,24 @@ function catchesOf(state: ScopeState, step: TraceStep): readonly Catch[] {
     const { frame } = level;
     const catches = catchesAt(level).filter((each) => !passesOn(each));
     return ancestorsOf(level).flatMap((node) => {
-      const own = catches.filter((each) => each.node === node);
+      const atNode = catches.filter((each) => each.node === node);
       const body = ts.isTryStatement(node) ? node.finallyBlock : undefined;
-      const isEnding = body !== undefined && !isInside(level.node, body) && acts({ frame, node: body });
-      return isEnding ? [...own, { frame, node, body }] : own;
+      const hasActiveFinally = body !== undefined && !isInside(level.node, body) && hasEffects({ frame, node: body });
+      return hasActiveFinally ? [...atNode, { frame, node, body }] : atNode;
     });
   });
 }
 
 /** A commit after a statement throws the errors of its sends inside the `try`. */
-function flushAfter(state: ScopeState, { frame, node: host }: Catch, node: ts.Node | undefined): Route | null {
+function flushAfter(state: ScopeState, { frame, node: host }: Catch, node: ts.Node | undefined): ErrorRoute | null {
   if (!ts.isTryStatement(host)) return null;
   return flushAt(state, frame, node);
 }
 
 /** Nothing catches the error of this send, so it must be thrown before the code enters a `try`, or changes what outlasts the scope. */
-function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: Send): Route | null {
+function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: Send): ErrorRoute | null {
   const catchesIt = (other: TraceStep): boolean => {
-    const [innermost] = catchesOf(state, other);
+    const [innermost] = findHandlingCatches(state, other);
     if (innermost === undefined || sends.some(({ parts }) => parts.has(other))) return false;
     const send = sends.find((each) => each.step === other);
     if (send === undefined) return hasEffect(state, other);
@@ -118,7 +125,8 @@ function flushBeforeCatch(state: ScopeState, sends: readonly Send[], { step }: S
   return route;
 }
 
-function flushAt(state: ScopeState, frame: TraceFrame, node: ts.Node | undefined): Route | null {
+/** Returns a flush after a statement, or null if no commit can stand there, or a `return` or `throw` could skip it. */
+function flushAt(state: ScopeState, frame: TraceFrame, node: ts.Node | undefined): ErrorRoute | null {
   if (node === undefined || !canCommitAt(state, { frame, node })) return null;
   const leaves = (each: ts.Node): boolean =>
     enclosingFunction(each) === frame.fn && (ts.isReturnStatement(each) || ts.isThrowStatement(each));
@@ -126,7 +134,10 @@ function flushAt(state: ScopeState, frame: TraceFrame, node: ts.Node | undefined
   return { mode: 'awaited', flushAfter: { frame, node } };
 }
 
-/** `await Promise.allSettled(sends);` and a listener whose error Nest logs. */
+/**
+ * True if a call swallows the error and its result is unused: `await Promise.allSettled(sends);`, or a listener whose
+ * error Nest logs.
+ */
 function isIgnoredOutcome({ node }: Level): boolean {
   const use = useOf(node);
   if (use.isRead) return false;
@@ -135,7 +146,7 @@ function isIgnoredOutcome({ node }: Level): boolean {
 }
 
 /** True if a failed send skips nothing but log lines on its way to a `catch`. */
-function endsTry(step: PublishStep, { frame, node: host }: Catch): boolean {
+function skipsOnlyLogs(step: PublishStep, { frame, node: host }: Catch): boolean {
   const levels = levelsOf(step);
   return levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1).every((level) => {
     const nodes = [level.node, ...ancestorsOf(level)].filter(
@@ -143,9 +154,9 @@ function endsTry(step: PublishStep, { frame, node: host }: Catch): boolean {
     );
     const isLast = (node: ts.Node): boolean => {
       if (ts.isIterationStatement(node, false)) return false;
-      const own = statementOf(node);
-      if (!own || own.statement !== node) return true;
-      return own.list.statements.every((each) => each.pos < node.end || isLog(each));
+      const position = statementOf(node);
+      if (!position || position.statement !== node) return true;
+      return position.list.statements.every((each) => each.pos < node.end || isLog(each));
     };
     const isRepeated = level.frame !== frame && level.frame.kind !== 'call';
     return !isRepeated && nodes.every(isLast);
@@ -156,7 +167,7 @@ function endsTry(step: PublishStep, { frame, node: host }: Catch): boolean {
  * The error of a deferred send is thrown by the next write, send or commit. True if the same code gets it there, and nothing
  * that outlasts the error has happened meanwhile.
  */
-function failsAlike(
+function reachesSameCatches(
   state: ScopeState,
   sends: readonly Send[],
   { step }: Send,
@@ -170,8 +181,8 @@ function failsAlike(
   );
   if (isParallel || changesOuterState(state, step)) return false;
   const isCaughtAlike = (other: TraceStep): boolean => {
-    const own = catchesOf(state, other);
-    return own.length === catches.length && own.every((each, at) => isSameCatch(each, catches[at]));
+    const itsCatches = findHandlingCatches(state, other);
+    return itsCatches.length === catches.length && itsCatches.every((each, at) => isSameCatch(each, catches[at]));
   };
   const flushes = (other: TraceStep): boolean => {
     if (isPublish(other)) return !deferred.some((each) => each.step === other);
@@ -200,6 +211,7 @@ function changesOuterState({ span }: ScopeState, step: PublishStep): boolean {
       const isLater = each.pos >= node.end || (isInside(each, loop) && !isInside(node, each));
       if (!isLater) return false;
       const variable = findVariable(each, /^[\w$]*/.exec(target)?.[0] ?? '');
+      // No declaration was found, as for `this.count`.
       if (variable === null) return true;
       if (ts.isParameter(variable) && (target.includes('.') || isCollection)) return true;
       if (roots.some((root) => isInside(variable, root))) return false;

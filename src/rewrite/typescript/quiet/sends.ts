@@ -1,10 +1,11 @@
 /**
- * Reads how the code sends each message of a span, and what it waits for.
+ * Describes each publish of a span as a `Send`: whether it is inside a transaction, whether the code waits for it, and
+ * which statements belong to it. The rest of the quiet scope plans with these facts.
  *
- * The span is the statements that `withOutbox` wraps. A block is a publish with its set-up, such as
- * `await producer.connect()`, which run together after the commit. A stand-in is what the code gets in place of the
- * broker's answer. A flow lists the calls whose promise is dropped (`detached`), and where one cannot be followed
- * (`lost`).
+ * - The span is the statements that `withOutbox` wraps.
+ * - A block is a publish with its set-up, such as `await producer.connect()`. They run together after the commit.
+ * - A stand-in is what the code gets in place of the broker's answer.
+ * - A flow lists the calls whose promise is dropped (`detached`), and where one cannot be followed (`lost`).
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
@@ -62,7 +63,10 @@ export interface Send {
   readonly flushAfter: Level | null;
 }
 
-/** `isInOuterTransaction`: a transaction may be open around the span. */
+/**
+ * Describes one publish. `isInOuterTransaction`: a transaction may be open around the span. `keepsPhantoms`: a send
+ * inside the user's transaction stays there, and does not move behind its commit.
+ */
 export function readSend(
   state: ScopeState,
   step: PublishStep,
@@ -80,9 +84,9 @@ export function readSend(
     isPartOfSend(each, step) || statements.some((node) => isUnder(each, { frame: step.frame, node }));
   const parts = new Set(steps.filter((each) => each !== step && isPart(each)));
   const levels = levelsOf(step);
-  const own = flowOfSend(step, block);
+  const directFlow = flowOfSend(step, block);
   const pauses = (work: Level): boolean => pausesFirst(state, step, work, parts);
-  const flow = withAsyncListener(state, levels, own);
+  const flow = withAsyncListener(state, levels, directFlow);
   // `node` differs from `call` if an earlier rewrite has put the block into `captureCall`.
   const isBlock = block !== null || step.node !== step.call;
   const isSynchronous = !step.bus.isAsync && !(isBlock && isAsync(step.frame.fn));
@@ -127,7 +131,7 @@ export function isAwaitedBy({ isAnswered, flow, step }: Send, later: Level): boo
   return drops.every(isAfterAwait) && !levelsOf(step).some((level) => runsBeside(level, later));
 }
 
-/** `Promise.all([publish(), notify()])` */
+/** True if a level and a later step run concurrently, as in `Promise.all([publish(), notify()])`. */
 function runsBeside({ frame, node }: Level, later: Level): boolean {
   const use = useOf(node);
   const isSameList = (each: Level): boolean =>
@@ -135,12 +139,15 @@ function runsBeside({ frame, node }: Level, later: Level): boolean {
   return ts.isExpression(node) && levelsOf(later).some(isSameList);
 }
 
-/** A block moves the client's set-up down to its call, so nothing with an effect may stand between the two. */
+/**
+ * Returns the block of a publish, or null if the client's call is captured alone. A block moves the client's set-up
+ * down to its call, so nothing with an effect may stand between the two.
+ */
 function chooseQuietBlock(state: ScopeState, step: PublishStep, isInTransaction: boolean): SendBlock | null {
   const block = chooseBlock(state, step);
   if (block !== null && throwsAtOnce(step, block)) return withGuard(state, step, block);
   if (block !== null) {
-    const passesEffect = state.steps.some((each) => isPassed(step, block, each) && hasEffect(state, each));
+    const passesEffect = state.steps.some((each) => isBetweenSetUpAndCall(step, block, each) && hasEffect(state, each));
     return passesEffect ? null : block;
   }
   // Only an awaited block gives the error of a synchronous client to the `catch` of its wrapper.
@@ -172,18 +179,19 @@ function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, bl
     guard.end === block.statements[0].pos && !call.arguments.some((each) => each.getText().includes(client.getText()));
   // A caller of a synchronous client may look at what it returns.
   const isUnread = !block.isReturned && ts.isExpressionStatement(block.statements[0]);
-  const fits = isPlainGuard && isDirect && isUnread && edits.hasFeature('oneOutcome', [call]);
-  if (!fits) return null;
+  const canMoveGuard = isPlainGuard && isDirect && isUnread && edits.hasFeature('oneOutcome', [call]);
+  if (!canMoveGuard) return null;
   return { ...block, isGuarded: true };
 }
 
 /** True if a step stands between the set-up that a block moves and the client's call. */
-function isPassed({ frame }: PublishStep, { setUp, statements }: SendBlock, step: TraceStep): boolean {
+function isBetweenSetUpAndCall({ frame }: PublishStep, { setUp, statements }: SendBlock, step: TraceStep): boolean {
   const node = levelsOf(step).find((level) => level.frame === frame)?.node;
   const isBetween = node !== undefined && node.pos >= (setUp[0]?.end ?? Infinity) && node.end <= statements[0].pos;
   return isBetween && !setUp.some((each) => isInside(node, each));
 }
 
+/** True for a query that is no read, and for an outside call that others can observe. */
 export function hasEffect(state: ScopeState, step: TraceStep): boolean {
   return isQuery(step) ? step.action !== 'read' : isObservable(state, step);
 }

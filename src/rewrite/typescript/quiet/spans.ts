@@ -1,10 +1,12 @@
 /**
- * Chooses the span of one quiet scope. It begins as late as its protection allows.
+ * Chooses the span of one quiet scope: the statements that `withOutbox` wraps.
  *
- * The span is the statements that `withOutbox` wraps. A scope holds a write if it keeps it uncommitted until the
- * message is stored. A draft is the plan for one candidate span, and a start is the offset of the write at which it
- * begins. A gap is a point between the last write and its publish at which the write has committed already, so that a
- * crash loses the event.
+ * It prefers one span around all writes, if that needs no commit inside. Otherwise it begins at the last write before
+ * the publish, and moves back only while some path to a publish has no write in the span. If no write can be held (kept
+ * uncommitted until the message is stored), it wraps the publishes alone. That leaves a gap, in which a crash loses the
+ * event.
+ *
+ * A draft is the plan for one candidate span, and a start is the source offset of the write at which it begins.
  */
 import { transactionsOf, type Finding, type TransactionSite, type Write } from '../../../core/finding.js';
 import type { Protection } from '../../../core/outcome.js';
@@ -25,19 +27,19 @@ import type { MessageCoverage } from './protection.js';
 
 /** A scope of the handler. */
 export interface Part {
-  /** With all of their writes. */
+  /** The findings that it covers, with all of their writes, including those outside the scope. */
   readonly findings: HandlerFindings;
   readonly draft: Draft;
-  /** The weakest of its messages. */
+  /** The weakest protection among its messages. */
   readonly protection: Protection;
-  /** Of the messages that announce a write. */
+  /** The protection of each message that announces a write. */
   readonly protections: ReadonlyMap<PublishStep, Protection>;
   readonly gaps: readonly Gap[];
   /** Why the last write is outside the scope, if it is. */
   readonly obstacle: string | null;
 }
 
-/** Spans that begin at an earlier write than these are tried only as a whole. */
+/** How many starts are tried one by one, last write first. Beyond those, only the handler's first write is tried. */
 export const MAX_STARTS = 4;
 
 /** How much of the handler's writes a scope holds. */
@@ -64,6 +66,10 @@ export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: Hand
   return part;
 }
 
+/**
+ * Builds a part from a draft. The draft knows only the writes inside its span, so `held` lowers its protection if there
+ * are others.
+ */
 export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
   const protectionOf = ({ protection, hasLastWrite }: MessageCoverage): Protection => {
     if (held === 'all') return protection;
@@ -87,7 +93,7 @@ export function overlap({ draft: { span: one } }: Part, { draft: { span: other }
   return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
 }
 
-/** Returns one scope around all writes, if it protects them all and needs no commit inside. */
+/** Returns one scope around all writes, if it protects them all and needs no commit inside. Otherwise null. */
 export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings): Part | null {
   // The offset -1 precedes every write.
   const { draft } = tryFrom(code, fn, findings, -1);
@@ -143,6 +149,7 @@ export function withoutWrites(findings: HandlerFindings): HandlerFindings {
   return withWrites(findings, () => false);
 }
 
+/** True if the draft's span covers a finding's publish and all writes before it. */
 function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft | null): boolean {
   return anchorsOf(
     fn,
@@ -171,14 +178,18 @@ function tryFrom(
   }
 }
 
+/**
+ * Returns the findings with only the writes that pass `test`. If none of those is committed at the publish, the finding
+ * is a phantom event.
+ */
 function withWrites(
   [first, ...rest]: HandlerFindings,
   test: (write: Write, finding: Finding) => boolean,
 ): HandlerFindings {
   const narrow = (finding: Finding): Finding => {
     const writes = finding.writes.filter((write) => test(write, finding));
-    const isHeld = writes.length > 0 && writes.every(({ order }) => order === 'pending' || order === 'after');
-    return { ...finding, writes, kind: isHeld ? 'phantom-event' : finding.kind };
+    const isUncommitted = writes.length > 0 && writes.every(({ order }) => order === 'pending' || order === 'after');
+    return { ...finding, writes, kind: isUncommitted ? 'phantom-event' : finding.kind };
   };
   return [narrow(first), ...rest.map(narrow)];
 }
@@ -193,6 +204,7 @@ export function startsOf(code: Code, fn: FunctionNode, findings: readonly Findin
 
 /** True for a write that comes before its publish, or that shares a transaction of the code's own with it. */
 export function isEarlier(code: Code, fn: FunctionNode, write: Write, finding: Finding): boolean {
+  // `after`: the write follows the publish. `pending`: it precedes the publish, but is uncommitted there.
   if (write.order !== 'after') return startOf(fn, write, finding) <= (placesOf(fn, write, finding)[0]?.end ?? fn.end);
   const isOpenAtPublish = (site: TransactionSite | null): boolean => {
     if (site === null) return false;

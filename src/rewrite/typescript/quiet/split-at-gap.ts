@@ -1,8 +1,11 @@
 /**
- * Splits a scope that has a gap, so that no scope holds a write to no purpose.
+ * Splits a scope that has a gap, so that no scope keeps a write uncommitted to no purpose:
  *
- * A gap is a point between the last write and its publish at which the write has committed already, so that a crash
- * loses the event. A part is one planned scope, and the head is the part for the publishes before the gap.
+ *   await save(); await publish(a);  // the head: one scope, which protects `a`
+ *   await payments.charge();         // the gap: the write has to commit before this call
+ *   await publish(b);                // a scope of its own, without a write
+ *
+ * A part is one planned scope.
  */
 import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
@@ -31,17 +34,18 @@ import {
  * the gap, and one around each later publish alone. Null if the part is better left whole.
  */
 export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly Part[] | null {
-  if (part.protection !== 'gap' || isAboutTransaction(part) || !isOnOneDatabase(part.draft)) return null;
+  if (part.protection !== 'gap') return null;
+  if (publishesInTransaction(part) || !isOnOneDatabase(part.draft)) return null;
   const ordered = part.findings.toSorted((one, other) => endOf(fn, one) - endOf(fn, other));
   const publishes = [...groupBy(ordered, (finding) => endOf(fn, finding)).values()].flatMap(toList);
   const head = findProtectedHead(code, fn, publishes.slice(0, countCandidates(fn, part, publishes)));
   const withGap = part.draft.coverage.messages.filter(({ send }) => part.protections.get(send.step) === 'gap');
   const protectedCount = part.protections.size - withGap.length;
-  const gained = (head?.protections.size ?? 0) - protectedCount;
+  const newlyProtected = (head?.protections.size ?? 0) - protectedCount;
   // Where a run can skip the call in the way, the whole scope protects that run.
   const protectsSomeRuns =
     part.draft.commits.writes.length > 0 && !withGap.every((each) => hasGapInEveryRun(part.draft, each));
-  if (gained < 0 || (gained === 0 && protectsSomeRuns)) return null;
+  if (newlyProtected < 0 || (newlyProtected === 0 && protectsSomeRuns)) return null;
   const parts = head === null ? [] : [head];
   for (const findings of publishes.filter(([first]) => head?.findings.includes(first) !== true)) {
     const draft = draftScope(code, fn, withoutWrites(findings));
@@ -54,12 +58,12 @@ export function splitAtGap(code: Code, fn: FunctionNode, part: Part): readonly P
 }
 
 function hasGapInEveryRun({ state: { steps }, commits }: Draft, { send, gaps }: MessageCoverage): boolean {
-  const mayBeMended = (gap: TraceStep): boolean =>
+  const isFollowedByWrite = (gap: TraceStep): boolean =>
     commits.writes.some((write) => precedes(steps, gap, write) && precedes(steps, write, send.step));
-  return gaps.some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && mayBeMended(step)));
+  return gaps.some((gap) => runsWith(gap, send.step) && !steps.some((step) => step === gap && isFollowedByWrite(step)));
 }
 
-function isAboutTransaction({ findings, draft }: Part): boolean {
+function publishesInTransaction({ findings, draft }: Part): boolean {
   const isPending = findings.some(({ writes }) => writes.some(({ order }) => order === 'pending'));
   return isPending || draft.sends.some(({ isInTransaction, isPhantom }) => isInTransaction || isPhantom);
 }
@@ -82,6 +86,10 @@ function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly Han
   return null;
 }
 
+/**
+ * True if a scope around a publish alone can be written: its code can move into a callback, and every commit has a
+ * place.
+ */
 function canStandAlone({ span, state, commits }: Draft): boolean {
   const verdict = new Verdict({});
   if ('list' in span) checkMovable(span, verdict);

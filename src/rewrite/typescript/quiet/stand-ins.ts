@@ -1,4 +1,9 @@
-/** Checks that the code of a quiet scope can work with a substitute for the broker's answer, which is all it gets at outbox-only. */
+/**
+ * Checks that a handler with a quiet scope can move on to outbox-only.
+ *
+ * At that stage the handler no longer sends, so a publish returns a stand-in for the broker's answer. Code that needs
+ * the real one, such as `(await queue.add(…)).finished()`, would break.
+ */
 import type { ts } from '../../../core/typescript.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
@@ -10,7 +15,7 @@ import { Code } from '../shared/trace/code.js';
 import { isPublish } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 
-/** Returns what is in the way, and what the owner is told. */
+/** Returns the refusals, questions and notes for the move. They are empty if the handler has no quiet scope. */
 export function checkStandIns(findings: HandlerFindings, context: CodemodContext): Verdict {
   const verdict = new Verdict(context.answers);
   const code = new Code(context, true);
@@ -26,7 +31,9 @@ export function checkStandIns(findings: HandlerFindings, context: CodemodContext
   return verdict;
 }
 
-/** Traces the whole of a handler that has its scope already. */
+/**
+ * Traces the whole of a handler that has its scope already. Returns null if its function is not found, or has no body.
+ */
 export function traceRewritten(
   findings: HandlerFindings,
   edits: ScopeEdits,
