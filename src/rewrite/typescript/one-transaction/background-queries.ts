@@ -1,4 +1,10 @@
-/** Decides which unawaited work of a handler, such as `void audit.insert(…)`, runs after the commit, and which the transaction must wait for. */
+/**
+ * Decides what happens to a handler's unawaited queries, such as `void audit.insert(…)`, once it runs in one
+ * transaction.
+ *
+ * Left alone, such a query could outlive the transaction. If it has nothing to do with the event, it is deferred until
+ * after the commit. Otherwise the transaction has to wait for it.
+ */
 import { findEventName } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';
@@ -30,12 +36,12 @@ export function withBackgroundQueries(state: PlanState): readonly TraceStep[] {
   if (!code.isJoined || state.kind !== 'handler') return steps;
   for (const query of steps.filter(isQuery)) {
     // The outermost call whose promise is dropped.
-    const start = flowOf(query, true).detached.at(-1);
-    if (start === undefined || start.callback !== undefined || !steps.includes(query)) continue;
-    const { node } = useOf(start.node);
-    const id = callQuestionId(state, 'unawaited', start.node, [WAIT]);
+    const dropped = flowOf(query, true).detached.at(-1);
+    if (dropped === undefined || dropped.callback !== undefined || !steps.includes(query)) continue;
+    const { node } = useOf(dropped.node);
+    const id = callQuestionId(state, 'unawaited', dropped.node, [WAIT]);
     if (verdict.answerTo(id) !== undefined || !ts.isCallExpression(node)) continue;
-    const work = { kind: 'external', role: 'background', frame: start.frame, node } as const;
+    const work = { kind: 'external', role: 'background', frame: dropped.frame, node } as const;
     if (!canFollowCommit({ ...state, steps }, work)) continue;
     const moved = steps.flatMap((step): TraceStep[] => {
       if (step === query) return [work];
@@ -61,23 +67,23 @@ export function findUndeferrable(state: PlanState): readonly ts.Node[] {
 /** True if `work`, such as an unawaited `audit.insert(…)`, can move after the commit: it shares no table with other queries or event names. */
 function canFollowCommit(state: PlanState, work: ExternalStep): boolean {
   const { steps, findings } = state;
-  const inner = steps.filter((step) => isUnder(step, work));
-  const others = steps.filter(isQuery).filter((step) => !inner.includes(step));
-  const events = findings.map(({ publish }) => findEventName(publish)?.toLowerCase().replace(/[\W_]/g, '') ?? '');
+  const stepsOfWork = steps.filter((step) => isUnder(step, work));
+  const otherQueries = steps.filter(isQuery).filter((step) => !stepsOfWork.includes(step));
+  const eventNames = findings.map(({ publish }) => findEventName(publish)?.toLowerCase().replace(/[\W_]/g, '') ?? '');
   const isIndependent = (query: QueryStep): boolean =>
     query.enlistment === 'needed' &&
     (!query.isLazy || useOf(query.node).isStarted || useOf(query.node).kind === 'awaited') &&
     flowOf(query, true).isUnawaited &&
-    sharesNoTable(state, query, others) &&
-    !tablesOf(state, query).some((table) => events.some((name) => name.includes(table)));
+    sharesNoTable(state, query, otherQueries) &&
+    !tablesOf(state, query).some((table) => eventNames.some((name) => name.includes(table)));
   return (
     isIndependentOfEvents(work.node, findings) &&
-    others.some((step) => isWrite(step) && !flowOf(step, true).isUnawaited) &&
+    otherQueries.some((step) => isWrite(step) && !flowOf(step, true).isUnawaited) &&
     // The call may be passed a transaction, which has ended after the commit.
     !/\b(?:transact\w+|session|trx|txn?|manager)\b/.test(work.node.getText()) &&
     !levelsOf(work).some(({ frame }) => frame.kind === 'transaction') &&
-    !inner.some(isPublish) &&
-    inner.filter(isQuery).every(isIndependent) &&
+    !stepsOfWork.some(isPublish) &&
+    stepsOfWork.filter(isQuery).every(isIndependent) &&
     isDeferrable(work) &&
     !isReliedOn(work) &&
     !isInFailurePath(work) &&

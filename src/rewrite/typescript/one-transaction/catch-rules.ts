@@ -1,4 +1,11 @@
-/** Rules for `catch` blocks in the span, the statements that the rewrite wraps in a scope (a transaction followed by the sends). */
+/**
+ * Checks the `catch` blocks of a handler whose statements (the span) move into one transaction.
+ *
+ *   try { await queue.add('placed', { id }); } catch { res.status(502).end(); }
+ *
+ * The commit and the sends happen after the span, so this `catch` no longer sees them fail. The rules ask the user
+ * about such code, or add a note.
+ */
 import { oncePerObject } from '../../../core/memo.js';
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';
@@ -13,15 +20,13 @@ import { ancestorsOf, describe, isPublish, levelsOf, type Level, type PublishSte
 import { useOf } from '../shared/trace/uses.js';
 import { catchesOf, checkCommitError } from '../shared/transaction-rules/commit-errors.js';
 
-/**
- * The commit and the sends happen after the span, so a `catch` inside it no longer sees them fail. Returns the name of
- * the callback that must receive the scope's error (Express's `next`), or null. A frame without a parent is the handler's own.
- */
+/** Runs the rules. Returns the name of the callback that must receive the scope's error (Express's `next`), or null. */
 export function checkCatches(state: PlanState): string | null {
   const { steps, verdict } = state;
   for (const step of steps.filter(isPublish))
     for (const { node, frame } of catchesOf(step, step.bus.isAsync).filter(({ node }) => doesMoreThanLog(node))) {
       const text = `The 'catch' around ${describe(step.call)} no longer runs when the send fails`;
+      // A `catch` in a helper gets a note, and one in the handler itself a question.
       if (frame.parent !== null)
         verdict.notes.add(`${text}. The message waits in the outbox until recovery or a relay sends it.`);
       else verdict.decide({ id: handlerQuestionId(state, 'send'), ...skippedCatchQuestion(text, describe(node)) });
@@ -40,8 +45,8 @@ function askAboutOutcome(state: PlanState, step: PublishStep): void {
   const readsOutcome = ({ node }: Level): boolean => {
     if (!ts.isCallExpression(node) || /retry|emitAsync/i.test(node.expression.getText())) return false;
     const use = useOf(node);
-    const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-    return use.isRead || end === 'value' || (end === 'returned' && methodOf(node) !== 'catch');
+    const resultUse = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+    return use.isRead || resultUse === 'value' || (resultUse === 'returned' && methodOf(node) !== 'catch');
   };
   const reader = flowOf(step, step.bus.isAsync).swallowers.slice(0, 1).find(readsOutcome);
   if (reader === undefined) return;

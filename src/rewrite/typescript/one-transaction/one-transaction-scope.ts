@@ -1,7 +1,11 @@
 /**
- * Plans the scope that holds all writes of a handler. The span is the statements that `withOutbox` wraps. Its anchors
- * are the handler's calls that lead to a write or a publish, which it has to cover. `code.isJoined`: the service passes
- * its pool to `joinPool`, so queries join the open transaction without an edit.
+ * Plans the scope that holds all writes of a handler in one transaction. Unlike the default quiet scope, it rolls the
+ * writes back after an error, and sends messages only after the commit. It is used for `--answer gap=close`, and for a
+ * message that precedes its writes.
+ *
+ * The span is the statements that `withOutbox` wraps. It has to cover the anchors: the handler's calls that lead to a
+ * write or a publish. `code.isJoined` means that the service passes its pool to `joinPool`, so queries join the open
+ * transaction without an edit.
  */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -50,9 +54,11 @@ const ALL_OR_NOTHING =
 const TOGETHER = 'The writes and their events now commit together, and messages are sent only after the commit.';
 
 /**
- * Plans a scope that is one transaction from the first write to the last publish. With `isKept`, an error commits the work too.
- * The scope goes around the handler's own transaction, which becomes a savepoint. It goes inside one that cannot, such as that of
- * MongoDB, and inside one whose `catch` has to go on getting the error of the real commit.
+ * Plans a scope that is one transaction from the first write to the last publish. With `isKept`, an error commits the
+ * work too.
+ *
+ * If the handler has a transaction of its own, the scope goes around it, and it becomes a savepoint. The scope goes
+ * inside instead if that is refused, as on MongoDB, or if a `catch` has to keep getting the error of the real commit.
  */
 export function planOneTransaction(findings: HandlerFindings, context: CodemodContext, isKept = false): CodemodResult {
   const code = new Code(context, true);
@@ -106,11 +112,13 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
       noteLateError(span, verdict);
       checkMovable(span, verdict);
     }
+    // Without a joined pool, a handler that is given its callers' transactions gets its scopes in those callers.
     const kind = callers.length > 0 ? 'caller' : 'handler';
     const trace = (awaited: readonly ts.Node[]): ScopeState => {
       const steps = traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);
       return { code, subject: handler, findings: own, host, kind, span, steps, verdict, edits };
     };
+    // The first trace shows which unawaited calls cannot be deferred. The second one treats them as awaited.
     const first = trace([]);
     const awaited = findUndeferrable(first);
     const state = awaited.length === 0 ? first : trace(awaited);
@@ -145,6 +153,7 @@ interface PlannedScope extends Omit<FinishedScope, 'state' | 'span'> {
   readonly commitsRounds: boolean;
 }
 
+/** Applies the rules for one traced span, and records the edits inside it. */
 function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
@@ -164,6 +173,7 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   };
 }
 
+/** True if the scope can have `recover: true`, which hands a failed send over to recovery. */
 function canRecover({ code, edits, steps }: ScopeState): boolean {
   const hasRecovery = readRecovery(code.context.workspace, code.context.service) !== null;
   const calls = steps.filter(isPublish).map(({ call }) => call);

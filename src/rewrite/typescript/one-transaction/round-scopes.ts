@@ -1,4 +1,11 @@
-/** Gives each round of a loop a transaction: by a scope of its own, or else by a commit in the scope around the loop. */
+/**
+ * Gives each iteration (round) of a loop a transaction of its own:
+ *
+ *   for (const order of orders) { await save(order); await publish(order); }
+ *
+ * One transaction around this loop would roll finished orders back when a later one fails. So the scope goes into the
+ * loop's body, or else a scope around the loop commits at the start of each round.
+ */
 import type { Finding } from '../../../core/finding.js';
 import { isInside, lineOf, type FunctionNode } from '../../../editing/ast.js';
 import type { Verdict } from '../../engine/verdict.js';
@@ -21,18 +28,21 @@ export function divideAtLoops(
   if (rounds === null) return [findings];
   const { bodies, parts } = rounds;
   // A part can have its own scope if that would wrap neither a whole loop body nor a call of another part.
-  const fits = (part: readonly Finding[]): boolean => {
+  const canHaveOwnScope = (part: readonly Finding[]): boolean => {
     const span = findSpan(code, fn, anchorsOf(fn, part));
     const others = anchorsOf(fn, parts.filter((each) => each !== part).flat());
     return span !== null && ![...bodies, ...others].some((node) => covers(span, node));
   };
-  if (!parts.every(fits)) return [findings];
+  if (!parts.every(canHaveOwnScope)) return [findings];
   const anchors = anchorsOf(fn, findings);
   for (const body of bodies) if (!anchors.every((each) => isInside(each, body))) verdict.notes.add(roundNote(body));
   return parts;
 }
 
-/** A scope takes in a whole loop if a type is narrowed before it. Makes such a scope commit before each round, and returns whether it does. */
+/**
+ * Inserts a commit at the start of each round of the loops inside a scope, and returns whether it did. A scope has to
+ * contain a whole loop if, for example, a type is narrowed before it.
+ */
 export function commitEachRound(state: ScopeState): boolean {
   const { host, findings, span, steps, edits, verdict } = state;
   const bodies = findRounds(host, findings)?.bodies.filter((body) => covers(span, body)) ?? [];
