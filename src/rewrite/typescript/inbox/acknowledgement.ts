@@ -1,7 +1,10 @@
 /**
- * Checks how a subscriber answers its broker, as in `channel.ack(message)`. A duplicate has to be acknowledged, too.
+ * Makes sure that a duplicate is still acknowledged. A duplicate skips the span, the statements that `withInbox` wraps,
+ * so an acknowledgement inside it is repeated in an option:
  *
- * The span is the statements that `withInbox` wraps, and that a duplicate skips.
+ *   withInbox({ …, onDuplicate: () => channel.ack(message) }, async () => { …; channel.ack(message); })
+ *
+ * Any other answer to the broker inside the span, such as a `nack` or a reply, is refused.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -15,7 +18,8 @@ import { methodOf } from '../shared/trace/external-calls.js';
 import { describe, isBeforeThrow, isPublish, type TraceStep } from '../shared/trace/trace.js';
 import { useOf } from '../shared/trace/uses.js';
 
-const POSITIVE = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
+const ACK_METHOD =
+  /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
 
 /** Whether a step tells the broker what became of the message. */
 export function isAnswer(step: TraceStep): boolean {
@@ -23,8 +27,8 @@ export function isAnswer(step: TraceStep): boolean {
 }
 
 /**
- * A duplicate skips the span, and with it an acknowledgement inside. Returns the call that has to run in its place, or
- * null. Anything else that the span tells the broker is refused: the inbox would drop the redelivery that it asks for.
+ * Returns the source text of the call for `onDuplicate`, or null if the span does not answer the broker. A rejection is
+ * refused, because the inbox would drop the redelivery that it asks for.
  */
 export function checkAcknowledgements(state: PlanState, subscriber: Subscriber): string | null {
   const { steps, span, verdict, code } = state;
@@ -38,7 +42,7 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     // It also runs after a failure today, and a rollback would drop it.
     !isInFinally(step.node) &&
     ts.isCallExpression(step.node) &&
-    (POSITIVE.test(methodOf(step.node)) || step.node.arguments.length === 0) &&
+    (ACK_METHOD.test(methodOf(step.node)) || step.node.arguments.length === 0) &&
     !/^(?:nack|nak|reject|term)/.test(methodOf(step.node)) &&
     step.node.getText() === first?.node.getText() &&
     identifiersIn(step.node).every(

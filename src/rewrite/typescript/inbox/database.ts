@@ -1,9 +1,14 @@
 /**
- * Finds and writes the option `database: () => this.db` of `withInbox`. In the text of a source, `find(Token)` stands
- * for a look-up in Nest's container.
+ * Finds and writes the option `database: () => this.db` of `withInbox`.
  *
- * A source is an expression with the imports that it needs. The root of a query is what its chain starts from, such as
- * `this.db`. The host is the function that gets the inbox, and the span is the statements that the inbox wraps.
+ * The inbox needs the database before the subscriber's first query, which may be several calls away. In order of
+ * preference, the expression is: a query's root that the subscriber can use as it is; an import or a Nest provider; a
+ * path through the fields of its helpers; a module's constant that is exported for the purpose.
+ *
+ * - A source is an expression with the imports that it needs. In its text, `find(Token)` is a placeholder for a look-up
+ *   in Nest's container.
+ * - The root of a query is what its chain starts from, such as `this.db`.
+ * - The host is the function that gets the inbox, and the span is the statements that the inbox wraps.
  */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
@@ -38,16 +43,16 @@ export function findDatabase(state: ScopeState): DatabaseSource | null {
   const queries = state.steps.filter(isQuery);
   // The queries with a root of their own, as opposed to those on a transaction or a dedicated connection.
   const direct = queries.filter(({ enlistment }) => enlistment === 'needed' || enlistment === 'present');
-  const found = findBehind(state, direct);
+  const found = findDatabaseOfQueries(state, direct);
   if (found !== null) return found;
   // Only with `joinPool` do the other queries join the inbox's transaction, so only then does their pool count.
   if (!state.code.isJoined) return null;
   const fromPools = queries.flatMap((step) => toPoolSteps(state.code, step));
-  return findBehind(state, fromPools);
+  return findDatabaseOfQueries(state, fromPools);
 }
 
 /** Returns the database behind some queries. An expression that the subscriber can use as it is comes first. */
-function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseSource | null {
+function findDatabaseOfQueries(state: ScopeState, queries: readonly QueryStep[]): DatabaseSource | null {
   const { code } = state;
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
   const roots = [...queries.filter(isWrite), ...queries].map((step) => rootOf(state, step));
@@ -66,8 +71,8 @@ function findBehind(state: ScopeState, queries: readonly QueryStep[]): DatabaseS
     ...(orm === undefined || hasNamedConnection ? [] : findServiceConnections(state, orm)),
   ];
   const [found = null] = [
-    ...candidates.filter((source) => source !== null && fits(state, source)),
-    ...queries.flatMap((step) => throughFields(state, step) ?? []),
+    ...candidates.filter((source) => source !== null && isUsableInHost(state, source)),
+    ...queries.flatMap((step) => findFieldPath(state, step) ?? []),
     ...roots.flatMap((root) => findPrivateConstant(state, root) ?? []),
   ];
   if (found === null) return null;
@@ -89,7 +94,8 @@ export function writeDatabase(
   const source = host.getSourceFile();
   for (const each of imports) if (!moduleNames(source).has(each.name)) edits.import(host, each);
   const owner = ts.findAncestor(host, ts.isClassDeclaration);
-  if (!FIND.test(text) || owner === undefined) return text;
+  // `find(Token)` becomes `this.moduleRef.get(Token, { strict: false })`. The class gets that field if it has none.
+  if (!NEST_LOOKUP.test(text) || owner === undefined) return text;
   const present = fieldsOf(owner)
     .find(({ type }) => type?.getText() === 'ModuleRef')
     ?.name.getText();
@@ -108,7 +114,7 @@ export function writeDatabase(
   return text.replace(/(?<![.\w])find\(((?:[^()]|\(\))*)\)/g, `this.${name}.get${typeArgument}($1, { strict: false })`);
 }
 
-const FIND = /(?<![.\w])find\(/;
+const NEST_LOOKUP = /(?<![.\w])find\(/;
 
 /** Returns what a query starts from, without `enlist(…)`. A local variable is replaced by its value, unless that is a new object. */
 function rootOf({ code }: ScopeState, { root }: QueryStep): ts.Expression {
@@ -124,14 +130,14 @@ function rootOf({ code }: ScopeState, { root }: QueryStep): ts.Expression {
 /** Whether an expression means the same at the start of the span, and does not depend on the message. */
 function isVisible({ host, span }: ScopeState, root: ts.Expression): boolean {
   if (fileOf(root) !== fileOf(host) || createsObject({ text: root.getText(), imports: [] })) return false;
-  const selfOf = (node: ts.Node): ts.Node | undefined => {
+  const ownerOfThis = (node: ts.Node): ts.Node | undefined => {
     const fn = ts.findAncestor(node, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
     return fn === undefined || ts.isClassLike(fn.parent) ? ts.findAncestor(node, ts.isClassLike) : fn;
   };
   const hasThis = findIn(root, ({ kind }) => kind === ts.SyntaxKind.ThisKeyword) !== undefined;
   const [start = host] = span.statements;
   return (
-    (!hasThis || selfOf(root) === selfOf(start)) &&
+    (!hasThis || ownerOfThis(root) === ownerOfThis(start)) &&
     identifiersIn(root).every((name) => {
       const declaration = findVariable(name, name.text);
       return declaration === findVariable(start, name.text) && (declaration === null || !isInside(declaration, host));
@@ -140,7 +146,7 @@ function isVisible({ host, span }: ScopeState, root: ts.Expression): boolean {
 }
 
 /** Follows the fields by which the subscriber calls its way down to a query: `this.orders`, `.repository`, `.db`. */
-function throughFields(state: ScopeState, step: QueryStep): ClientSource | null {
+function findFieldPath(state: ScopeState, step: QueryStep): ClientSource | null {
   const fields: string[] = [];
   let object = rootOf(state, step);
   for (let { frame } = step; !isVisible(state, object); frame = frame.parent) {
@@ -158,6 +164,7 @@ function throughFields(state: ScopeState, step: QueryStep): ClientSource | null 
   }
   const { style } = state.edits.set.open(fileOf(state.host));
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(state.host));
+  // The fields are often private, so TypeScript code reads them with `Reflect.get`.
   const read = (text: string, name: string, at: number): string => {
     if (!isTyped) return `${text}.${name}`;
     const target = at === 0 ? text : `${text} as object`;
@@ -181,11 +188,14 @@ function findPrivateConstant(state: ScopeState, root: ts.Expression): DatabaseSo
   // After `module.exports = value`, a further export would become a property of that value.
   if (exportsSingleValue) return null;
   if (!isInFolder(file, state.code.context.service.root)) return null;
-  if (!fits(state, source)) return null;
+  if (!isUsableInHost(state, source)) return null;
   return source;
 }
 
-/** Whether an expression may create an object, such as a second pool, which would not be the one that the queries use. */
+/**
+ * Whether an expression may create an object, such as a second pool, which would not be the one that the queries use.
+ * Any call counts, except known getters such as `.getRepository(…)` and `.collection(…)`.
+ */
 function createsObject({ text }: ClientSource): boolean {
   return /\b(?:new|await)\b|\(|\[/.test(
     text.replace(/(?:\.(?:get\w*Repository|collection|db|model)|^find)(?:<[^()]*>)?\([^()]*\)/g, ''),
@@ -244,6 +254,10 @@ function wholeExportOf(statement: ts.Statement): { readonly value: ts.Node; read
   return { value, exported: isCommon ? '*' : 'default' };
 }
 
+/**
+ * Returns a file's default export or `module.exports` as a source, under the name of an existing import if there is
+ * one.
+ */
 function importedWhole(code: Code, source: ts.SourceFile, file: string, exported: string): ClientSource {
   const names = moduleNames(source);
   const present = [...names].find((name) => {
@@ -255,7 +269,7 @@ function importedWhole(code: Code, source: ts.SourceFile, file: string, exported
 }
 
 /** Whether the subscriber can use a source: the names of its imports are free, and `find(…)` is in a class of Nest. */
-function fits({ code, host }: ScopeState, { text, imports }: ClientSource): boolean {
+function isUsableInHost({ code, host }: ScopeState, { text, imports }: ClientSource): boolean {
   const source = host.getSourceFile();
   const owner = ts.findAncestor(host, ts.isClassDeclaration);
   const fn = ts.findAncestor(host, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
@@ -265,12 +279,12 @@ function fits({ code, host }: ScopeState, { text, imports }: ClientSource): bool
     owner !== undefined &&
     (fn === undefined || fn.parent === owner) &&
     decoratorNames(owner).some((name) => NEST_CLASSES.test(name));
-  const isSame = (one: RouteImport, other: RouteImport | null): boolean => {
+  const isSameImport = (one: RouteImport, other: RouteImport | null): boolean => {
     if ('file' in one) return one.file === source.fileName || (other !== null && 'file' in other);
     return other !== null && 'package' in other && other.package === one.package;
   };
   const isFree = (each: RouteImport): boolean =>
     ts.findAncestor(findVariable(host, each.name) ?? undefined, isFunctionNode) === undefined &&
-    (!moduleNames(source).has(each.name) || isSame(each, importOf(code, source, each.name)));
-  return (isInNest || !FIND.test(text)) && imports.every(isFree);
+    (!moduleNames(source).has(each.name) || isSameImport(each, importOf(code, source, each.name)));
+  return (isInNest || !NEST_LOOKUP.test(text)) && imports.every(isFree);
 }

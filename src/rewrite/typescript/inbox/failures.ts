@@ -1,9 +1,11 @@
 /**
- * Checks what an inbox means for a subscriber's error handling, such as
- * `catch { await markFailed(); channel.nack(message); }`.
+ * Checks a subscriber's error handling against its inbox, which rolls the work back after an error:
  *
- * The work is the steps that a duplicate skips. To keep it (`keep: true`) is to commit its writes even after an error.
- * A subscriber has `via` if a wrapper of the project calls it, and not the broker's client.
+ *   try { await work(); } catch { await markFailed(); channel.nack(message); }
+ *
+ * This `catch` may build on writes that `work` made before it failed. The scope then needs `keep: true`, which commits
+ * them even after an error. The work is the steps that a duplicate skips. A subscriber has `via` if a wrapper of the
+ * project calls it, and not the broker's client.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
@@ -35,8 +37,8 @@ export function standsIn(step: TraceStep, node: ts.Node | undefined): boolean {
 }
 
 /**
- * Returns a `catch` around all of the work that writes, if it or its `finally` answers the broker. It stays outside the inbox:
- * it has to see a failed commit, too.
+ * Returns a `catch` that surrounds all of the work, writes, and answers the broker (itself or in its `finally`). It
+ * stays outside the inbox, because it has to see a failed commit, too.
  */
 export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.CatchClause | undefined {
   const clauses = steps
@@ -55,7 +57,7 @@ export function findAnsweringCatch(code: Code, steps: readonly TraceStep[]): ts.
   return found;
 }
 
-/** Returns whether the scope has to keep its work for a `catch` around it. */
+/** Returns whether the scope needs `keep: true`. `around` is the result of `findAnsweringCatch`. */
 export function checkFailures(state: PlanState, { bus, via }: Subscriber, around: ts.CatchClause | undefined): boolean {
   const { steps, verdict, code } = state;
   const writesOnFailure = steps.some((step) => isWrite(step) && isInFailurePath(step));

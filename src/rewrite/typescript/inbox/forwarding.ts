@@ -1,4 +1,8 @@
-/** Recognises a subscriber such as `(message) => this.handle(message)`, whose inbox can go into `handle`. */
+/**
+ * Recognises a subscriber that only forwards its arguments, such as `(message) => this.handle(message)`.
+ *
+ * Its inbox can then go into `handle`, around the actual work, provided that nothing else calls that function.
+ */
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, isAsync, isInside, walk, type FunctionNode } from '../../../editing/ast.js';
@@ -24,6 +28,7 @@ export function findForwardedTo(code: Code, { span, forwardsTo }: Subscriber): F
   return target;
 }
 
+/** Returns the call if an arrow function consists of one call that it returns or awaits. Otherwise null. */
 function awaitedCallOf({ body }: ts.ArrowFunction): ts.CallExpression | null {
   const [only, other] = ts.isBlock(body) ? body.statements : [body];
   if (only === undefined || other !== undefined) return null;
@@ -48,7 +53,10 @@ function passesArguments(arrow: FunctionNode, call: ts.CallExpression, target: F
   );
 }
 
-/** Another caller would go through the inbox too, and an override would go around it. */
+/**
+ * True if `call` is the only use of `target`. Another caller would go through the inbox too, and an override would
+ * bypass it.
+ */
 function isOnlyUse(code: Code, call: ts.CallExpression, target: FunctionNode, name: string): boolean {
   let mentions = 0;
   walk(target.getSourceFile(), (node) => {
@@ -62,6 +70,7 @@ function isOnlyUse(code: Code, call: ts.CallExpression, target: FunctionNode, na
   const isLocalFunction = (flags & ts.ModifierFlags.Export) === 0 && !call.getText().startsWith('this.');
   const isHidden = ts.isClassElement(declaration) ? isPrivateMember : isLocalFunction;
   return (
+    // The one mention outside the call is the declaration.
     mentions === 1 &&
     code.callersOf(target).every((each) => each === call) &&
     (isHidden || code.project.filesMentioning(name).every((file) => file === fileOf(target)))

@@ -1,4 +1,10 @@
-/** Handles a subscriber whose effect is outside the database, and one that its owner declares to be idempotent. */
+/**
+ * Handles a subscriber whose effect is outside the database, such as sending a mail.
+ *
+ * The inbox record cannot commit together with such an effect. The user chooses whether it is written before or after
+ * the effect, or declares the subscriber idempotent. It then gets no inbox, but a comment:
+ * `// outboxify-idempotent: <reason>`.
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
@@ -10,10 +16,7 @@ import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import type { Code } from '../shared/trace/code.js';
 import { fileOf } from '../shared/trace/trace.js';
 
-/**
- * Asks what to do about a subscriber whose effect is not in the database, so that no record can commit with it.
- * `obstacle` says why it cannot have a record at all.
- */
+/** Asks the user to choose, and returns the answer. `obstacle` says why the subscriber cannot have a record at all. */
 export function askAboutEffect(state: ScopeState, obstacle: string | null): string {
   const { subject, verdict } = state;
   const id = handlerQuestionId(state, 'effect');

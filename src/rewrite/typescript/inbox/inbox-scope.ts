@@ -1,6 +1,11 @@
 /**
- * Plans `withInbox` for a subscriber. The work is the statements that a duplicate has to skip, and becomes the span
- * that the inbox wraps. The record is the row by which the inbox knows that a message was handled.
+ * Entry point of the inbox rewrite, which makes a subscriber skip a message that it has already handled:
+ *
+ *   await withInbox({ consumer: 'billing.charge', message, database: () => db }, async () => { …work… });
+ *
+ * The work is the statements that a duplicate has to skip, and becomes the span that the inbox wraps. The record is the
+ * row by which the inbox knows that a message was handled. The other files of this folder each find one option or check
+ * one hazard.
  */
 import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -86,7 +91,7 @@ const SNIPPET = `await withInbox({ consumer: 'service.name', message, database: 
 });
 // Acknowledge here.`;
 
-/** `target` is the function that gets the inbox, if that is not the subscribed one. */
+/** Plans the inbox of one subscriber. `target` is the function that gets it, if that is not the subscribed one. */
 function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionNode | null): CodemodResult {
   const { name, file, line } = subscriber;
   const verdict = new Verdict(context.answers);
@@ -102,7 +107,8 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   };
   if (context.idempotent !== null) return markIdempotent(code, host, context.idempotent, {});
 
-  // A subscriber without writes may need no inbox, so the first refusals about it are kept apart.
+  // 1. Find the message, the work and the database. A subscriber without writes may need no inbox, so the refusals of
+  // this phase are kept apart for it.
   const scratch = new Verdict(context.answers);
   const tools = { code, edits, verdict: subscriber.writes ? verdict : scratch };
   const received = findDelivery(tools, subscriber, subscribed as FunctionNode & { body: ts.Node });
@@ -135,14 +141,18 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   };
   const database = findDatabase(state);
 
+  // 2. Decide whether it gets an inbox at all.
   const canRecord = delivery !== null && database !== null && steps.some(isWork) && scratch.reasons.length === 0;
   // Whether it writes to the inbox's database. `otherWrites` go to another one.
-  const writesOwn = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
-  const lack = database === null ? NO_DATABASE : NO_WORK;
-  const obstacle = canRecord ? null : (scratch.reasons[0]?.message ?? lack);
-  const effect = writesOwn ? null : askAboutEffect(state, obstacle);
-  if (verdict.questions.length > 0 && !canRecord && effect !== null) return blocked();
+  const writesInboxDatabase = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
+  const missingPart = database === null ? NO_DATABASE : NO_WORK;
+  const obstacle = canRecord ? null : (scratch.reasons[0]?.message ?? missingPart);
+  const effect = writesInboxDatabase ? null : askAboutEffect(state, obstacle);
+  const needsEffectAnswer = verdict.questions.length > 0 && !canRecord && effect !== null;
+  if (needsEffectAnswer) return blocked();
   if (effect === 'idempotent') return markIdempotent(code, subscribed, null, verdict.answered);
+
+  // 3. Apply the rules. They collect refusals and questions in `verdict`, and record the edits inside the span.
   if (work === null && ts.isBlock(body))
     verdict.refuse(
       'subscriber-shape',
@@ -166,11 +176,13 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
       id: handlerQuestionId(state, 'subscriptions'),
       ...subscriptionsQuestion(name, describe(varying)),
     });
-  const ambient = code.isJoined ? decoratorsOf(host).find((each) => /Transaction/.test(each.getText())) : undefined;
-  if (ambient !== undefined)
+  const transactionDecorator = code.isJoined
+    ? decoratorsOf(host).find((each) => /Transaction/.test(each.getText()))
+    : undefined;
+  if (transactionDecorator !== undefined)
     verdict.refuse(
       'transaction-handed-in',
-      `${describe(ambient)} opens a transaction around the inbox, whose record could not be part of it. Move it to a function that the subscriber calls.`,
+      `${describe(transactionDecorator)} opens a transaction around the inbox, whose record could not be part of it. Move it to a function that the subscriber calls.`,
     );
   checkRetries(state);
   const isKept = checkFailures(state, subscriber, around);
@@ -205,6 +217,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
   if (delivery === null || database === null) return blocked();
 
+  // 4. Write the call.
   const { style } = edits.set.open(fileOf(span.fn));
   const type = findMessageType(subscriber, host, context);
   // The work commits in several parts, and the record goes with the last one.

@@ -1,4 +1,8 @@
-/** Finds a field into which Nest already injects the database, such as `constructor(private readonly db: DataSource)`. */
+/**
+ * Finds a field into which Nest already injects the database, such as `constructor(private readonly db: DataSource)`.
+ *
+ * The inbox can then use `database: () => this.db`, and the class needs no `ModuleRef` to look the database up.
+ */
 import { ts } from '../../../core/typescript.js';
 import { decoratorsOf, type FunctionNode } from '../../../editing/ast.js';
 import type { ClientSource } from '../../../scaffold/node/route-file.js';
@@ -19,7 +23,10 @@ export function fieldsOf(owner: ts.ClassDeclaration): readonly Field[] {
   });
 }
 
-/** Replaces a look-up in Nest's container by the field into which the subscriber's class has the same injected. */
+/**
+ * Returns `this.field` for a look-up `find(Token)` (see database.ts), if the subscriber's class has such a field.
+ * Otherwise null.
+ */
 export function findInjected(
   host: FunctionNode,
   { text }: ClientSource,
@@ -38,13 +45,16 @@ export function findInjected(
   return { text: `this.${field.name.getText()}${path}`, imports: [] };
 }
 
-/** A repository or model leads to its connection, too. */
+/**
+ * True if a field is the default connection, or a repository or model on it, as with `@InjectRepository(Order)`. A
+ * connection's name would be one more argument of that decorator.
+ */
 function isOnDefaultConnection(field: Field, orm: OrmRewriter | undefined): boolean {
-  const [only, other] = decoratorsOf(field).map(({ expression }) => expression);
+  const [only, second] = decoratorsOf(field).map(({ expression }) => expression);
   if (only === undefined)
     return orm?.provider !== undefined && DEFAULT_CONNECTION.test(tokenOf(field)?.getText() ?? '');
   return (
-    other === undefined &&
+    second === undefined &&
     ts.isCallExpression(only) &&
     only.arguments.length === orm?.injectors?.[only.expression.getText()]
   );

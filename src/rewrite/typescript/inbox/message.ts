@@ -1,8 +1,13 @@
 /**
- * Finds the expression for the option `message` of `withInbox`, and edits the subscriber's parameters where it has
- * none.
+ * Finds the expression for the option `message` of `withInbox`, from which the inbox reads the message's id.
  *
- * A subscriber has `via` if a wrapper of the project calls it, and not the broker's client.
+ * The id may be in a header, so the inbox needs the whole message. If the subscriber has no name for that, its
+ * parameters are edited:
+ *
+ *   async ({ data }) => { … }  becomes  async (message) => { const { data } = message; … }
+ *
+ * Batches, Nest's decorators and wrappers each have their own case. A subscriber has `via` if a wrapper of the project
+ * calls it, and not the broker's client.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -97,14 +102,14 @@ function fromLoop({ verdict }: Tools, { isLoop }: Subscriber, fn: FunctionNode):
   const loops: ts.ForOfStatement[] = [];
   findIn(fn, (node) => {
     if (!ts.isForOfStatement(node)) return false;
-    const isOwn =
+    const isOverParameter =
       enclosingFunction(node) === fn && parameters.includes(/^[\w$]*/.exec(node.expression.getText())?.[0] ?? '');
-    const isOverMessages = isLoop === true ? node.awaitModifier !== undefined : isOwn;
+    const isOverMessages = isLoop === true ? node.awaitModifier !== undefined : isOverParameter;
     if (isOverMessages) loops.push(node);
     return false;
   });
-  const [loop, other] = loops;
-  const delivery = loop !== undefined && other === undefined ? toDelivery(loop) : null;
+  const [loop, secondLoop] = loops;
+  const delivery = loop !== undefined && secondLoop === undefined ? toDelivery(loop) : null;
   if (delivery !== null) return delivery;
   verdict.refuse(
     'subscriber-shape',
@@ -145,7 +150,7 @@ function fromWrapper(tools: Tools, subscriber: Subscriber, fn: FunctionNode): st
   }
   const source = call === null || message === undefined ? null : findSource(message, call);
   if (message !== undefined && source !== null) {
-    noteSource(tools, subscriber, message, source);
+    linkSource(tools, subscriber, message, source);
     return nameParameter(tools, fn, index, false);
   }
   const wrapper = call === null ? 'Its wrapper' : describe(call);
@@ -157,7 +162,7 @@ function fromWrapper(tools: Tools, subscriber: Subscriber, fn: FunctionNode): st
 }
 
 /** Turns the parsed body that a wrapper passes on into `fromMessage(message, body)`, since the id may be in a header. */
-function noteSource({ code, edits, verdict }: Tools, { bus }: Subscriber, body: ts.Expression, source: ts.Node): void {
+function linkSource({ code, edits, verdict }: Tools, { bus }: Subscriber, body: ts.Expression, source: ts.Node): void {
   const name = nameOfSource(source);
   if (bus === 'redis' || name === body.getText() || isFromMessage(body)) return;
   const { workspace, service } = code.context;
@@ -173,6 +178,10 @@ function noteSource({ code, edits, verdict }: Tools, { bus }: Subscriber, body: 
   edits.need(body, 'fromMessage', 'with-inbox');
 }
 
+/**
+ * Returns the message of a Nest handler. If a `ValidationPipe` would strip `eventId` from the payload, either its class
+ * gains that field or the handler gains an unvalidated parameter.
+ */
 function fromNest(tools: Tools, fn: FunctionNode, decorator: keyof typeof NEST_PARAMETERS): string | null {
   const { code, edits, verdict } = tools;
   const isDecorated = fn.parameters.some((each) => decoratorNames(each).length > 0);
@@ -203,7 +212,7 @@ function fromNest(tools: Tools, fn: FunctionNode, decorator: keyof typeof NEST_P
         note('task', `${describe(parameter)} now has 'eventId'. Check that no query gets that object as it is.`),
       );
   }
-  return nameParts(tools, fn, decorator, whole);
+  return namePayloadAndContext(tools, fn, decorator, whole);
 }
 
 /** The decorator of the parameter that has the headers, and the package of both, by the decorator of the payload. */
@@ -213,7 +222,7 @@ const NEST_PARAMETERS = {
 } as const;
 
 /** Returns the payload together with the context, which has the headers. Parameters that are missing are added. */
-function nameParts(
+function namePayloadAndContext(
   tools: Tools,
   fn: FunctionNode,
   decorator: keyof typeof NEST_PARAMETERS,
@@ -254,7 +263,10 @@ function renderProperty(key: string, value: string): string {
   return key === value ? key : `${key}: ${value}`;
 }
 
-/** A ValidationPipe with a whitelist drops or rejects a field that the class does not declare. */
+/**
+ * Declares `eventId` in a payload's class. A ValidationPipe with a whitelist drops or rejects a field that is not
+ * declared.
+ */
 function addEventId(edits: ScopeEdits, type: ts.ClassDeclaration): void {
   const file = fileOf(type);
   const { text, style } = edits.set.open(file);
@@ -283,7 +295,7 @@ function addParameter(edits: ScopeEdits, fn: FunctionNode, text: string): void {
 }
 
 /**
- * Returns the name of a parameter. One that is missing is added; one that is taken apart is given a name.
+ * Returns the name of a parameter, or null after a refusal. A missing one is added, and a destructured one gets a name.
  * `isEnvelope`: the broker's client passes the argument itself, so a field `message` in it is the whole message.
  */
 function nameParameter({ edits, verdict }: Tools, fn: FunctionNode, index: number, isEnvelope: boolean): string | null {

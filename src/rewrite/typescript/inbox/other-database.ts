@@ -1,3 +1,9 @@
+/**
+ * Handles a subscriber's writes to another database than the inbox's.
+ *
+ * They cannot commit with the inbox record, so a crash can repeat them. If the user accepts that, each gets a comment,
+ * `// outboxify-ignore write-outside-inbox: …`, by which the gates (the checks before a later stage) let it pass.
+ */
 import { hasIgnoreComment } from '../../../core/ignore-comment.js';
 import type { ts } from '../../../core/typescript.js';
 import { lineOf, statementOf } from '../../../editing/ast.js';
@@ -10,7 +16,7 @@ import { describe, fileOf } from '../shared/trace/trace.js';
 const RULE = 'write-outside-inbox';
 const COMMENT = `outboxify-ignore ${RULE}: it goes to another database, and a crash can repeat it`;
 
-/** Marks writes that cannot commit with the inbox record, so that the gates accept them. Asks first, unless `isAgreed`. */
+/** Adds the comment to each write that lacks it. Asks first, unless `isAgreed`. */
 export function markOtherWrites(state: ScopeState, writes: readonly ts.Node[], isAgreed: boolean): void {
   const { edits, verdict } = state;
   for (const write of writes) {

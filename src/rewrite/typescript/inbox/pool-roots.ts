@@ -1,5 +1,11 @@
 /**
- * Finds the pool behind a query's root, the expression that its chain starts from, such as `trx` in `trx.insert(…)`.
+ * Finds the pool behind a query's root, the expression that its chain starts from:
+ *
+ *   const client = trx ?? this.db;
+ *   await client.insert(…);  // the root is `client`, and the pool `this.db`
+ *
+ * The inbox needs the pool for its option `database`. Variables and parameters are followed until a name looks like
+ * one.
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../editing/ast.js';
@@ -14,8 +20,8 @@ const POOL_NAME = /(?:^|\.)_?(?:db|database|knex|kysely|drizzle|prisma(?:Service
 export function toPoolSteps(code: Code, step: QueryStep, depth = 0): readonly QueryStep[] {
   if (depth > MAX_DEPTH) return [];
   const root = unwrap(step.root);
-  const own = depth > 0 && POOL_NAME.test(root.getText()) ? [step] : [];
-  return [...own, ...followRoot(code, root, step).flatMap((each) => toPoolSteps(code, each, depth + 1))];
+  const ifPool = depth > 0 && POOL_NAME.test(root.getText()) ? [step] : [];
+  return [...ifPool, ...followRoot(code, root, step).flatMap((each) => toPoolSteps(code, each, depth + 1))];
 }
 
 function followRoot(code: Code, root: ts.Expression, step: QueryStep): readonly QueryStep[] {
@@ -42,6 +48,9 @@ function followName(name: ts.Identifier, step: QueryStep): readonly QueryStep[] 
   return [{ ...step, root: declaration.initializer }];
 }
 
+/**
+ * Returns the operands that may be the pool: both of `a ? b : c`, the fallback of `a ?? b`, or a helper's arguments.
+ */
 function alternativesOf(code: Code, node: ts.Expression): readonly ts.Expression[] {
   if (ts.isConditionalExpression(node)) return [node.whenFalse, node.whenTrue];
   if (ts.isBinaryExpression(node)) return /^(?:\?\?|\|\|)$/.test(node.operatorToken.getText()) ? [node.right] : [];

@@ -1,6 +1,9 @@
 /**
- * Asks about a long job that saves its progress for others to see. Until the transaction of its inbox commits, they would see
- * none of it, and could not change that row.
+ * Asks about a long job that saves its progress for others to see:
+ *
+ *   for (const row of rows) { await work(row); await jobs.update(id, { processed: ++count }); }
+ *
+ * Until the transaction of its inbox commits, others would see none of that progress, and could not change that row.
  */
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
@@ -34,8 +37,8 @@ export function askAboutProgress(state: ScopeState): void {
     .flatMap((step) => rowChangeOf(code, step) ?? [])
     .filter(({ kind }) => kind === 'update');
   // A commit in the work shows what was written before it.
-  const commits = steps.some((step) => followsCommit(state, step));
-  const saved = updates.find((each) => isSavedInLoop(state, each) || (!commits && marksStart(state, each)));
+  const commitsMidway = steps.some((step) => followsCommit(state, step));
+  const saved = updates.find((each) => isSavedInLoop(state, each) || (!commitsMidway && marksStart(state, each)));
   if (saved !== undefined)
     verdict.decide({
       id: handlerQuestionId(state, 'visibility', saved.step.node),
@@ -49,7 +52,7 @@ function isSavedInLoop({ code, steps }: ScopeState, { step, table, criteria }: R
   if (loop === undefined || criteria.some((node) => variesIn(loop, node, step.frame))) return false;
   return (
     PROGRESS.test(textOf(code, step.node)) ||
-    steps.some((other) => isUnder(other, loop) && (isSlow(other) || reads(code, other, table)))
+    steps.some((other) => isUnder(other, loop) && (isSlow(other) || readsTable(code, other, table)))
   );
 }
 
@@ -97,6 +100,6 @@ function isSlow(step: TraceStep): boolean {
   return step.kind === 'external' && (step.role === 'timer' || step.role === 'other');
 }
 
-function reads(code: Code, step: TraceStep, table: string): boolean {
+function readsTable(code: Code, step: TraceStep, table: string): boolean {
   return isQuery(step) && step.action === 'read' && tablesReadBy(code, step.node).includes(table);
 }

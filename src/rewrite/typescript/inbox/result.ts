@@ -1,6 +1,9 @@
 /**
- * Checks a subscriber that returns a value from inside its inbox. The span is the statements that the inbox wraps, and
- * `via` is the call by which a wrapper of the project runs the subscriber.
+ * Checks a subscriber that returns a value from inside its inbox. A duplicate skips that code and has no result.
+ *
+ * The rewrite is refused if the result acknowledges or answers the message, and asks if other code may read it. The
+ * span is the statements that the inbox wraps, and `via` is the call by which a wrapper of the project runs the
+ * subscriber.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -11,11 +14,18 @@ import { sourcesWith } from '../shared/trace/sources.js';
 import { describe } from '../shared/trace/trace.js';
 import { useOf } from '../shared/trace/uses.js';
 
-/** How code gets at the result of a job of Bull or BullMQ. */
+/**
+ * How code reads the result of a Bull or BullMQ job: `job.finished()`, `job.returnvalue`,
+ * `.on('completed', (job, result) => …)`, or a listener with `@OnWorkerEvent('completed')` or `@OnQueueCompleted()` and
+ * a second parameter.
+ */
 const JOB_RESULT =
   /\.(?:waitUntilFinished|getChildrenValues)\(|\.finished\(\)|\breturnvalue\b|['"](?:global:)?completed['"],\s*(?:async\s*)?(?:function\s*)?\([^(),]+,\s*[a-z]|(?:Event\(['"]completed['"]\)|Completed\(\))\s*(?:\w+\s+)*\w+\([^(),]+,\s*[a-z]/;
 
-/** A duplicate has no result. Returns the declared type of the result if the inbox's has to be asserted to be that, or null. */
+/**
+ * Returns `T` if the subscriber is declared as `Promise<T>` and the inbox's result needs a cast to that. Otherwise
+ * null.
+ */
 export function checkResult(state: PlanState, { via, bus, name }: Subscriber): string | null {
   const { code, span, verdict } = state;
   const returnsValue = (node: ts.Node): boolean =>
@@ -26,12 +36,12 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
   const wrapper = call !== null && isRead(call) ? call : null;
   const declared = span.fn.type?.getText() ?? 'Promise<unknown>';
   const promised = /^Promise<([^]*)>$/.exec(declared)?.[1] ?? declared;
-  const allowsNone = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
+  const allowsUndefined = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
   // The client of SQS deletes the message that the subscriber returns.
   const isAcknowledgement =
     bus === 'aws-sqs' && (/return message/.test(span.fn.getText()) || /^Message\b/.test(promised));
   // An observable, for example.
-  const isOtherThanPromise = !allowsNone && promised === declared;
+  const isOtherThanPromise = !allowsUndefined && promised === declared;
   const isReply = wrapper !== null && /\b(?:reply\w*|respond)\b/i.test(enclosingFunction(wrapper)?.getText() ?? '');
   if (isAcknowledgement || isOtherThanPromise || isReply) {
     verdict.refuse(
@@ -44,9 +54,9 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
   let reader: string | null = null;
   if (wrapper !== null) reader = `The result of ${describe(wrapper)} is used`;
   else if (file !== undefined) reader = `'${file}' reads the results of jobs`;
-  else if (!allowsNone) reader = `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
+  else if (!allowsUndefined) reader = `'${name}' is declared to return '${promised.replace(/\s+/g, ' ')}'`;
   if (reader !== null) verdict.decide({ id: handlerQuestionId(state, 'result'), ...resultQuestion(reader, name) });
-  if (allowsNone) return null;
+  if (allowsUndefined) return null;
   return promised;
 }
 
@@ -57,7 +67,10 @@ function isRead(call: ts.CallExpression): boolean {
   return use.kind === 'value';
 }
 
-/** Returns a type without what its brackets hold. */
+/**
+ * Removes the bracketed parts of a type, so that only its top-level union remains: `Map<K, V> | void` gives
+ * `Map_ | void`.
+ */
 function outerText(type: string): string {
   const shorter = type.replace(/<[^<>]*>|\{[^{}]*\}|\([^()]*\)/g, '_');
   return shorter === type ? type : outerText(shorter);

@@ -34,6 +34,7 @@ interface Publisher {
   readonly isRewritten: boolean;
 }
 
+/** Returns the publishes that may reach a subscriber, with or without a write before them. */
 function publishersOf({ context, project }: Code, { destination, bus }: Subscriber): readonly Publisher[] {
   const { findings } = context.analysis.result;
   const reaches = (publish: { readonly destination: string | null; readonly bus: string }): boolean => {
@@ -65,8 +66,8 @@ function getsOnlyHeaderIds(code: Code, subscriber: Subscriber): boolean {
 }
 
 /**
- * Returns a subscriber without a scope that spreads a message with an id in its body into several for this one. A scope would
- * replace the id, and the run time tells such jobs apart by itself.
+ * Finds a worker without an inbox that copies one message into several for this subscriber, while the id is in the
+ * body. A scope would replace the id. BullMQ is exempt, since the run time tells such jobs apart by itself.
  */
 function findFanOut(
   code: Code,
@@ -88,6 +89,7 @@ function findFanOut(
   return null;
 }
 
+/** True if an argument copies an object, with `{ ...message }` or `Object.assign`, directly or through variables. */
 function spreadsObject(node: ts.Node, depth: number): boolean {
   const copies = (each: ts.Node): boolean =>
     (ts.isSpreadAssignment(each) && !ts.isConditionalExpression(unwrap(each.expression))) ||

@@ -1,4 +1,7 @@
-/** Reads the code that subscribes a function: the call that it is passed to, or the factory that makes it. */
+/**
+ * Reads the code that subscribes a function, for two purposes: to get a label for the inbox's `consumer` name, and to
+ * find callbacks that a factory hands to the subscriber and that the analysis has not seen.
+ */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -6,7 +9,10 @@ import type { Code } from '../shared/trace/code.js';
 import { methodOf } from '../shared/trace/external-calls.js';
 import { sourcesOf } from '../shared/trace/sources.js';
 
-/** Returns how the source names what a callback is subscribed to: the first argument of that call, or else its receiver. */
+/**
+ * Returns a name for what a callback is subscribed to, such as `ordersQueue` for `consume(ordersQueue, fn)`. It is the
+ * call's first argument, or else its callee, if that is a plain name. Otherwise null.
+ */
 export function subscriptionLabel(fn: FunctionNode | null): string | null {
   const call = ts.findAncestor(fn?.parent, (node) => (ts.isStatement(node) ? 'quit' : ts.isCallOrNewExpression(node)));
   if (call === undefined || !ts.isCallOrNewExpression(call)) return null;
@@ -15,19 +21,19 @@ export function subscriptionLabel(fn: FunctionNode | null): string | null {
 }
 
 /**
- * Returns a call of the factory around a subscriber that the analysis has not run, if the subscriber calls what the factory is
- * given. That function would run in the inbox without having been checked.
+ * For a factory such as `const subscriberFor = (handle) => async (message) => handle(message)`, returns a call of it
+ * that the analysis has not followed. The `handle` of that call would run in the inbox without having been checked.
  */
 export function findUnreadUse(code: Code, subscriber: FunctionNode): ts.Node | undefined {
   const factory = ts.findAncestor(subscriber.parent, isFunctionNode);
   const name = ts.getNameOfDeclaration(factory)?.getText();
-  const isGivenCallee = (each: ts.Identifier): boolean =>
+  const callsFactoryParameter = (each: ts.Identifier): boolean =>
     ts.isCallExpression(each.parent) &&
     each.parent.expression === each &&
     findVariable(each, each.text)?.parent === factory;
   if (name === undefined) return undefined;
   if (ts.isCallOrNewExpression(subscriber.parent)) return undefined;
-  if (!identifiersIn(subscriber).some(isGivenCallee)) return undefined;
+  if (!identifiersIn(subscriber).some(callsFactoryParameter)) return undefined;
   const isUnread = (node: ts.Node): boolean =>
     ts.isCallExpression(node) && methodOf(node) === name && code.resolved(node) === undefined;
   return sourcesOf(code)

@@ -1,6 +1,12 @@
 /**
- * Chooses the statements that `withInbox` wraps, the span. It grows until it covers all anchors: the subscriber's calls
- * that query, publish or reach outside, and the later uses of their results.
+ * Chooses the statements that `withInbox` wraps (the span), and that a duplicate therefore skips.
+ *
+ *   const order = parse(message);           // outside
+ *   const row = await orders.insert(order); // inside: it queries
+ *   log(row.id);                            // inside: it uses a result of the work
+ *
+ * The span grows until it covers all anchors: the calls that query, publish or reach outside, and the later uses of
+ * their results.
  */
 import { isWithin, type Span } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -23,7 +29,10 @@ function announcesKeptWrite(code: Code, steps: readonly TraceStep[], step: Trace
   );
 }
 
-/** Returns the statements that a duplicate skips: the work, and all that uses what the work has computed. */
+/**
+ * Returns the statements that a duplicate skips: the work, and all that uses its results. Null if `body` has no such
+ * span.
+ */
 export function findWork(
   code: Code,
   fn: FunctionNode,

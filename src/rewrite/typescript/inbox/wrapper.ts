@@ -1,4 +1,11 @@
-/** What a wrapper of the project, such as `subscribe(queue, handle)`, passes to its subscribers. */
+/**
+ * Analyses a wrapper of the project that stands between the broker's client and a subscriber:
+ *
+ *   channel.consume(queue, (message) => handle(JSON.parse(message.content.toString())));
+ *
+ * The inbox goes into `handle` and needs the message's id. This file tells whether an argument is the whole message or
+ * only a field of it, and which of the wrapper's parameters it comes from.
+ */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
@@ -7,6 +14,7 @@ import { methodOf } from '../shared/trace/external-calls.js';
 
 /** The fields in which clients keep a message, or its body. */
 const CARRIER = /^(?:message|data|content|value|body|Body)$/;
+/** Names of the other parameters that clients pass, such as an error or a channel. It also matches a lone `_`. */
 export const NOT_MESSAGE = /^_?(?:e|err|error|channel|pattern|topic|subject|queue\w*|)$/i;
 
 /** Whether a loop repeats a call for the same message. A retry, which ends with its first success, does not count. */
@@ -26,6 +34,7 @@ export function findSource(given: ts.Expression, call: ts.CallExpression, depth 
     if (each === undefined || depth >= 8) return null;
     return findSource(each, call, depth + 1);
   };
+  // `message.data` is the body only before parsing. Afterwards, `data` is a field of the user's own.
   const rawSourceOf = (each?: ts.Expression): ts.Node | null => {
     if (each === undefined || isParsed(each)) return null;
     return sourceOf(each);
@@ -63,6 +72,7 @@ function decodedBy(call: ts.CallExpression): ts.Expression | undefined {
   return call.arguments[1];
 }
 
+/** Returns a variable's initializer and the value of the first assignment to it. */
 function valuesOf({ initializer, name, parent }: ts.VariableDeclaration): readonly ts.Expression[] {
   const isAssigned = (node: ts.Node): boolean =>
     ts.isBinaryExpression(node) && node.operatorToken.getText() === '=' && node.left.getText() === name.getText();
@@ -70,6 +80,7 @@ function valuesOf({ initializer, name, parent }: ts.VariableDeclaration): readon
   return [initializer, assignment?.right].flatMap((each) => each ?? []);
 }
 
+/** True if a value, or the variable that holds it, comes from a call. Any call is taken for parsing. */
 function isParsed(node: ts.Expression): boolean {
   const declaration = ts.isIdentifier(node) ? findVariable(node, node.text) : null;
   const values = declaration !== null && ts.isVariableDeclaration(declaration) ? valuesOf(declaration) : [node];
