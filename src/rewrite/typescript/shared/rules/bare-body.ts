@@ -1,4 +1,9 @@
-/** Detects message bodies that are not JSON objects and so cannot carry the message id. Some buses have no other place for it. */
+/**
+ * Detects a bare body: a message that is a string, a number or a list, as in `redis.publish('orders', order.id)`.
+ *
+ * Only a JSON object can carry the message's id, and some buses have no headers to put it in instead. There is no type
+ * checker here, so the kind of value is guessed from literals, type annotations and names.
+ */
 import type { Publish } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findCall, unwrap } from '../../../../editing/ast.js';
@@ -21,10 +26,12 @@ export function hasOnlyBody({ bus }: Pick<Publish, 'bus'>): boolean {
   return bus === 'redis' || bus === 'graphql-subscriptions' || bus === 'nest-clientproxy';
 }
 
+/** Names that suggest a scalar or a list, such as `id`, `user_email` or `orderIds`. */
 const SCALAR_NAME =
   /(?:^|_)(?:ids?|uuid|key|name|email|status|slug|code|count|rows)$|[a-z](?:Ids?|ID|Uuid|Key|Name|Email|Status|Slug|Code|Count)$/;
 const SCALAR_TYPE = /^(?:number|boolean|bigint|(?:Readonly)?Array<.*|.*\[\])$/;
 const SCALAR_CALL = /^(?:String|Number|randomUUID)$|\.(?:toString|toHexString|toISOString|join|map|filter)$/;
+/** Calls that serialize their first argument, which is then the value to look at. */
 const ENCODING = /^(?:JSON\.stringify|Buffer\.from)$|\.encode$/;
 
 /** Returns the expression that shows that a publish sends a string, a number or a list. Null if it may send an object. */

@@ -1,6 +1,10 @@
 /**
- * Checks writes that bypass the transaction around them, as in `db.transaction(() => db.insert(…))`. They commit on their own today,
- * but after the rewrite they would share its connection. `isJoined`: the pool sends every query to the outbox's transaction.
+ * Checks a write that bypasses the transaction around it:
+ *
+ *   await db.transaction(async (tx) => { await db.insert(…); });  // `db`, not `tx`
+ *
+ * Today it commits on its own and survives a rollback. After the rewrite it would share the transaction's connection.
+ * `code.isJoined` means that the pool sends every query to the scope's transaction.
  */
 import { isWithin } from '../../../../core/place.js';
 import { bypassQuestion } from '../../../engine/questions/databases.js';

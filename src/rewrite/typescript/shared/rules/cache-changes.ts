@@ -1,4 +1,12 @@
-/** Finds the calls that clear or fill a cache in memory. A filler is a function that loads rows into such a cache. */
+/**
+ * Finds changes to an in-memory cache that follow a write:
+ *
+ *   await users.update(id, values);
+ *   cache.delete(id);
+ *
+ * Once a scope delays the commit, the eviction comes before it, and another request could cache the old row again. A
+ * filler is a function that loads rows into such a cache.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isAssignment, type FunctionNode, enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../../editing/outline.js';
@@ -12,6 +20,7 @@ import { isWrite, levelsOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
 import type { Change } from './state-sites.js';
 
+/** Returns the outermost calls, `delete` expressions and assignments inside a node. */
 const actionsBelow = outlineOf(
   (node) => ts.isCallExpression(node) || ts.isDeleteExpression(node) || isAssignment(node),
 );
@@ -65,6 +74,10 @@ interface Search {
   readonly search: (root: ts.Node, from: number, calls: readonly ts.Node[]) => void;
 }
 
+/**
+ * Creates a search for cache changes that follows calls into the project's functions, each once. It ignores `skipped`
+ * nodes.
+ */
 function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
   const seen = new Set<ts.Node>(skipped);
   const found = new Map<ts.Node, readonly ts.Node[]>();
@@ -88,7 +101,7 @@ function createSearch(code: Code, skipped: readonly ts.Node[]): Search {
 
 /** Returns assignments that may memoize a write's result in a field or module variable, such as `this.id ??= await insert()`. */
 export function findMemoizedWrites(state: PlanState): readonly ts.Node[] {
-  const remembers = (node: ts.BinaryExpression, write: ts.Node): boolean => {
+  const memoizes = (node: ts.BinaryExpression, write: ts.Node): boolean => {
     if (node.end < write.end) return false;
     const target = node.left.getText();
     const name = /^[\w$]*/.exec(target)?.[0] ?? '';
@@ -108,7 +121,7 @@ export function findMemoizedWrites(state: PlanState): readonly ts.Node[] {
     .flatMap(levelsOf)
     .flatMap(({ frame, node }) =>
       (frame.statements ?? [frame.fn]).flatMap(
-        (root) => assignmentsOf(root).find((each) => remembers(each, node)) ?? [],
+        (root) => assignmentsOf(root).find((each) => memoizes(each, node)) ?? [],
       ),
     );
 }

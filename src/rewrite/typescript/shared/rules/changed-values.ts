@@ -1,5 +1,9 @@
 /**
- * Finds the variables and fields that a call reads, and that other code changes before the call runs in its new place.
+ * Decides whether a call would see other values if it were deferred until after the commit:
+ *
+ *   notify(order.status);  // if this is deferred, it sends 'paid'
+ *   order.status = 'paid';
+ *
  * A `Level` is a node in one call frame; `levelsOf` adds the calls that lead to it.
  */
 import { ts } from '../../../../core/typescript.js';

@@ -1,7 +1,10 @@
 /**
- * Detects ORM client setups whose queries cannot run in the transaction of a scope (`withOutbox` or `withInbox`).
- * `isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit. A
- * client's origin is the nodes that its value may come from.
+ * Detects ORM clients whose queries cannot run in the transaction of a scope (`withOutbox` or `withInbox`), such as an
+ * HTTP driver, a single shared connection, or MikroORM's global entity manager.
+ *
+ * The rewrite is refused if the queries provably use such a client, and asks if the client cannot be traced. A client's
+ * origin is the nodes that its value may come from. `code.isJoined` means that the pool is passed to `joinPool`, so its
+ * queries enter the scope's transaction without an edit.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
@@ -140,6 +143,7 @@ export function describeClients(queries: readonly QueryStep[]): string {
 
 type Call = ts.CallExpression | ts.NewExpression;
 
+/** Returns the calls that pass `test`, in files that match `mention` and that the service loads at run time. */
 function findCalls(code: Code, mention: RegExp, test: (call: Call) => boolean = () => true): readonly Call[] {
   return findInSources(code, mention, ts.isCallOrNewExpression).filter(
     (call) => test(call) && isLoadedAtRunTime(code, fileOf(call)),

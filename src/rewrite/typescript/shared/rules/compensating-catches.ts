@@ -1,7 +1,9 @@
 /**
- * Rules for a `catch` that reacts to a failed send, when that send moves behind the commit. In
- * `try { await send(); } catch { await cancel(order); }`, the write is a compensation. `canCommitSoFar`: the generated
- * scope can commit partway through its work, or after an error.
+ * Asks about a `catch` that reacts to a failed send by writing or publishing (a compensation):
+ *
+ *   try { await send(); } catch { await cancel(order); }
+ *
+ * Once the send moves behind the commit, its failure no longer reaches that `catch`.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';

@@ -1,7 +1,11 @@
 /**
- * Decides whether a call can be deferred until after the commit, as `afterCommit(() => call())`, and makes that edit.
- * An `ExternalStep` is a call that may leave the process. `useOf` tells whether a value is awaited, returned, discarded
- * or read. Swallowers are the `try` statements and calls that swallow a step's error.
+ * Decides whether an outside call can be deferred until after the commit, and makes that edit:
+ *
+ *   await mailer.send(mail)  becomes  await afterCommit(() => mailer.send(mail))
+ *
+ * That keeps the call out of the scope's transaction, but only works if the code needs no result from it. An
+ * `ExternalStep` is a call that may leave the process. `useOf` tells whether a value is awaited, returned, discarded or
+ * read. Swallowers are the `try` statements and calls that swallow a step's error.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../../editing/ast.js';
@@ -26,21 +30,21 @@ import type { PlanState, SendMode } from './plan-state.js';
 /** True if nothing reads a call's result and its arguments have no `await`. `return res.json(…)` and `return resolve(…)` also qualify. */
 export function isDeferrable({ node, role, frame }: ExternalStep): boolean {
   const use = useOf(node);
-  const statement = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  const resultUse = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const isReturnedResponse =
-    statement === 'returned' &&
+    resultUse === 'returned' &&
     (/^(?:(?:res|response|reply)\.|resolve\()/.test(node.getText()) ||
       (role === 'answer' && frame.parent === null && frame.fn.parameters[1]?.name.getText() === 'res'));
   const isAwait = (each: ts.Node): boolean =>
     ts.isAwaitExpression(each) && enclosingFunction(each) === enclosingFunction(node);
   const isPlain = ts.isCallExpression(node) && !use.isRead && findIn(node, isAwait) === undefined;
   // Deadlock: the commit would wait for the promise that this call settles.
-  const settles = levelsOf({ frame, node }).some(
+  const settlesPromise = levelsOf({ frame, node }).some(
     (level) =>
       level.frame.kind === 'executor' &&
       referencedNames(level.node).has(level.frame.fn.parameters[0]?.name.getText() ?? ''),
   );
-  return isPlain && !settles && (statement === 'discarded' || isReturnedResponse || isOutcomeLogged(use.node));
+  return isPlain && !settlesPromise && (resultUse === 'discarded' || isReturnedResponse || isOutcomeLogged(use.node));
 }
 
 /** Wraps a call in `afterCommit`, or refuses if its expression also contains a query or publish. */

@@ -1,4 +1,11 @@
-/** Detects code that expects a message to be in the broker as soon as its publish returns. */
+/**
+ * Detects code that expects a message to be in the broker as soon as its publish returns:
+ *
+ *   await queue.add('mail', data, { jobId });
+ *   const job = await queue.getJob(jobId);
+ *
+ * Such a send cannot wait for the commit. The same goes for a BullMQ child job, which its parent waits for.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../../editing/ast.js';
 import { cannotFollow } from '../trace/branches.js';
@@ -68,6 +75,7 @@ export function findExpectation(
   return null;
 }
 
+/** Returns the package that a call goes to, or '' if it goes to none. */
 function moduleOf(code: Code, call: ts.Node): string {
   const callee = code.resolved(call)?.callee;
   if (callee?.kind !== 'external') return '';
@@ -113,6 +121,7 @@ function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] 
   return [...found];
 }
 
+/** Returns the later calls in the function of `site` that inspect a broker's messages, directly or through helpers. */
 function readingCallsAfter(code: Code, site: ts.Node): readonly ts.CallExpression[] {
   const fn = enclosingFunction(site);
   if (fn === null) return [];

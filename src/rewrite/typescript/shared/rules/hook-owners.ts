@@ -1,4 +1,9 @@
-/** Filters out ORM hooks that belong to other models or operations. In doubt, a hook is assumed to run. */
+/**
+ * Narrows a service's ORM hooks down to those that a handler's writes can trigger.
+ *
+ * `Order.create(…)` runs neither the hooks of `User` nor an `afterDestroy`, so what those do must not hold up the
+ * rewrite. In doubt, a hook is assumed to run.
+ */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, type FunctionNode } from '../../../../editing/ast.js';
@@ -47,10 +52,10 @@ export function narrowHooks(
     writes.some(({ operation, target }) => {
       if (orm === 'typeorm') return !isOfOtherEntity(code, hook, target);
       if (orm === 'mongoose') return !isOfOtherSchema(code, hook, target);
-      const [, others] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
-      if (others === undefined) return true;
+      const [, otherHooks] = PLAIN_WRITES.find(([method]) => method.test(operation)) ?? [];
+      if (otherHooks === undefined) return true;
       const events = namesOf(hook).filter((name) => /^\$?(?:before|after)/i.test(name));
-      const isOfOtherOperation = events.length > 0 && events.every((name) => others.test(name));
+      const isOfOtherOperation = events.length > 0 && events.every((name) => otherHooks.test(name));
       return !isOfOtherOperation && !isOfOtherClass(code, hook, target);
     }),
   );
@@ -67,7 +72,10 @@ function isPlainKnex(code: Code, query: ts.Node): boolean {
   return callee?.kind === 'external' && callee.module === 'knex' && !/uery\(/.test(query.getText());
 }
 
-/** True for a listener of another entity, or a subscriber of one. An entity with a cascade may write any other. */
+/**
+ * TypeORM: true if a hook is a listener or subscriber of another entity than `target`. An entity with a cascade may
+ * write any other.
+ */
 function isOfOtherEntity(code: Code, { parent }: FunctionNode, target: string | null): boolean {
   if (!ts.isClassDeclaration(parent) || target === null || !/^\w+$/.test(target)) return false;
   const listenTo = parent.members.find(({ name }) => name?.getText() === 'listenTo');
@@ -78,7 +86,7 @@ function isOfOtherEntity(code: Code, { parent }: FunctionNode, target: string | 
   return entities.length > 0 && entities.every(({ text }) => !/\bcascade\b/.test(text));
 }
 
-/** True for `otherSchema.post(…)`, if that schema only makes a model of another name. */
+/** Mongoose: true for `otherSchema.post(…)`, if that schema only makes a model of another name. */
 function isOfOtherSchema(code: Code, { parent }: FunctionNode, target: string | null): boolean {
   if (!ts.isCallExpression(parent)) return false;
   const schema = /^(\w+)\.(?:pre|post)\b/.exec(parent.getText())?.[1];
@@ -105,6 +113,7 @@ function isOfOtherClass(code: Code, { parent }: FunctionNode, target: string | n
 /** False only if the source shows every base class of a model, and `base` is none of them. */
 function mayInherit(code: Code, model: string, base: string, depth: number): boolean {
   if (model === base || depth > MAX_BASE_CLASSES) return true;
+  // Captures the base class in `class Order extends Base`, and the `(` of a mixin call.
   const heading = new RegExp(String.raw`\bclass ${model}(?:<[^{]*?>)? extends ([\w.]+)(\()?`);
   const parents = sourcesWith(code, heading).map(({ text }) => heading.exec(text) ?? []);
   if (parents.length === 0) return !/^(?:\w+\.)?Model$/.test(model) || depth === 0;

@@ -1,6 +1,10 @@
 /**
- * Finds the hooks of an ORM, such as `afterCreate`, that the queries of a span trigger. The span is the code that the
- * rewrite wraps in a scope (`withOutbox` or `withInbox`).
+ * Finds the functions that a service registers as ORM hooks, such as `@AfterInsert()`, `Order.afterCreate(fn)` or
+ * `schema.pre('save', fn)`.
+ *
+ * A hook runs without a call in the source, so the tracer does not see it, and yet it runs inside the transaction of a
+ * scope (`withOutbox` or `withInbox`). Hooks are found by name, with a pattern for each ORM. The span is the code that
+ * the scope wraps.
  */
 import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -55,6 +59,9 @@ function resolveHook(code: Code, node: FunctionNode | ts.Expression): readonly F
   return functions;
 }
 
+/**
+ * True for a name that may refer to a hook: an argument, or the value of a property, as in `{ afterCreate: forget }`.
+ */
 function isPassedReference(node: ts.Node): node is ts.Expression {
   if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
   const { parent } = node;
@@ -108,7 +115,10 @@ export const stepsOf = oncePerView((code: Code, fn: FunctionNode): readonly Trac
 /** What stands between a method and the event that it registers for: a string, a list, a regular expression or a constant. */
 const BEFORE_EVENT = String.raw`(?:<[^(]*>)?\([\s[]*(?:['"\x60]|\/[\^(?:]*)?`;
 
-/** Returns the events that a call's argument may name. Only on a schema is any other value taken for one. */
+/**
+ * Returns the events that an argument of a registering call names. On a schema, a value that is no literal counts as
+ * `any`.
+ */
 function listEvents(call: ts.CallExpression, argument: ts.Expression): readonly string[] {
   if (ts.isStringLiteralLike(argument)) return [argument.text];
   if (ts.isArrayLiteralExpression(argument)) return argument.elements.flatMap((each) => listEvents(call, each));

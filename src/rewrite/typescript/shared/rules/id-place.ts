@@ -1,4 +1,8 @@
-/** Where the id of a message travels: in its body, or beside it in a header, an attribute or a job's options. */
+/**
+ * Tells where the id of a message travels: in its body, or beside it in a header, an attribute or a job's options.
+ *
+ * An id in the body changes what subscribers receive. An id beside it is lost to an inbox that is given only the body.
+ */
 import type { Finding, Publish } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, findCall } from '../../../../editing/ast.js';

@@ -1,4 +1,8 @@
-/** Writes that bypass their driver's usual query methods. They enter the transaction only with `joinPool` and a runtime of 0.4.0 or later. */
+/**
+ * Checks writes that bypass their driver's usual query methods, such as a prepared statement's `execute()`.
+ *
+ * They enter the scope's transaction only through a joined pool (`joinPool`), with a run time of 0.4.0 or later.
+ */
 import { callsIn } from '../../../../editing/ast.js';
 import { supports } from '../../../../scaffold/api-level.js';
 import { describe, isWrite } from '../trace/trace.js';

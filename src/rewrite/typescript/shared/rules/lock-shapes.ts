@@ -1,4 +1,12 @@
-/** Recognizes code that takes or releases a lock, or checks and records its progress, outside the database. */
+/**
+ * Recognizes, by names and code patterns, locks and progress markers that live outside the database:
+ *
+ *   if (busy.has(id)) return;
+ *   busy.add(id); await save(); busy.delete(id);
+ *
+ * A scope delays the commit, so such a lock could be released while the write is still invisible to its next holder.
+ * This file only classifies single calls and assignments; shared-state.ts draws the conclusions.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -44,11 +52,11 @@ export function releasesLock(call: ts.CallExpression): boolean {
   if (receiver !== null && CONNECTION.test(receiver.getText())) return false;
   if (/^_?(?:release|unlock|unLock)$/.test(method) && call.arguments.length === 0) return true;
   if (receiver === null) return call.arguments.length === 0 && ts.isIdentifier(callee) && isReleaseCallback(callee);
-  const opening = findAcquireCall(call, receiver);
-  if (opening === null) return false;
+  const acquire = findAcquireCall(call, receiver);
+  if (acquire === null) return false;
   return (
-    (RELEASE.test(method) && ACQUIRE.test(methodOf(opening))) ||
-    (isInFinally(call) && !CLOSE.test(method) && !hasOtherKey(opening, call))
+    (RELEASE.test(method) && ACQUIRE.test(methodOf(acquire))) ||
+    (isInFinally(call) && !CLOSE.test(method) && !hasOtherKey(acquire, call))
   );
 }
 
@@ -185,6 +193,7 @@ interface Access {
   readonly key?: ts.Node | undefined;
 }
 
+/** Classifies a call by its method name, which covers `Set`, `Map`, arrays and Redis. Null for any other call. */
 function accessByCall(call: ts.CallExpression): Access | null {
   const callee = unwrap(call.expression);
   if (!ts.isPropertyAccessExpression(callee)) return null;
@@ -203,6 +212,10 @@ function accessByCall(call: ts.CallExpression): Access | null {
   return { ...access, action: isClaim ? 'take' : 'put' };
 }
 
+/**
+ * Classifies `busy = true`, `running--` or `delete locks[id]`. Null unless the state is used as a lock or holds a
+ * transaction.
+ */
 function accessByOperator(node: ts.Node): Access | null {
   const change = changeOf(node);
   if (change === null) return null;
@@ -304,6 +317,7 @@ const branchesIn = oncePerObject((source: ts.SourceFile): readonly ts.Node[] => 
   return branches;
 });
 
+/** Returns the condition of an `if` or of a loop that may poll. A counting `for` has none. */
 function conditionOf(node: ts.Node): ts.Expression | undefined {
   if (ts.isForStatement(node)) return node.incrementor === undefined ? node.condition : undefined;
   if (ts.isIfStatement(node) || ts.isWhileStatement(node) || ts.isDoStatement(node)) return node.expression;

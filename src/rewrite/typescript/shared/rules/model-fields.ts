@@ -1,4 +1,9 @@
-/** Guesses from names and types which ORM model a value in a message has, and lists the model's fields, for warnings about secrets. */
+/**
+ * Guesses which ORM model a value in a message has, and lists that model's fields.
+ *
+ * In `publish({ user })`, the whole row is stored in the outbox. With the fields of `User`, the rewrite can warn about
+ * `passwordHash` (see payload.ts). The guess rests on names and type annotations, and not on a type checker.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -52,6 +57,10 @@ function hasType(node: ts.Node): boolean {
   return (typeOf(node)?.kind ?? ts.SyntaxKind.AnyKeyword) !== ts.SyntaxKind.AnyKeyword;
 }
 
+/**
+ * Returns the words in a variable's declared type. Empty if the type selects only some fields, as `Pick<User, 'id'>`
+ * does.
+ */
 function typeNamesOf(node: ts.Node): readonly string[] {
   const type = typeOf(node)?.getText() ?? '';
   if (/^(?:Pick|Omit)<|\{|\['/.test(type)) return [];
@@ -101,6 +110,7 @@ const findModel = oncePerService((code, stem: string): Model | null => {
   return found.find(({ name, fields }) => toStem(name) === stem && fields.length > 0) ?? null;
 });
 
+/** Reads the models and their scalar fields from the service's `.prisma` files, or else from the workspace's. */
 const prismaModels = oncePerService(({ context: { workspace, service } }, _: null): readonly Model[] => {
   const isSchema = (file: string): boolean => file.endsWith('.prisma');
   const inService = filesIn(workspace, service.root).filter(isSchema);
@@ -125,6 +135,7 @@ function toModel(code: Code, node: ts.ClassDeclaration | ts.CallExpression, stem
   return { name, fields: fields.filter((field) => !isHidden(field)) };
 }
 
+/** Returns `User` for `sequelize.define('User', …)` or `mongoose.model('User', …)`. */
 function definedNameOf({ expression, arguments: [name] }: ts.CallExpression): string | undefined {
   const isDefinition = /^(?:define|model)$/.test(lastNameOf(expression));
   if (!isDefinition) return undefined;

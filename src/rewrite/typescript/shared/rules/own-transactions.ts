@@ -1,10 +1,13 @@
 /**
- * Rules for the transactions and connections that the user's code opens or is given, such as
- * `db.transaction((tx) => …)` in a span. Inside a scope, they must commit and roll back the same work as before. The
- * span is the code that the rewrite wraps in a scope (`withOutbox` or `withInbox`). `isJoined`: the pool is passed to
- * `joinPool`, so its queries enter the scope's transaction without an edit. A handle is a value that stands for one
- * connection or transaction, such as `tx`. A query's `enlistment` is `session` on a dedicated connection, `needed` if
- * its client has to be wrapped in `enlist(…)`, and `present` if it is already.
+ * Checks the transactions and connections that the user's code opens or is given, such as `db.transaction((tx) => …)`.
+ *
+ * A scope (`withOutbox` or `withInbox`) puts all queries of its span, the code that it wraps, on one connection. The
+ * user's transactions must still commit and roll back the same work as before, or the rewrite is refused.
+ *
+ * - A handle is a value that stands for one connection or transaction, such as `tx`.
+ * - `code.isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
+ * - A query's `enlistment` is `session` on a dedicated connection, `needed` if its client has to be wrapped in
+ *   `enlist(…)`, and `present` if it is already.
  */
 import { transactionsOf, type Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
@@ -45,9 +48,14 @@ export function checkSharedConnection(state: PlanState): void {
   checkCovered(state);
   checkCommit(state);
   const isNestable = state.code.context.service.database !== 'mongodb';
-  const unfit = queries.find((step) => step.locksTable === true || (step.action === 'transaction' && !isNestable));
-  if (unfit !== undefined)
-    state.verdict.refuse('query-unsupported', `${describe(unfit.node)} cannot run inside the scope's transaction.`);
+  const unsupported = queries.find(
+    (step) => step.locksTable === true || (step.action === 'transaction' && !isNestable),
+  );
+  if (unsupported !== undefined)
+    state.verdict.refuse(
+      'query-unsupported',
+      `${describe(unsupported.node)} cannot run inside the scope's transaction.`,
+    );
 }
 
 /** Refuses transaction boundaries that the scope cannot control. It cannot delay the commit of a transaction begun before it. */
@@ -133,7 +141,10 @@ function isFallback({ frame: { fn, site } }: QueryStep): boolean {
   return outer !== undefined && findIn(fn, passesOn) !== undefined;
 }
 
-/** Whether today's code rolls a write back when a later step fails, because one transaction of its own holds both. */
+/**
+ * Whether today's code rolls a write back when a later step fails, because one transaction of its own holds both. With
+ * the same step twice, it tells whether that step is inside such a transaction.
+ */
 export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: TraceStep, step: TraceStep): boolean {
   for (let frame: TraceFrame | null = write.frame; frame !== null; frame = frame.parent)
     if ((frame.kind === 'transaction' || frame.isInTransaction === true) && isInFrame(step, frame)) return true;
@@ -171,8 +182,8 @@ export function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean
 function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: QueryStep): boolean {
   if (orm.id === 'knex' || orm.id === 'sequelize') return true;
   const writes = findings.flatMap((finding) => finding.writes);
-  const own = writes.filter(({ span }) => isWithin(span, rangeOf(node)));
-  const relevant = own.length > 0 ? own : writes;
+  const ofThisQuery = writes.filter(({ span }) => isWithin(span, rangeOf(node)));
+  const relevant = ofThisQuery.length > 0 ? ofThisQuery : writes;
   return kind !== 'subscriber' && relevant.flatMap(transactionsOf).every((each) => each !== null);
 }
 
@@ -196,14 +207,14 @@ export function checkCovered(state: PlanState): void {
         advice: "Store the event by hand, with 'store' in the transaction of the write.",
       });
     // A repository function can be reached by several call paths, and the scan reports only one.
-    const isOnWay = (step: TraceStep): boolean =>
+    const isOnReportedPath = (step: TraceStep): boolean =>
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
     const bypasses = (step: QueryStep): boolean =>
       !(step.isInferred === true && passesHandle(step) && /\btransaction\b/.test(step.node.getText())) &&
       (isInTransactionCallback(step) || isBesideTransaction(state, step)) &&
       !/\.transacting\(/.test(step.node.getText());
     if (transaction === null) {
-      const bypass = matching.filter((step) => isOnWay(step) || !passesHandle(step)).find(bypasses);
+      const bypass = matching.filter((step) => isOnReportedPath(step) || !passesHandle(step)).find(bypasses);
       if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
       continue;
     }
@@ -288,4 +299,5 @@ function checkOuter({ findings, verdict }: Pick<PlanState, 'findings' | 'verdict
     });
 }
 
+/** The usual names of a parameter that carries a transaction or a connection. */
 const HANDLE = /^(?:tx|trx|txn|t|transaction|manager|entityManager|em|queryRunner|session|prisma|db|conn|connection)$/;

@@ -1,4 +1,9 @@
-/** Builds warnings about storing a message: secrets in the rows that it contains, and hashes that depend on its exact bytes. */
+/**
+ * Warns about what changes when a message is stored in the outbox table.
+ *
+ * A message that contains a whole row, as in `publish({ ...user })`, may put secrets there in plain text. And the
+ * database reorders JSON keys, which breaks a hash or signature over the message's exact bytes.
+ */
 import { findEventName, type Finding, type Publish } from '../../../../core/finding.js';
 import { listSubjects, note, type GivenNote, type Note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';

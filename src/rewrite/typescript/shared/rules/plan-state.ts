@@ -1,6 +1,9 @@
 /**
- * The state that the rewrite rules share, with lookups in its steps and the ids of its questions.
- * The rewrite wraps some statements (the span) in a scope: `withOutbox` or `withInbox`.
+ * Defines `PlanState`, which every rule receives, with look-ups in its steps and the ids of its questions.
+ *
+ * The rewrite wraps some statements (the span) in a scope: `withOutbox` or `withInbox`. A rule that cannot decide by
+ * itself asks the user, who answers with `--answer <id>=<choice>`. An id is made of file and function names, so that it
+ * survives edits to the code.
  */
 import type { Finding } from '../../../../core/finding.js';
 import { oncePerObject } from '../../../../core/memo.js';
@@ -101,6 +104,7 @@ export function handlerQuestionId({ subject: handler }: PlanState, kind: string,
  */
 function findCallId(state: PlanState, kind: string, call: ts.Node, choices: readonly Choice[]): string {
   const handlerId = handlerQuestionId(state, kind, call);
+  // A call in a helper gets an id by that helper's name, so that one answer serves all of its callers.
   const holders = ancestorNames(call);
   const isOwnCall = (node: ts.Node): boolean => isWithin(rangeOf(node), state.subject.span);
   if (isOwnCall(call) || holders === '') return handlerId;
@@ -143,6 +147,7 @@ const ancestorNames = oncePerObject((node: ts.Node): string => {
   return names.join('.');
 });
 
+/** Returns `mailer.send` for `this.mailer.send(mail)`. */
 const calleeOf = oncePerObject((call: ts.Node): string => call.getText().replace(/^this\.|\([^]*/g, ''));
 
 /** How the legacy code treats a deferred call: it awaits it and lets errors propagate, catches its errors, or does not await it. */

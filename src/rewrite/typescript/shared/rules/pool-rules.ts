@@ -1,7 +1,10 @@
 /**
- * Checks that a handler's queries use the outbox's database and the joined pool: the connection pool that is passed to
- * `joinPool`. `choosePool` divides the service's pools into those taken for the outbox's (`chosen`) and the `others`.
- * `isSingle`: the chosen ones make one pool in each process. `isProven`: writes or models are seen to use it.
+ * Checks that a handler's queries can share a transaction with the outbox in a service with several pools: replicas,
+ * tenants, or libraries that several applications use.
+ *
+ * Only queries on the joined pool, the one that is passed to `joinPool`, enter a scope's transaction. `choosePool`
+ * divides the service's pools into those taken for the outbox's (`chosen`) and the `others`. With `isSingle`, the
+ * chosen ones make one pool in each process. With `isProven`, writes or models are seen to use it.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside } from '../../../../editing/ast.js';
@@ -61,14 +64,14 @@ export function pointsToOtherPool({ code }: PlanState, queries: readonly QuerySt
 
 /** True if a pool escapes into an object or a collection, where any code could reach it. */
 function poolEscapes(at: ts.Node, name: string): boolean {
-  const keeps = ({ parent }: ts.Node): boolean =>
+  const isStored = ({ parent }: ts.Node): boolean =>
     ts.isNewExpression(parent) ||
     ts.isObjectLiteralElement(parent) ||
     (ts.isCallExpression(parent) &&
       /\.(?:set|push|decorate|register\w*|to\w*Value)$/.test(parent.expression.getText()));
-  if (keeps(at) || !/^\w*$/.test(name)) return true;
+  if (isStored(at) || !/^\w*$/.test(name)) return true;
   return (
-    findIn(enclosingFunction(at) ?? at, (node) => ts.isIdentifier(node) && node.text === name && keeps(node)) !==
+    findIn(enclosingFunction(at) ?? at, (node) => ts.isIdentifier(node) && node.text === name && isStored(node)) !==
     undefined
   );
 }

@@ -1,6 +1,9 @@
 /**
- * Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox.
- * The span is the code that becomes that transaction. `isJoined`: the pool is passed to `joinPool`, so its queries take part unchanged.
+ * Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox. It
+ * refuses, for example, SQLite, a handler that writes through two ORMs, and one that uses two named connections.
+ *
+ * The span is the code that becomes that transaction. `code.isJoined` means that the pool is passed to `joinPool`, so
+ * its queries take part unchanged.
  */
 import { transactionsOf } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -127,6 +130,7 @@ function usesMongooseClient({ code, kind }: PlanState, { orm }: QueryStep): bool
 
 /** Mongoose 5 uses callbacks, which stay in the right transaction only with a joined connection and native promises. */
 function checkMongoose5({ code, verdict }: PlanState): void {
+  // Matches `mongoose.Promise = …`, unless the value is the native `Promise` or Bluebird.
   const [replaced] = sourcesWith(
     code,
     /\bmongoose(?: as any)?['"]?\)?\.Promise\s*=(?!\s*(?:global(?:This)?\.)?Promise\b|.*[bB]lue[bB]ird)/,
@@ -145,12 +149,12 @@ function checkMongoose5({ code, verdict }: PlanState): void {
 
 /** Refuses TypeORM transactions and hooks on MongoDB: its transactions are no-ops there, but the other rules rely on them. */
 function checkTypeormOnMongodb({ code, steps, findings, verdict }: PlanState): void {
-  const hasOwn =
+  const usesTransactionOrHook =
     steps.some((step) => isQuery(step) && step.action !== 'read' && step.action !== 'write') ||
     findings.some(({ writes }) =>
       writes.some((write) => write.receiver === null || transactionsOf(write).some((site) => site !== null)),
     );
-  if (hasOwn)
+  if (usesTransactionOrHook)
     verdict.refuse(
       'database-unsupported',
       'The write is in a transaction or a hook of TypeORM, which has no transactions on MongoDB. Write and publish in a plain function, and run this again: the scope is then their transaction.',
@@ -177,6 +181,8 @@ export function checkOutbox({ workspace, service, advise }: CodemodContext, verd
 /** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
 function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
+  // The connection that Nest injects into the query's field: 'default', a name, or undefined if there is no such
+  // injection.
   const connectionOf = ({ root }: QueryStep): string | undefined => {
     const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
     const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);

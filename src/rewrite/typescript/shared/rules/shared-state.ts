@@ -1,4 +1,13 @@
-/** Finds lock releases and progress marks that follow a write. After the rewrite they would happen before that write commits. */
+/**
+ * Finds lock releases and progress marks that follow a write. After the rewrite they would precede its commit:
+ *
+ *   await save(order);
+ *   lock.release();      // the next holder would not see the order yet
+ *   seen.add(order.id);  // a mark: it would survive a rollback, and a retry would skip the order
+ *
+ * The search lists writes and accesses to shared state as events, in execution order and through calls. It then
+ * classifies each access after a write by the accesses before that write.
+ */
 import { groupBy } from '../../../../core/group.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, type FunctionNode } from '../../../../editing/ast.js';
@@ -27,7 +36,10 @@ export interface SharedChanges {
 
 const MAX_DEPTH = 12;
 
-/** Searches `roots`, which will share a transaction, and their callees. Counts `writes` as writes too; skips `deferred`, which run after it. */
+/**
+ * Searches `roots`, the code that will share a transaction, and its callees. `writes` are further nodes to count as
+ * writes. `deferred` are nodes to skip, because they run after the commit.
+ */
 export function findSharedChanges(
   code: Code,
   roots: readonly ts.Node[],
@@ -131,6 +143,7 @@ class EventReader {
   private summaryOf(fn: FunctionNode): readonly Event[] {
     const known = this.summaries.get(fn);
     if (known !== undefined || fn.body === undefined || this.depth >= MAX_DEPTH) return known ?? [];
+    // The empty summary ends a recursive call.
     this.summaries.set(fn, []);
     this.depth += 1;
     const all = this.visit(sitesOfFunction(this.code, fn), []);
@@ -169,7 +182,7 @@ function eventsForCaller(events: readonly Event[]): readonly Event[] {
 
 /** Shortens a summary: keeps the first and last occurrence of each event, and merges consecutive writes. */
 function condense(events: readonly Event[]): readonly Event[] {
-  const nodes = events.map((event) => {
+  const keys = events.map((event) => {
     if (event.kind === 'write') return null;
     if (event.kind === 'access' && event.access.action === 'wait') return event.access.state;
     return event.node;
@@ -177,7 +190,7 @@ function condense(events: readonly Event[]): readonly Event[] {
   return events
     .filter(
       (_, at) =>
-        nodes[at] === null || nodes.indexOf(nodes[at] ?? null) === at || nodes.lastIndexOf(nodes[at] ?? null) === at,
+        keys[at] === null || keys.indexOf(keys[at] ?? null) === at || keys.lastIndexOf(keys[at] ?? null) === at,
     )
     .filter((event, at, kept) => event.kind !== 'write' || kept[at - 1] !== event);
 }

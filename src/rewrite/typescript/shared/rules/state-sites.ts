@@ -1,6 +1,9 @@
 /**
- * Finds the nodes of a function that write, release a lock or access shared state. Memoized across findings. The rules
- * use them to find a lock that would be released before the write that it protects has committed.
+ * Reduces a function to its sites: the nodes that write, call, release a lock or access shared state, in execution
+ * order.
+ *
+ * shared-state.ts walks these sites to find a lock that would be released before the write that it protects has
+ * committed. They are memoized, because many handlers reach the same functions.
  */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';

@@ -1,9 +1,12 @@
-/** Refuses the handlers that no form can rewrite. */
+/**
+ * Refuses the findings that no kind of rewrite can handle, judging by the scan alone: a publish to an in-process bus or
+ * to the project's own outbox table, and a publish inside an ORM hook.
+ */
 import { adapters } from '../../../../adapters/registry.js';
 import { OUTBOX, type Finding } from '../../../../core/finding.js';
 import { refuse } from '../../../engine/refusal.js';
 
-/** Refuses a bus that a relay cannot publish to, and a publish in a hook of the ORM. */
+/** Throws a refusal if the finding is one of those. */
 export function guardBus({ handler, publish, writes }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
   if (publish.transport === 'in-process')
