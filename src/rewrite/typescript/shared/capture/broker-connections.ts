@@ -1,4 +1,13 @@
-/** Finds out whether a service connects to several brokers of one kind. If so, a route has to name its connection for the relay. */
+/**
+ * Finds out whether a service connects to several brokers of one kind:
+ *
+ *   new Queue('mail', { connection: { host: 'redis-a' } });
+ *   new Queue('video', { connection: { host: 'redis-b' } });
+ *
+ * The relay has one usual connection for each transport, and would send to the wrong broker. So a route then names a
+ * connection of its own. No code is run: an address is compared by the source text of its host, port and the like, with
+ * variables and parameters followed to their values.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -57,7 +66,10 @@ function describeWrongConnection(transport: string): string {
   return "the relay's copies go to the wrong broker, and can be marked as sent although no subscriber gets them";
 }
 
-/** Names a client after the place where it is kept, so that all of its publishes share one answer. */
+/**
+ * Names a client after its injected queue, or the class and field that hold it, as in `mail-service-queue`. All of its
+ * publishes then share one answer.
+ */
 function nameConnection(code: Code, client: ts.Expression): string {
   const queue = injectionsOf(client).find(({ expression }) => expression.getText() === 'InjectQueue')?.arguments[0];
   const [value = client] = valuesOf(code, client);
@@ -99,7 +111,10 @@ export const findConnections = oncePerService((code, transport: string): readonl
   return [...new Map(found.filter(([, call]) => !calls.some((other) => isClusterFor(code, call, other)))).values()];
 });
 
-/** Whether code that runs once, at start-up, makes a Redis cluster in place of another client. */
+/**
+ * True if a Redis cluster and another client are alternatives, as in `useCluster ? new Cluster(…) : new Redis(…)` in
+ * code that runs once at start-up. They count as one connection.
+ */
 function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression, other: ts.Node): boolean {
   const fn = enclosingFunction(cluster);
   const isCluster = (node: ts.Node): boolean =>
@@ -108,6 +123,7 @@ function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression,
   if (isCluster(other)) return false;
   if (enclosingFunction(other) !== fn) return false;
   if (runsPerElement(cluster)) return false;
+  // Where a new client goes: to the function's result, a conditional expression, or a variable.
   const targetOf = ({ parent }: ts.Node): unknown => {
     if (ts.isReturnStatement(parent)) return fn;
     if (ts.isConditionalExpression(parent)) return parent;
@@ -120,7 +136,10 @@ function isClusterFor(code: Code, cluster: ts.CallExpression | ts.NewExpression,
   return caller !== undefined && second === undefined && enclosingFunction(caller) === null && !runsPerElement(caller);
 }
 
-/** Returns the addresses to which a call connects, or nothing if it is no call of this maker. */
+/**
+ * Returns the addresses to which a call connects. Empty if it does not call `maker`, a library's function that makes a
+ * connection.
+ */
 function connectedBy(
   code: Code,
   maker: ConnectionMaker,
@@ -222,6 +241,7 @@ function combine(choices: readonly (readonly Address[])[]): readonly Address[] {
   );
 }
 
+/** Returns the expressions that a function returns. */
 function resultsOf(fn: ts.FunctionLikeDeclaration): readonly ts.Node[] {
   if (fn.body === undefined) return [];
   if (!ts.isBlock(fn.body)) return [fn.body];

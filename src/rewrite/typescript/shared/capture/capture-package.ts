@@ -1,5 +1,10 @@
 /**
- * Captures a publish that has no bus of its own in the run time. The relay repeats the call, through `callBus`.
+ * Captures a publish through a client for which the run time has no dedicated bus:
+ *
+ *   client.publish(topic, body)  becomes  capture(callBus(name, 1), client).publish(topic, body)
+ *
+ * The generic `callBus` stores the call's arguments, and the relay repeats the call. The `1` is the position of the
+ * message. The user is asked whether repeating is safe.
  *
  * `step.repeated` says which call that is: one on a known `client`, or the `entry`, a function of the project that is
  * captured as a whole. It is missing for a package that no adapter knows.
@@ -49,6 +54,7 @@ export function capturePackagePublish(state: ScopeState, step: PublishStep): voi
   if (bodyAt !== 0 || shape !== null) busArguments.push(String(bodyAt));
   if (shape !== null) busArguments.push(shape);
   const bus = `callBus(${busArguments.join(', ')}), `;
+  // A plain function has no client to wrap, so its whole call goes into `captureCall`.
   if (isPlainFunction(step)) {
     const { file, start, end } = rangeOf(call);
     const head = `captureCall(${bus}{ method: ${quoted(style, method)}, args: [`;
@@ -118,12 +124,12 @@ function findBodyIndex(code: Code, { call, frame, repeated }: PublishStep): numb
   const isDestination = (node: ts.Expression): boolean =>
     (ts.isIdentifier(node) || ts.isPropertyAccessExpression(node)) && DESTINATION.test(node.getText());
   const [only, ...rest] = call.arguments.filter((each) => !isConstant(each) && !isDestination(each));
-  const other = rest.find((each) => !OPTIONS.test(each.getText()));
+  const secondCandidate = rest.find((each) => !OPTIONS.test(each.getText()));
   if (call.arguments.length === 1) return 0;
   // A job that is always the same, such as `later('Digest', 'send')`.
   if (repeated?.at === 'entry' && call.arguments.every(isConstant)) {
     const object = call.arguments.findIndex(ts.isObjectLiteralExpression);
     return object < 0 ? call.arguments.length - 1 : object;
   }
-  return only === undefined || other !== undefined ? -1 : call.arguments.indexOf(only);
+  return only === undefined || secondCandidate !== undefined ? -1 : call.arguments.indexOf(only);
 }

@@ -1,4 +1,10 @@
-/** Reads from the source where a publish sends its messages, and derives the names of their event types. */
+/**
+ * Reads from the source where a publish sends its messages, and derives the names of their event types. Both go into
+ * the event's route, which lists the destinations that recovery and the relay may send to.
+ *
+ * A destination is a pattern in which `*` (`ANY_STRING`) stands for a part that is computed at run time. A `Bound` is
+ * an expression together with the call frame that gives its parameters their values.
+ */
 import { findEventName, type Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -21,7 +27,10 @@ export interface PublishedEvent {
   readonly destinations: readonly string[];
 }
 
-/** Returns the events that a publish can have, under the names that the source gives them. */
+/**
+ * Returns the events that a publish can have. A type is named by `--event`, or else by fixed routing keys or
+ * destinations, the scan, a guess, or the handler's name.
+ */
 export function eventsOf({ code, findings, subject, steps }: PlanState, step: PublishStep): readonly PublishedEvent[] {
   const destinations = destinationsOf(code, step);
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
@@ -98,6 +107,10 @@ function valuesAt(code: Code, step: PublishStep, path: ArgumentPath): readonly s
   return toPatterns(code, argumentAt(code, step, path));
 }
 
+/**
+ * Returns the argument at a path such as `[0, 'topic']`, which means `topic` of the first argument. Null if it cannot
+ * be told.
+ */
 function argumentAt(code: Code, { call, frame }: PublishStep, [index, ...properties]: ArgumentPath): Bound | null {
   const host = ts.findAncestor(call, (node) => ts.isCallExpression(node) && code.generatedName(node) === 'captureCall');
   // In the callback of `captureCall`, the call's own arguments are in the option `args`.
@@ -117,6 +130,7 @@ function clientsOf(code: Code, client: Bound): readonly Bound[] {
   const table = follow(code, { node: node.expression, frame });
   if (!ts.isObjectLiteralExpression(table.node) || !ts.isVariableDeclaration(table.node.parent)) return [client];
   const { name, parent: list } = table.node.parent;
+  // The table is passed on as a whole, or one of its entries is in an assignment.
   const mayChange = (use: ts.Node): boolean =>
     ts.isIdentifier(use) &&
     use !== name &&

@@ -33,7 +33,7 @@ export function writeCaptures(state: ScopeState, blocks: ReadonlyMap<PublishStep
   }
 }
 
-/** Refuses a publish of the scan that the trace has not found as a call on a client. */
+/** Refuses if the scan has reported a publish that the tracer did not find as a call on a client. */
 export function checkFound({ steps, findings, verdict }: ScopeState): void {
   const publishes = steps.filter(isPublish);
   for (const { publish } of findings) {
@@ -51,7 +51,9 @@ export function checkFound({ steps, findings, verdict }: ScopeState): void {
   }
 }
 
-/** Checks that a call shows a message which the relay can send again. */
+/**
+ * Checks that a call's arguments are one message that the relay can send again, and notes what the relay will not do.
+ */
 export function checkCapturable(state: ScopeState, step: PublishStep, block: SendBlock | null): void {
   const { verdict } = state;
   const { call, client, bus } = step;
@@ -81,7 +83,7 @@ export function checkCapturable(state: ScopeState, step: PublishStep, block: Sen
     );
 }
 
-/** A request of version 2 of the AWS SDK has other methods, and is not sent without one of them. */
+/** A request of version 2 of the AWS SDK can be captured only in the form `sqs.sendMessage(params).promise()`. */
 function checkRequest({ verdict }: ScopeState, { call, bus }: PublishStep): void {
   const isSentAsPromise = ts.isPropertyAccessExpression(call.parent) && call.parent.name.text === 'promise';
   if (call.arguments.length > 1 || !isSentAsPromise)

@@ -1,3 +1,8 @@
+/**
+ * Refuses a BullMQ queue that may not be stored in Redis.
+ *
+ * BullMQ 6 accepts other backends, as in `new Queue(name, options, backend)`, but the relay adds all jobs to Redis.
+ */
 import { ts } from '../../../../core/typescript.js';
 import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
@@ -5,7 +10,7 @@ import { bare, packageExportOf, valuesOf } from '../trace/origins.js';
 import { findInSources, oncePerService } from '../trace/sources.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 
-/** Refuses a queue of BullMQ that may not be in Redis, where the relay adds all jobs. */
+/** Refuses if the service chooses another backend anywhere, unless `client` is provably not affected. */
 export function checkQueueBackend(
   { code, verdict }: PlanState,
   { bus, call }: PublishStep,
@@ -44,6 +49,7 @@ const findOtherBackends = oncePerService((code, _: null) =>
   }),
 );
 
+/** Returns the name of the BullMQ export that a callee is, or null. */
 function exportOf(code: Code, callee: ts.Expression): string | null {
   const found = packageExportOf(code, callee);
   if (found?.module !== 'bullmq') return null;

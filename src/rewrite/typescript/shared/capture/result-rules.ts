@@ -55,7 +55,10 @@ function standInFor(step: PublishStep, { isInBlock }: Placement): StandIn {
   return isInBlock || hasCaptureCall(step) ? NO_STAND_IN : standInOf(step.bus, step.repeated);
 }
 
-/** Refuses code that needs the broker's answer, asks where that is not clear, and returns what the code does with the result. */
+/**
+ * Refuses code that needs the broker's answer, and asks where that is not clear. Returns what the code does with the
+ * result; null if nothing reads it, or after a refusal.
+ */
 export function checkResult(state: PlanState, step: PublishStep, flow: Flow, placement: Placement): ResultUses | null {
   const { code, verdict } = state;
   // `captureCall` returns a promise, also where its block returns an observable.
@@ -67,9 +70,9 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, pla
   const { text, kind } = standInFor(step, placement);
   // The queue chooses the id of a repeated job, so the stand-in cannot have it.
   const repeats = step.call.arguments.slice(1).some((each) => /\brepeat: \{/.test(each.getText()));
-  const need = uses.realAnswerUses[0] ?? (repeats ? uses.jobIdReads[0] : undefined);
-  if (need !== undefined) {
-    refuseResult(state, step, need);
+  const realAnswerUse = uses.realAnswerUses[0] ?? (repeats ? uses.jobIdReads[0] : undefined);
+  if (realAnswerUse !== undefined) {
+    refuseResult(state, step, realAnswerUse);
     return null;
   }
   const isIdUnsure = kind === 'job' && uses.jobIdReads.length + uses.doubtfulUses.length > 0 && mayChooseId(code, step);
@@ -118,9 +121,9 @@ function mayChooseId(code: Code, { call, frame, bus, method }: PublishStep): boo
   const options = method === 'addBulk' ? call.arguments[0] : call.arguments[afterData];
   if (options === undefined && !call.arguments.some(ts.isSpreadElement)) return false;
   const value = options === undefined ? undefined : followFurther(code, { node: options, frame }).node;
-  const isSpelled =
+  const isPlainLiteral =
     value !== undefined && ts.isObjectLiteralExpression(value) && !value.properties.some(ts.isSpreadAssignment);
-  if (isSpelled) return value.properties.some(({ name }) => CHOOSES_ID.test(name?.getText() ?? ''));
+  if (isPlainLiteral) return value.properties.some(({ name }) => CHOOSES_ID.test(name?.getText() ?? ''));
   return isInSources(code, /\b(?:repeat|deduplication|debounce)['"]?\s*[:,}=]/);
 }
 

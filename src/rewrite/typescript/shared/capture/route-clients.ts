@@ -1,9 +1,12 @@
 /**
- * Decides what a route says about its client, so that the relay sends through the same one as the publish.
+ * Decides how the relay gets the client for a route, so that it sends to the same broker as the publish did.
  *
- * A route is the generated file that says where events of one type go. It has a Nest token (`client`), code that
- * returns the client (`findClient`), the name of a client that only recovery can reach (`heldClient`), or the name of
- * one of the relay's own connections (`connection`).
+ * A route is the generated file that says where events of one type go. It has at most one of these fields:
+ *
+ * - `client`: a Nest injection token.
+ * - `findClient`: code that returns the client.
+ * - `heldClient`: the name of a client that only recovery, inside the service, can reach.
+ * - `connection`: the name of one of the relay's own connections.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, unwrap } from '../../../../editing/ast.js';
@@ -134,6 +137,10 @@ function isServedByRecovery({ code, steps }: PlanState, step: PublishStep): bool
   return recipe !== null && findHome(recipe) !== null;
 }
 
+/**
+ * Handles a client that no import or token reaches. Unless recovery holds it, the user is asked, and the route gets a
+ * `findClient` stub to fill in.
+ */
 function askForClient(state: PlanState, step: PublishStep, client: ts.Expression): RouteClient {
   // The name goes into a string literal of the route's file.
   const expression = client

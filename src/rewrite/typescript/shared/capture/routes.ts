@@ -26,6 +26,7 @@ import { checkSnsStructure } from './sns-structure.js';
 /** A route, and the publishes whose messages take it. */
 export type RoutedPublishes = Omit<ScopeEvent, 'mode'>;
 
+/** What a route says, before it has a variable name and a file. */
 type Address = Omit<NewRoute, 'name' | 'stem'>;
 
 const routesByScope = new WeakMap<PlanState['steps'], readonly RoutedPublishes[]>();
@@ -79,7 +80,10 @@ export function areRivals(one: NewRoute, other: NewRoute): boolean {
   );
 }
 
-/** A type has one route. Where the event's name is taken by another, the type gets a suffix, which no message shows. */
+/**
+ * Names a route and returns its new file, or `file: null` if an existing one serves. Each type has one route, so where
+ * the event's name is taken, the type gets a suffix. Messages do not show that suffix.
+ */
 function placeRoute(
   { code, verdict }: PlanState,
   address: Address,
@@ -94,7 +98,7 @@ function placeRoute(
     const present = plannedFiles(verdict).get(file.file) ?? workspace.read(file.file);
     const isListed = listed.some(({ type }) => type === route.type);
     if (taken.has(route.name)) continue;
-    if (isListed || (present !== null && !fits(route, file, present))) {
+    if (isListed || (present !== null && !canReuseFile(route, file, present))) {
       const place = isListed ? 'routes.ts' : file.file;
       if (route.type === event)
         verdict.refuse(
@@ -129,6 +133,7 @@ function renderSuffix(address: Address, attempt: number): string {
   return `.${qualifierOf(address)}-${attempt}`;
 }
 
+/** Returns the suffix that tells a route from its namesake: from its client, connection, destination or transport. */
 function qualifierOf({ type, transport, destinations, client, connection }: Address): string {
   const names = [client?.text, connection, ...destinations.filter((each) => each !== type), transport];
   return (
@@ -144,8 +149,8 @@ function qualifierOf({ type, transport, destinations, client, connection }: Addr
 }
 
 function toRoute(address: Address, suffix: string): NewRoute {
-  const own = wordsOf(address.type.slice(0, 255));
-  const base = own.length === 0 ? ['event'] : own;
+  const typeWords = wordsOf(address.type.slice(0, 255));
+  const base = typeWords.length === 0 ? ['event'] : typeWords;
   const camel = [...base, ...wordsOf(suffix)]
     .map((word, index) => (index === 0 ? word : word.charAt(0).toUpperCase() + word.slice(1)))
     .join('');
@@ -157,8 +162,11 @@ function toRoute(address: Address, suffix: string): NewRoute {
   };
 }
 
-/** Whether `text`, which the route's file has already, can serve in place of the new content. */
-function fits(route: NewRoute, { file, content }: NewFile, text: string): boolean {
+/**
+ * Whether `text`, the present content of a route's file, already describes this route. It may have been formatted or
+ * edited.
+ */
+function canReuseFile(route: NewRoute, { file, content }: NewFile, text: string): boolean {
   const bare = (source: string): string => source.replace(/['",;\s]/g, '');
   const present = routesIn(file, text).find(({ name }) => name === route.name);
   const client = (route.client ?? route.findClient)?.text;
@@ -193,11 +201,11 @@ const toClientKey = oncePerObject(({ client, findClient, heldClient, connection 
   ]);
 });
 
-/** Returns the options that every scope has. */
+/** Returns the options `stage` and `events`, and `send` if some event's mode is not the default, `awaited`. */
 export function renderEvents(events: readonly ScopeEvent[], style: TextStyle, isDecorator: boolean): readonly string[] {
-  const others = events.filter(({ mode }) => mode !== 'awaited');
-  const [first] = others;
-  const byType = others.map(({ route, mode }) => `${quoted(style, route.type)}: ${quoted(style, mode)}`);
+  const notAwaited = events.filter(({ mode }) => mode !== 'awaited');
+  const [first] = notAwaited;
+  const byType = notAwaited.map(({ route, mode }) => `${quoted(style, route.type)}: ${quoted(style, mode)}`);
   const isUniform = events.every(({ mode }) => mode === first?.mode);
   const list = `[${events.map(({ route }) => route.name).join(', ')}]`;
   const value = isDecorator ? `() => ${list}` : list;

@@ -1,3 +1,9 @@
+/**
+ * Warns if a message may contain a secret, as in `queue.add('reset', { email, resetToken })`.
+ *
+ * The outbox stores messages in plain text by default. The check goes by the names of the fields and variables from
+ * which the message is built.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -14,7 +20,7 @@ interface Name {
   readonly frame: TraceFrame | null;
 }
 
-/** Warns if a message, which the outbox will store, is built from fields or variables that are named like secrets. */
+/** Adds the warning for one publish, if there is one. */
 export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): void {
   verdict.notes.add(() => {
     const secrets = findNames(code, step).filter(({ name }) => isSecretName(name));

@@ -1,10 +1,14 @@
 /**
- * Finds the statements that belong to one send, and moves them into `captureCall`, so that they run after the commit:
- * `await producer.connect(); await producer.send(…); await producer.disconnect();`.
+ * Finds the statements that belong to one send (its block), and moves them into `captureCall`, which stores the message
+ * and runs them after the commit:
  *
- * These statements are the block. Upkeep is a statement that checks the client or talks to the broker without
- * publishing, and set-up is the upkeep before the publish. The client and the arguments are hoisted: they become
- * options of `captureCall`, and so are evaluated before the block.
+ *   await captureCall(bus, { method: 'send', args: [record] }, async (...args) => {
+ *     await producer.connect(); await producer.send(...args); await producer.disconnect();
+ *   });
+ *
+ * Upkeep is a statement that checks the client or talks to the broker without publishing, and set-up is the upkeep
+ * before the publish. The client and the arguments are hoisted: they become options of `captureCall`, and so are
+ * evaluated before the block.
  */
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -114,22 +118,28 @@ function isUpkeep(state: ScopeState, step: PublishStep, statement: ts.Node): boo
   return isGuard || inner.some((each) => each.kind === 'external' && each.role === 'broker');
 }
 
-/** Returns the block around a statement that holds the publish: the upkeep beside it, and what uses the variables of those. */
+/**
+ * Returns the block around a statement that holds the publish: the upkeep beside it, and what uses the variables of
+ * those. Null if no block is needed, or if moving it would change what the code does.
+ */
 function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Place): SendBlock | null {
   const siblings = list.statements.filter((each) => step.frame.statements?.some((top) => isInside(each, top)) ?? true);
   const index = siblings.indexOf(statement);
-  const names = new Set<string>();
-  const mentions = (node: ts.Node): boolean => identifiersIn(node).some(({ text }) => names.has(text));
-  const add = (each: ts.Statement): void =>
-    [...declaredNames(each), ...assignedNames(each)].forEach((name) => names.add(name));
+  const blockVariables = new Set<string>();
+  const usesBlockVariable = (node: ts.Node): boolean =>
+    identifiersIn(node).some(({ text }) => blockVariables.has(text));
+  const addVariables = (each: ts.Statement): void =>
+    [...declaredNames(each), ...assignedNames(each)].forEach((name) => blockVariables.add(name));
+
+  // Collect the set-up before the publish.
   const setUp: ts.Statement[] = [];
   for (const each of siblings.slice(0, index)) {
-    if (!isUpkeep(state, step, each) && !mentions(each)) continue;
+    if (!isUpkeep(state, step, each) && !usesBlockVariable(each)) continue;
     setUp.push(each);
-    add(each);
+    addVariables(each);
   }
   const isHoistable = (node: ts.Node): boolean =>
-    !mentions(node) &&
+    !usesBlockVariable(node) &&
     identifiersIn(node).every(
       (name) =>
         !isInside(findVariable(name, name.text) ?? list, statement) ||
@@ -139,11 +149,14 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   const canHoist = step.call.arguments.every(
     (each) => isHoistable(each) && !ts.isSpreadElement(each) && !isFunctionNode(each),
   );
-  add(statement);
+
+  // Extend the block to the last statement after the publish that belongs to it.
+  addVariables(statement);
   let last = index;
   for (const [at, each] of siblings.entries()) {
-    if (at <= index || !(isUpkeep(state, step, each) || mentions(each))) continue;
-    for (const taken of siblings.slice(last + 1, at + 1)) add(taken);
+    if (at <= index) continue;
+    if (!isUpkeep(state, step, each) && !usesBlockVariable(each)) continue;
+    for (const taken of siblings.slice(last + 1, at + 1)) addVariables(taken);
     last = at;
   }
   const isReturned = [...setUp, ...siblings.slice(index, last + 1)].some(hasExit);
@@ -156,15 +169,18 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
       (ts.isTryStatement(statement) &&
         statement.finallyBlock !== undefined &&
         isUpkeep(state, step, statement.finallyBlock)));
+
   // Without upkeep, wrapping the client is enough.
   if (setUp.length + tail.length === 0 && !hasOwnUpkeep) return null;
   if (setUp.length === 0 && !hasOwnUpkeep && last === index) return null;
+
+  // The remaining checks decide whether the block can move into a callback.
   const firstIndex = setUp[0] === undefined ? index : siblings.indexOf(setUp[0]);
   const stays = siblings.slice(firstIndex, index).filter((each) => !setUp.includes(each));
   const isOfSend = (each: ts.Statement): boolean =>
     isUpkeep(state, step, each) ||
     isLog(each) ||
-    mentions(each) ||
+    usesBlockVariable(each) ||
     findIn(
       each,
       (node) =>
@@ -187,7 +203,7 @@ function blockAt(state: ScopeState, step: PublishStep, { statement, list }: Plac
   if (all.some((each) => stepsIn(state, step, each).some(isOtherEffect))) return null;
   // The code that stays outside the block must need neither the client nor the block's variables.
   if (stays.some((each) => each.getText().includes(step.client.getText()))) return null;
-  if (list.statements.some((each) => each.pos >= lastStatement.end && mentions(each))) return null;
+  if (list.statements.some((each) => each.pos >= lastStatement.end && usesBlockVariable(each))) return null;
   if (all.some((each) => [...assignedNames(each)].some((name) => isUsedLater(step, name, all)))) return null;
   return { setUp, statements: [statement, ...tail], isReturned, hasClient };
 }
@@ -201,7 +217,10 @@ function isPause(state: ScopeState, step: PublishStep, statement: ts.Statement):
   );
 }
 
-/** A check that calls a method, as `link.isConnected()` does, shows that the objects are there. */
+/**
+ * True if the code allows for a missing client, with `?.` or an `if` around the publish. A check that calls a method,
+ * as `link.isConnected()` does, shows that the objects are there.
+ */
 function mayLackClient(step: PublishStep, statement: ts.Statement): boolean {
   const isCheck = (node: ts.Node): boolean =>
     ts.isIfStatement(node) &&
@@ -219,6 +238,7 @@ function mayAssign(statement: ts.Statement, { client }: PublishStep): boolean {
     .startsWith(`${client.getText()}.`);
 }
 
+/** True if the publish runs whenever its statement does, unlike in `ready && publish()`. */
 function isUnconditional({ call }: PublishStep, statement: ts.Statement): boolean {
   const isSimple =
     ts.isExpressionStatement(statement) || ts.isVariableStatement(statement) || ts.isReturnStatement(statement);
@@ -278,7 +298,10 @@ export function writeSendBlock({ edits }: ScopeState, step: PublishStep, block: 
   if (notesSend) edits.needFunction(call, 'noteSend');
 }
 
-/** A statement's lines and the blank lines after them. */
+/**
+ * Returns the range to delete for a statement: its lines and the blank lines after them, or only itself if it starts
+ * mid-line.
+ */
 function linesOf(
   text: string,
   range: { readonly start: number; readonly end: number },

@@ -1,9 +1,10 @@
 /**
- * Decides how much of the code around a client's call belongs to its send.
+ * Decides whether only a client's call is captured, or a whole block around it.
  *
- * That code is the block: the call and its set-up or upkeep, such as `connect()` and `disconnect()`, which
- * `captureCall` runs after the commit. Without a block only the call is captured, and returns a stand-in for the
- * broker's answer. A flow says who awaits and catches a send; its `reader` is where the result is read, if anywhere.
+ * The block is the call with its set-up and upkeep, such as `connect()` and `disconnect()` (see send-block.ts).
+ * `captureCall` runs it after the commit, so code inside it gets the broker's real answer, but its function's callers
+ * get no result. A call that is captured alone returns a stand-in for the answer. The choice therefore depends on who
+ * reads the result. A flow says who awaits and catches a send; its `reader` is where the result is read, if anywhere.
  */
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -78,7 +79,7 @@ function callersNeedResult(code: Code, step: PublishStep, block: SendBlock): boo
   return doubtfulUses.length > 0 && block.statements.some((each) => findIn(each, returnsOther));
 }
 
-/** Returns the publish as each call of its function in a dual write reaches it. */
+/** Returns one copy of the publish for each call of its function that a finding passes through. */
 function listCallPaths(code: Code, step: PublishStep): readonly PublishStep[] {
   const range = rangeOf(step.call);
   const sites = code.context.analysis.result.findings
@@ -93,7 +94,10 @@ function listCallPaths(code: Code, step: PublishStep): readonly PublishStep[] {
   });
 }
 
-/** Operators on the stand-in stay in the process, and a channel that reports success is not waited for to drain. */
+/**
+ * True for a call that looks like an outside call but only belongs to the send: `.pipe(…)` on the observable of a Nest
+ * client, or `channel.once('drain', …)` under an `if`, which is skipped since a captured publish reports success.
+ */
 export function isPartOfSend(step: TraceStep, publish: PublishStep): boolean {
   const { transport } = publish.bus;
   if (transport !== 'nest' && transport !== 'amqp') return false;
@@ -106,7 +110,10 @@ export function isPartOfSend(step: TraceStep, publish: PublishStep): boolean {
   );
 }
 
-/** A block is awaited or returned in place of its statements. What happens inside it does not change. */
+/**
+ * Returns who awaits, catches and reads a send. A block counts as one awaited or returned call, whatever happens inside
+ * it.
+ */
 export function flowOfSend(step: PublishStep, block: SendBlock | null): Flow {
   if (block === null) {
     const returnsPromise = hasCaptureCall(step) ? isAsync(step.frame.fn) : step.bus.isAsync;

@@ -1,4 +1,8 @@
-/** Handles a publish that is skipped without a client, as in `if (channel) channel.publish(…)` or `channel?.publish(…)`. */
+/**
+ * Handles a publish that is skipped without a client, as in `if (channel) channel.publish(…)` or `channel?.publish(…)`.
+ *
+ * Such a guard skips the capture too, so the write commits without its event, as it does today. The user is told so.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isInside, isStatementList, unwrap } from '../../../../editing/ast.js';
 import { skipQuestion } from '../../../engine/questions/sends.js';
@@ -8,7 +12,7 @@ import { testsClientState } from '../trace/client-publish.js';
 import { ancestorsOf, describe, fileOf, type PublishStep } from '../trace/trace.js';
 import { hasExit } from '../trace/uses.js';
 
-/** A check that cannot move behind the commit with the send also skips the capture. */
+/** Reports a guard that stays outside the capture. */
 export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {
   const { call, method } = step;
   if (ts.isOptionalChain(call)) {

@@ -1,9 +1,10 @@
 /**
- * Gives all publishes of a route one send mode (`awaited`, `caught` or `unawaited`), and wraps those that differ in
- * `sendAs`.
+ * Gives all publishes of a route one send mode, and wraps those that differ: `sendAs('caught', () => notify(order))`.
  *
- * The mode is how the original code treats a send: it awaits it, catches its error, or does not wait. Two routes are
- * rivals if one message could take either, although their clients differ.
+ * The mode is how the original code treats a send: it awaits it (`awaited`), catches its error (`caught`), or does not
+ * wait (`unawaited`). The run time needs it to treat the error of a delayed send in the same way, and looks it up by
+ * route. Two routes are rivals if one message could take either, although their clients differ; `sendAs` then names the
+ * route too.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -18,9 +19,8 @@ import { describe, fileOf, isUnder, levelsOf, type Level, type PublishStep } fro
 import { areRivals, planRoutes, type RoutedPublishes } from './routes.js';
 
 /**
- * The scope tells messages apart by their destination. Where two publishes to one destination differ in their mode or their client,
- * the handler's calls go into `sendAs`. Returns the modes that are left for the scope. A publish that `isMoved` has no call of its
- * own to wrap.
+ * Adds the `sendAs` wraps, and returns the modes that are left for the scope's option `send`. `isMoved` is true for a
+ * publish that goes into `captureCall`, and so has no call of its own to wrap.
  */
 export function separateModes(
   state: ScopeState,
@@ -29,23 +29,24 @@ export function separateModes(
 ): ReadonlyMap<PublishStep, SendMode> {
   const routes = planRoutes(state, [...originalModes.keys()]);
   const canWrap = (step: PublishStep): boolean => {
-    const top = findHandlerCall(step);
+    const handlerCall = findHandlerCall(step);
     const isUniform = [...originalModes].every(
-      ([other, mode]) => mode === originalModes.get(step) || !isUnder(other, top),
+      ([other, mode]) => mode === originalModes.get(step) || !isUnder(other, handlerCall),
     );
-    return isUniform && !(top === step && isMoved(step)) && fitsInCallback(top);
+    return isUniform && !(handlerCall === step && isMoved(step)) && fitsInCallback(handlerCall);
   };
   const rivalsOf = oncePerObject(({ route }: RoutedPublishes) =>
     routes.filter((other) => areRivals(route, other.route)),
   );
+  // First, name the route of each publish that has a rival.
   for (const step of originalModes.keys()) {
     const rivals = routes.filter(({ steps }) => steps.includes(step)).flatMap(rivalsOf);
     const rival = routes.find((each) => rivals.includes(each))?.steps[0];
     if (rival === undefined) continue;
-    const top = findHandlerCall(step);
-    const own = routes.filter(({ steps }) => steps.some((each) => isUnder(each, top)));
-    if (canWrap(step) && !rivals.some((each) => own.includes(each)))
-      wrapInSendAs(state, step, originalModes.get(step), own);
+    const handlerCall = findHandlerCall(step);
+    const routesOfCall = routes.filter(({ steps }) => steps.some((each) => isUnder(each, handlerCall)));
+    if (canWrap(step) && !rivals.some((each) => routesOfCall.includes(each)))
+      wrapInSendAs(state, step, originalModes.get(step), routesOfCall);
     else {
       state.verdict.refuse(
         'route-conflict',
@@ -54,18 +55,20 @@ export function separateModes(
       break;
     }
   }
+  // Then choose one mode for each route, and wrap the publishes that have another.
   const modes = new Map(originalModes);
   for (const steps of joinOverlapping(routes.map((route) => route.steps))) {
     // A publish that cannot be wrapped has to take the route's mode, so such publishes decide it.
-    const fixed = steps.filter((step) => !canWrap(step));
-    const deciding = fixed.length > 0 ? fixed : steps;
+    const unwrappable = steps.filter((step) => !canWrap(step));
+    const deciding = unwrappable.length > 0 ? unwrappable : steps;
     const all = deciding.flatMap((step) => originalModes.get(step) ?? []);
-    const [first] = fixed;
-    const isConflict = first !== undefined && fixed.some((step) => originalModes.get(step) !== all[0]);
-    const usual = isConflict ? askForMode(state, first) : chooseMode(all);
+    const [first] = unwrappable;
+    const isConflict = first !== undefined && unwrappable.some((step) => originalModes.get(step) !== all[0]);
+    const routeMode = isConflict ? askForMode(state, first) : chooseMode(all);
     for (const step of steps) {
-      if (originalModes.get(step) !== usual && canWrap(step)) wrapInSendAs(state, step, originalModes.get(step), []);
-      modes.set(step, usual);
+      if (originalModes.get(step) !== routeMode && canWrap(step))
+        wrapInSendAs(state, step, originalModes.get(step), []);
+      modes.set(step, routeMode);
     }
   }
   return modes;

@@ -1,3 +1,10 @@
+/**
+ * Checks an SNS publish with `MessageStructure: 'json'`, whose message has one text for each protocol:
+ *
+ *   Message: JSON.stringify({ default: 'Order placed', sqs: JSON.stringify(order) })
+ *
+ * SNS delivers those texts without attributes, so only one that is a JSON object can carry the event's id.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { snsStructureQuestion } from '../../../engine/questions/messages.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
@@ -5,10 +12,7 @@ import type { Code } from '../trace/code.js';
 import { follow, propertyOf, toPattern, type Bound } from '../trace/constants.js';
 import { describe, type PublishStep } from '../trace/trace.js';
 
-/**
- * Asks about a publish with `MessageStructure: 'json'`, which has a text for each protocol. SNS delivers those without attributes,
- * so only a text that is a JSON object can carry the id.
- */
+/** Asks the user, unless the text for each protocol that programs subscribe with comes from `JSON.stringify`. */
 export function checkSnsStructure(state: PlanState, { bus, call, frame }: PublishStep): void {
   const { code, verdict } = state;
   const [argument] = call.arguments;
