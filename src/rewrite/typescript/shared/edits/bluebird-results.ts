@@ -1,8 +1,9 @@
 /**
- * A scope and a captured send return native promises. Code that goes on with one of Bluebird's methods must still find
- * it.
+ * Keeps code working that calls Bluebird's methods on a promise, as in `save().tap(log)`.
  *
- * A link is a method call in a chain of promises, such as `.tap(…)` in `save().tap(log)`.
+ * A scope and a captured send return native promises, which lack those methods. So a returned scope is wrapped,
+ * `Bluebird.resolve(withOutbox(…))`, and the rewrite is refused where that is not possible. A link is one method call
+ * in a chain of promises, such as `.tap(…)`.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode } from '../../../../editing/ast.js';
@@ -17,7 +18,7 @@ import { describe, isPublish, levelsOf, type PublishStep } from '../trace/trace.
 import type { ScopeState } from './scope-edits.js';
 
 /** Methods of Bluebird's promises that a native one lacks. */
-const OWN_METHODS =
+const BLUEBIRD_METHODS =
   /^(?:tap|tapCatch|spread|return|thenReturn|throw|thenThrow|catchReturn|catchThrow|caught|error|lastly|asCallback|nodeify|done|delay|timeout|reflect|bind|call|get|all|props|any|some|cancel)$/;
 const GLOBAL_BLUEBIRD = /\bglobal(?:This)?\.Promise\s*=\s*(?:require\(['"]bluebird|[bB]luebird\b|Promise\b)/;
 /** How many functions a promise is followed through. */
@@ -45,6 +46,10 @@ export function keepBluebird(
   return name;
 }
 
+/**
+ * Returns the name under which a file has Bluebird: its import, or `Promise` if the service replaces the global.
+ * Otherwise null.
+ */
 function findBluebirdName(code: Code, source: ts.SourceFile): string | null {
   const isBluebird = (name: string): boolean => {
     const imported = importOf(code, source, name);
@@ -58,6 +63,7 @@ function findBluebirdName(code: Code, source: ts.SourceFile): string | null {
   return isInSources(code, GLOBAL_BLUEBIRD) ? 'Promise' : null;
 }
 
+/** Returns a Bluebird-only call on the promise of a send, also in the callers to which that promise is returned. */
 function findLinkAfterSend(step: PublishStep): ts.Node | undefined {
   if (!step.bus.isAsync || step.bus.transport === 'nest') return undefined;
   for (const { node, frame } of levelsOf(step)) {
@@ -68,6 +74,7 @@ function findLinkAfterSend(step: PublishStep): ts.Node | undefined {
   return undefined;
 }
 
+/** Returns a Bluebird-only call that a caller makes on the promise which `fn` returns. */
 function findLinkOfCallers(code: Code, fn: ts.Node | null, depth: number): ts.Node | undefined {
   if (fn === null || !isFunctionNode(fn) || isAsync(fn) || depth > MAX_DEPTH) return undefined;
   // A callback's promise is adopted by the one of `then`.
@@ -99,7 +106,7 @@ function followPromise(node: ts.Node): PromisePath {
   if (!ts.isPropertyAccessExpression(parent) || !ts.isCallExpression(call)) return { isReturned: false };
   const name = parent.name.text;
   const isFilteredCatch = name === 'catch' && call.arguments.length > 1;
-  if (OWN_METHODS.test(name) || isIterationName(name) || isFilteredCatch) return { link: call, isReturned: false };
+  if (BLUEBIRD_METHODS.test(name) || isIterationName(name) || isFilteredCatch) return { link: call, isReturned: false };
   return /^(?:then|catch|finally)$/.test(name) ? followPromise(call) : { isReturned: false };
 }
 

@@ -1,7 +1,8 @@
 /**
- * Writes a scope as `@WithOutbox(…)` on a method of Nest, where the scope would hold the method's whole body.
+ * Writes a scope as the decorator `@WithOutbox(…)` on a Nest method, if it would hold the method's whole body anyway.
  *
- * The span is the statements that the scope has to hold.
+ * That keeps the patch small, since the body is not indented. It is done only where both forms are certain to behave
+ * alike. The span is the statements that the scope has to hold.
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -43,7 +44,10 @@ export function decorate(edits: EditSet, method: ts.Node, options: string): void
   edits.insert(file, start, `@WithOutbox(${options})${style.eol}${indentAt(text, start)}`);
 }
 
-/** Parameters and constants that only name values may be evaluated in the scope, too. */
+/**
+ * True if the span is all of the body, apart from leading constants without effects and a trailing `return`. The
+ * decorator also evaluates the parameters inside the scope, so they must have no effects either.
+ */
 function isWholeBody(span: StatementSpan): boolean {
   const { fn, list, statements, exits } = span;
   const isInert = (node: ts.Node): boolean =>
@@ -59,7 +63,10 @@ function isWholeBody(span: StatementSpan): boolean {
   );
 }
 
-/** A decorator from elsewhere may read the function's source. A method that is not async may throw at once. */
+/**
+ * True for an async method of a Nest class that has only Nest's decorators. Another decorator may read the function's
+ * source, and a method that is not async may throw at once.
+ */
 function isNestMethod({ project }: Code, method: ts.MethodDeclaration): boolean {
   const file = fileOf(method);
   const ofClass = decoratorNames(method.parent);
@@ -73,7 +80,7 @@ function isNestMethod({ project }: Code, method: ts.MethodDeclaration): boolean 
   );
 }
 
-/** A comment for a linter or the compiler has to stay next to the signature. */
+/** True if the signature starts a line, and has no comment for a linter or the compiler that has to stay next to it. */
 function hasRoomAbove(method: ts.MethodDeclaration): boolean {
   const signature = signatureOf(method);
   const { text } = method.getSourceFile();
@@ -94,7 +101,9 @@ function isNameFree(code: Code, source: ts.SourceFile): boolean {
   return found !== null && 'file' in found && code.isGenerated(found.file);
 }
 
-/** An inbox goes into the body, and has to be around the scope. */
+/**
+ * True for a subscriber. Its inbox would go into the body, and has to be around the scope, so no decorator can be used.
+ */
 function mayGetInbox({ context }: Code, method: ts.Node): boolean {
   return context.analysis.result.subscribers.some(({ span, forwardsTo }) =>
     [span, forwardsTo?.span ?? span].some((each) => isWithin(each, rangeOf(method))),

@@ -1,8 +1,11 @@
 /**
- * Rewrites a `return`, `break` or `continue` of a span that moves into a callback:
- * `const exit = await withOutbox(…, async () => { … return 'break'; … }); if (exit === 'break') break;`.
+ * Rewrites the `return`, `break` and `continue` statements (exits) of code that moves into the callback of a scope,
+ * `withOutbox` or `withInbox`. They cannot jump out of a callback, so it returns their name, and the jump follows:
  *
- * The span is the statements that move into the callback of a scope (`withOutbox` or `withInbox`).
+ *   const exit = await withOutbox(…, async () => { … return 'break'; … });
+ *   if (exit === 'break') break;
+ *
+ * The span is the statements that move.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, hasEffect, isStatementList, unwrap } from '../../../../editing/ast.js';
@@ -40,6 +43,7 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
     for (const exit of exits) replace(exit, 'return');
     return { head: 'await ', last: null, after: [] };
   }
+  // With values to pass out, the callback returns `{ exit: 'return', value }`, and otherwise only the exit's name.
   const isObject = names.length > 0 || exits.some((exit) => valueOf(exit) !== null);
   const variable = freeName(isObject ? ['outcome', 'scopeOutcome'] : ['exit', 'scopeExit'], takenNames(fn));
   const assertion = /\.[cm]?tsx?$/.test(file) ? ' as const' : '';
@@ -67,18 +71,18 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
       edits.insert(file, value.end, `${after} }`);
     }
   }
-  const goesOn = !alwaysExits(statements.at(-1));
+  const canFallThrough = !alwaysExits(statements.at(-1));
   const tag = isObject ? `${variable}.exit` : variable;
   const jumps = [...nameByStatement].map(([statement, name], index) => {
-    const isOnlyWayLeft = !goesOn && index === nameByStatement.size - 1;
+    const isOnlyWayLeft = !canFallThrough && index === nameByStatement.size - 1;
     if (isOnlyWayLeft) return statement;
     return `if (${tag} === ${quoted(style, name)}) ${statement}`;
   });
   const fields = names.map((name) => (/^(?:exit|value)$/.test(name) ? `${name}Result: ${name}` : name));
-  const declarations = goesOn && names.length > 0 ? [`${keyword} { ${fields.join(', ')} } = ${variable}`] : [];
+  const declarations = canFallThrough && names.length > 0 ? [`${keyword} { ${fields.join(', ')} } = ${variable}`] : [];
   return {
     head: `const ${variable} = await `,
-    last: goesOn ? toResult('none', fields) : null,
+    last: canFallThrough ? toResult('none', fields) : null,
     after: [...jumps, ...declarations],
   };
 }
@@ -99,7 +103,10 @@ function onlyEndsRound({ list, statements }: StatementSpan, exit: Exit): boolean
   return true;
 }
 
-/** Returns what a `return` has to compute in the callback. A constant is returned after the scope, and keeps its type. */
+/**
+ * Returns what a `return` has to compute in the callback. Null for another exit, and for a constant, which is returned
+ * after the scope and so keeps its type.
+ */
 function valueOf(exit: Exit): ts.Expression | null {
   if (!ts.isReturnStatement(exit)) return null;
   const value = exit.expression;

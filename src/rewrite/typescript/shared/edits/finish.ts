@@ -1,6 +1,6 @@
 /**
- * Turns the planned scopes of a handler into the result of its rewrite, and has the notes about an id in a message's
- * body.
+ * The last step of a handler's rewrite. Returns the refusals and questions if there are any, and otherwise writes the
+ * `withOutbox` calls, their imports and the route files. Also has the notes about an id in a message's body.
  *
  * A scope is a call of `withOutbox`, and its span is the code that it wraps: statements (`'list' in span`), or the body
  * of an arrow function without braces.
@@ -96,7 +96,10 @@ export function finishScopes(
   };
 }
 
-/** Changes the new route files, and edits those that an earlier rewrite has left out of recovery. */
+/**
+ * Tells recovery how to get each route's client. Updates the new files in `routes`, and edits existing route files that
+ * lack this.
+ */
 function addToRecovery(scopes: readonly FinishedScope[], routes: Map<string, NewFile>): void {
   const texts = new Map([...routes.values()].map(({ file, content }) => [file, content]));
   const offers: Offer[] = [];

@@ -1,3 +1,9 @@
+/**
+ * Breaks the lines that a rewrite has made too long, in a file that no formatter takes care of.
+ *
+ * Only new lines with a generated call or import are touched. One list in such a line (options, an array or arguments)
+ * gets a line for each item, and that repeats while a resulting line is too long.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import { parse } from '../../../../editing/edits.js';
@@ -13,7 +19,7 @@ const LINE_DIRECTIVE = /@ts-|disable-(?:next-)?line|-ignore\b/;
 
 type List = ts.ObjectLiteralExpression | ts.ArrayLiteralExpression | ts.CallExpression;
 
-/** Breaks the lines that a rewrite has made too long, for a file that no formatter takes care of. */
+/** Returns the change with those lines broken. */
 export function breakLongLines(workspace: Workspace, change: Change): Change {
   const { file, before, after } = change;
   if (before === null || after === null || !/\.[cm]?[jt]sx?$/.test(file)) return change;
@@ -64,8 +70,8 @@ function findList(
     if (isList(node) && itemsOf(node).pos > line.start && node.end <= line.end && canBreak(node)) lists.push(node);
     return true;
   });
-  // Whether the list opens within the width, so that breaking it makes the first line short enough.
-  const fits = (list: List): boolean => itemsOf(list).pos - line.start <= width;
+  // Breaking such a list makes the first line short enough.
+  const opensInWidth = (list: List): boolean => itemsOf(list).pos - line.start <= width;
   const sizeOf = (list: List): number => list.end - itemsOf(list).pos;
   const options = lists.find(
     (list) =>
@@ -73,13 +79,13 @@ function findList(
       ts.isCallExpression(list.parent) &&
       TAKES_OPTIONS.test(list.parent.expression.getText()),
   );
-  if (options !== undefined && (fits(options) || !lists.some(fits))) return options;
-  const candidates = lists.some(fits) ? lists.filter(fits) : lists;
+  if (options !== undefined && (opensInWidth(options) || !lists.some(opensInWidth))) return options;
+  const candidates = lists.some(opensInWidth) ? lists.filter(opensInWidth) : lists;
   const [longest] = candidates.toSorted((a, b) => sizeOf(b) - sizeOf(a));
   if (longest === undefined || longest.end < (options?.end ?? 0)) return options;
   // An object as the last argument opens in the line of its call.
   const last = ts.isCallExpression(longest) ? longest.arguments.at(-1) : undefined;
-  return lists.find((list) => list === last && ts.isObjectLiteralExpression(list) && fits(list)) ?? longest;
+  return lists.find((list) => list === last && ts.isObjectLiteralExpression(list) && opensInWidth(list)) ?? longest;
 }
 
 function isList(node: ts.Node): node is List {
@@ -92,12 +98,12 @@ function itemsOf(list: List): ts.NodeArray<ts.Node> {
   return list.properties;
 }
 
-/** An undo finds the wraps of clients, and imports, by their text. */
+/** True for a call that must stay on one line, because an undo finds it by its text. */
 function isWrap(node: ts.Node): boolean {
   return ts.isCallExpression(node) && /^(?:capture|enlist|import|require)$/.test(node.expression.getText());
 }
 
-/** Comments between items would be lost. */
+/** False for an empty list, one with holes, and one with a comment, which would be lost. */
 function canBreak(list: List): boolean {
   const items = itemsOf(list);
   return items.length > 0 && !items.some(ts.isOmittedExpression) && !list.getText().includes('/*');

@@ -1,4 +1,12 @@
-/** A reviewer reads a patch without the manual, so each option whose name does not explain it gets a comment. */
+/**
+ * Adds a comment above each generated option whose name does not explain it, since a reviewer reads a patch without the
+ * manual:
+ *
+ *   // Recovery sends the event if the broker is down.
+ *   recover: true,
+ *
+ * It works on the text after the rewrite, and leaves alone the calls that the file had before.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import { parse } from '../../../../editing/edits.js';
@@ -41,7 +49,8 @@ export function explainOptions(workspace: Workspace, change: Change): Change {
   for (const { option, call, meaning } of findOptions(file, after).toReversed()) {
     const start = after.lastIndexOf('\n', option.getStart()) + 1;
     const lineAbove = after.slice(after.lastIndexOf('\n', start - 2) + 1, start);
-    if (known.has(keyOf(call)) || LINE_DIRECTIVE.test(lineAbove) || isInText(option, start)) continue;
+    if (known.has(keyOf(call))) continue;
+    if (LINE_DIRECTIVE.test(lineAbove) || isInText(option, start)) continue;
     if (readCommentAbove(after, start).includes(meaning)) continue;
     const indent = indentAt(after, option.getStart());
     const lines = wrap(meaning, width - indent.length - 3).map((line) => `${indent}// ${line}${eol}`);
@@ -89,8 +98,9 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
 
 /** Tells a call from the others of its file, whatever its layout, its stage and the captures that are added inside it. */
 function keyOf(call: ts.CallExpression): string {
-  const names = ts.findAncestor(call, (node) => ts.isFunctionDeclaration(node) || ts.isClassElement(node))?.getText();
-  const head = /^[^(]*/.exec(names?.replace(/^(?:\s*@[^]*?\)\s*\n)+/, '') ?? '')?.[0] ?? '';
+  const fnText = ts.findAncestor(call, (node) => ts.isFunctionDeclaration(node) || ts.isClassElement(node))?.getText();
+  // The enclosing function's text up to its parameters, without decorators.
+  const head = /^[^(]*/.exec(fnText?.replace(/^(?:\s*@[^]*?\)\s*\n)+/, '') ?? '')?.[0] ?? '';
   const options = (call.arguments.find(ts.isObjectLiteralExpression) ?? call).getText();
   return `${head} ${options.replace(/\/\/.*|[\s,'"]|dual-publish|outbox-only/g, '')}`;
 }

@@ -1,4 +1,8 @@
-/** Several rewrites of one file each import what they need. Laid over each other, they would declare a name twice. */
+/**
+ * Removes duplicate imports from a file in which several rewrites have been merged.
+ *
+ * Each rewrite imports what it needs, such as `withOutbox`, so together they would declare a name twice.
+ */
 import { applyEdits } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
 import { parse } from '../../../../editing/edits.js';

@@ -1,7 +1,12 @@
-/** Reads the table of routes in `routes.ts`. */
+/**
+ * Reads the table in a service's `routes.ts`, which maps message types to their routes:
+ *
+ *   export const routes = { 'order.placed': { … } };
+ */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 
+/** Returns the object literal of the top-level variable `routes`, or null if the file has none. */
 export function routesLiteral(source: ts.SourceFile): ts.ObjectLiteralExpression | null {
   for (const statement of source.statements) {
     if (!ts.isVariableStatement(statement)) continue;

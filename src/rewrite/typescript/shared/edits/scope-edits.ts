@@ -1,11 +1,11 @@
 /**
- * Collects the edits inside a scope, such as `capture(…)` and `afterCommit(…)`, with the imports and generated files
- * that they need.
+ * `ScopeEdits` collects the edits inside a scope, such as `capture(…)`, `afterCommit(…)` and `commitSoFar()`. It also
+ * adds the imports and generated files that they need, and refuses if the service's run time is too old for them.
  *
- * A stem is the path of a generated file in the outbox folder, without extension. The owner of such a folder is the
- * service or a shared library, whose functions forward to those of the service. The entry is the generated file that
- * re-exports the others. `code.isJoined`: the service passes its pool to `joinPool`, so queries join the open
- * transaction without an edit.
+ * - A stem is the path of a generated file in the outbox folder, without extension.
+ * - The owner of such a folder is the service, or a shared library, whose functions forward to those of the service.
+ * - The entry is the generated file that re-exports the others.
+ * - `code.isJoined`: the service passes its pool to `joinPool`, so queries join the open transaction without an edit.
  */
 import path from 'node:path';
 import type { ServiceConfig } from '../../../../core/config.js';
@@ -123,6 +123,7 @@ export class ScopeEdits implements SpanEdits {
     this.needFunction(node, name);
   }
 
+  /** Checks an event listener whose body goes into `waitFor`. */
   private checkListener(body: ts.Node): void {
     const listener = enclosingFunction(body);
     // Such a caller may catch an error, which `waitFor` would turn into a rollback.
@@ -150,6 +151,7 @@ export class ScopeEdits implements SpanEdits {
     this.wrap(node, 'afterCommit', '() => ', renderModeArgument(mode, style));
   }
 
+  /** Moves consecutive statements into `afterCommit(() => { … })`. */
   deferBlock(statements: Statements, mode: SendMode): void {
     const [first] = statements;
     if (!statements.every((each) => this.isNew(each, 'afterCommit'))) return;
@@ -169,7 +171,10 @@ export class ScopeEdits implements SpanEdits {
     this.needFunction(first, 'afterCommit');
   }
 
-  /** `isShared`: other code runs the statement too, perhaps in a scope that is one transaction. */
+  /**
+   * Inserts `await commitSoFar()`. `isShared`: other code runs the statement too, perhaps in a scope that is one
+   * transaction and must not be committed early.
+   */
   commitBefore(statement: ts.Node, isShared = false): void {
     if (!this.isNew(statement, 'commitSoFar')) return;
     const { file, start } = rangeOf(statement);
@@ -247,6 +252,7 @@ export class ScopeEdits implements SpanEdits {
     this.need(at, name, EXPORTED_BY[name]);
   }
 
+  /** Imports a route: through the entry if that exports it or will do so, and otherwise from its own file. */
   needRoute(at: ts.Node, { route: { name, stem }, file }: Pick<ScopeEvent, 'route' | 'file'>): void {
     const { workspace, service } = this.code.context;
     const planned =
@@ -254,7 +260,10 @@ export class ScopeEdits implements SpanEdits {
     this.need(at, name, `routes/${stem}`, !planned && !isExported(workspace, service, name));
   }
 
-  /** Imports a name from a file of the outbox folder, given without extension. A shared library gets a folder of its own. */
+  /**
+   * Imports a generated name into the file of `at`. A shared library gets a folder of its own. With `isDirect`, the
+   * import goes to the stem's file, and not through the entry.
+   */
   need(at: ts.Node, name: string, stem: string, isDirect = false): void {
     if (!this.isNew(at, `${name} from ${stem}`)) return;
     const present = importOf(this.code, at.getSourceFile(), name);
@@ -353,6 +362,7 @@ export class ScopeEdits implements SpanEdits {
     return [...new Map(files.map((each) => [each.file, each])).values()];
   }
 
+  /** Adds the imports and the entry's exports, and returns all edits. Call it once, after the last edit. */
   finish(): readonly Edit[] {
     for (const body of this.listeners) trackBody(this.set, body);
     const loads = [...this.loads.keys()].map((file) => [file, this.missingLoads(file)] as const);
@@ -443,6 +453,7 @@ function renderRequire(name: string, exported: string, specifier: string): strin
   return `const { ${exported}: ${name} } = require(${specifier})`;
 }
 
+/** Returns the outermost parentheses that hold only this expression, perhaps with a cast, or null. */
 function parenthesesAround(node: ts.Node): ts.Node | null {
   let found = ts.isParenthesizedExpression(node) ? node : null;
   for (

@@ -1,4 +1,8 @@
-/** What the rewrites share about `noteSend(client)`, which records on an event's row that its send has succeeded. */
+/**
+ * Shared texts and tests for `noteSend(client)`, a wrapper that records on an event's row that its send has succeeded.
+ *
+ * Before the relay's first start, `ops cut-over` uses those records to close the rows that handlers have already sent.
+ */
 import { ts } from '../../../../core/typescript.js';
 
 export const CANNOT_TELL = "so 'ops cut-over' cannot tell these events from those that were never sent, and will ask.";

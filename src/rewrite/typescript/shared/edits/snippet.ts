@@ -1,10 +1,13 @@
+/**
+ * Writes the snippet that comes with a refusal: a template for storing the event by hand, filled in with the handler's
+ * event type and the places of its writes and publish.
+ */
 import { findEventName } from '../../../../core/finding.js';
 import { shellWord } from '../../../../core/invocation.js';
 import { layoutOf } from '../../../../scaffold/legacy/layouts.js';
 import { isExported } from '../../../../workspace/entry.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 
-/** Returns the code to write by hand for a handler that cannot be rewritten. */
 export function renderSnippet(
   [{ handler, publish, writes }]: HandlerFindings,
   { workspace, service, event }: CodemodContext,

@@ -1,16 +1,21 @@
+/**
+ * Decides whether a method can safely get its first decorator, `@WithOutbox`.
+ *
+ * With `emitDecoratorMetadata`, a decorator makes TypeScript emit the types of the signature as values:
+ * `place(order: OrderDto)` then reads `OrderDto` when the class is defined, and its import is no longer erased. That
+ * can fail to compile, read a class before its declaration, or close an import cycle.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
 import type { Project } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
 import { fileOf } from '../trace/trace.js';
 
+/** Packages that a DTO's file may import, because loading them early does no harm. */
 const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer)$/;
 const MAX_DEPTH = 3;
 
-/**
- * With `emitDecoratorMetadata`, a method's first decorator turns the types of its signature into values that are read when the
- * class is defined. Returns whether that can neither fail to compile, nor read a class too early, nor close an import cycle.
- */
+/** True if none of that can happen, or if the method has a decorator, and so its metadata, already. */
 export function hasHarmlessMetadata(project: Project, method: ts.MethodDeclaration): boolean {
   if ([method, ...method.parameters].some((each) => decoratorsOf(each).length > 0)) return true;
   const isHarmless = (type: ts.TypeNode | undefined): boolean => {

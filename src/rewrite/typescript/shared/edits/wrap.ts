@@ -38,12 +38,15 @@ import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
 
-/** Refuses a span whose meaning would change if it moved into a callback. */
+/**
+ * Refuses a span whose meaning would change if it moved into a callback. `canMakeAsync`: the caller will add `async` to
+ * its function.
+ */
 export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
   const { fn, statements } = span;
-  const isOwn = (node: ts.Node): boolean => enclosingFunction(node) === fn;
-  const each = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
-    statements.flatMap((statement) => findIn(statement, (node) => isOwn(node) && test(node)) ?? []);
+  const isInSameFunction = (node: ts.Node): boolean => enclosingFunction(node) === fn;
+  const findInSpan = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
+    statements.flatMap((statement) => findIn(statement, (node) => isInSameFunction(node) && test(node)) ?? []);
   const isChained = span.chain !== undefined || span.callbacks !== undefined;
   if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
     verdict.refuse('not-async', {
@@ -51,17 +54,17 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
       advice: 'Make it async, and await its writes.',
     });
   if (span.callbacks === undefined) checkExits(span, verdict);
-  for (const node of each((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
+  for (const node of findInSpan((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
     verdict.refuse('declaration-in-span', {
       cause: `${describe(node)} is declared between the write and the publish, and used outside.`,
       advice: 'Declare it before the write.',
     });
-  const early = identifiersIn(span.list).find(
+  const useBeforeDeclaration = identifiersIn(span.list).find(
     (name) => name.end <= statements[0].pos && covers(span, findVariable(name, name.text) ?? name),
   );
-  if (early !== undefined && ts.findAncestor(early, ts.isFunctionLike) !== fn)
+  if (useBeforeDeclaration !== undefined && ts.findAncestor(useBeforeDeclaration, ts.isFunctionLike) !== fn)
     verdict.refuse('declaration-in-span', {
-      cause: `A function uses ${describe(early)} before its declaration, which would move into the callback.`,
+      cause: `A function uses ${describe(useBeforeDeclaration)} before its declaration, which would move into the callback.`,
       advice: 'Declare it before the write.',
     });
 }
@@ -78,7 +81,10 @@ export function noteLateError(span: StatementSpan, verdict: Verdict, canMakeAsyn
     );
 }
 
-/** A function that is not async can return the scope's promise in place of its own. */
+/**
+ * True if the span ends by returning a promise. Its function can then return the scope's promise instead, and need not
+ * be async.
+ */
 function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean {
   const [first] = statements;
   if (statements.length === 1 && ts.isReturnStatement(first)) return true;
@@ -89,6 +95,10 @@ function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean 
   return isReturned && returnsPromises && alwaysExits(last) && !isInTry(first);
 }
 
+/**
+ * Refuses a `return`, `break` or `continue` that cannot be repeated after the scope, and checks returned promises that
+ * a `try` would newly await.
+ */
 function checkExits(span: StatementSpan, verdict: Verdict): void {
   const { fn, statements, isReturned, exits, promises = [] } = span;
   // A scope whose error goes to `next` has no result to go on from.
@@ -143,6 +153,10 @@ function isErrorPassedOn(node: ts.Node, fn: ts.Node): boolean {
   );
 }
 
+/**
+ * True for a declaration that the callback cannot hand back as it does a `let` or `const`: `var`, a function, a class
+ * or a type.
+ */
 function isHoisted(node: ts.Node): boolean {
   if (ts.isVariableDeclarationList(node)) return (node.flags & (ts.NodeFlags.Let | ts.NodeFlags.Const)) === 0;
   return (
@@ -240,6 +254,10 @@ function settleByCallback(
   };
 }
 
+/**
+ * For a span without exits to repeat: returns its result, or passes out the variables that later code uses, as in
+ * `const order = await withOutbox(…)`.
+ */
 function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, keyword }: Results): Handover {
   const isAwaited = isInTry(statements[0]) && (isAsync(fn) || statements.length > 1);
   if (isReturned) return { head: isAwaited ? 'return await ' : 'return ', last: null, after: [] };
