@@ -1,11 +1,17 @@
-/** Rules for code after a publish in the span (the statements that become one transaction). It will run before the message is sent. */
+/**
+ * Checks code that follows a publish in the span, the statements that become one transaction. After the rewrite, it
+ * runs before the message is sent, so this loop would wait forever for the subscriber:
+ *
+ *   await queue.add('export', { id });
+ *   while (!(await exports.findDone(id))) await sleep(100);
+ */
 import { ts } from '../../../../core/typescript.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../trace/branches.js';
 import { indexOf } from '../trace/step-index.js';
 import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type TraceStep } from '../trace/trace.js';
 
-/** Refuses a loop that sleeps and polls the database after a publish: the message would wait for the loop, whose queries bar an early commit. */
+/** Refuses a loop that sleeps and only reads the database after a publish. */
 export function checkPolling(state: PlanState): void {
   const { steps, verdict } = state;
   const sleeps = (step: TraceStep): boolean =>

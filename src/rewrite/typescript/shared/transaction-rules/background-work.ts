@@ -1,3 +1,9 @@
+/**
+ * Handles background work: an unawaited call that makes queries, such as `void audit(order)`.
+ *
+ * Started inside a scope, its queries could outlast the transaction. So the call is deferred with `afterCommit`, or the
+ * rewrite is refused if it cannot move.
+ */
 import { AFTER_COMMIT, backgroundText } from '../../../engine/questions/calls.js';
 import type { Decision } from '../../../engine/verdict.js';
 import { seesOtherValues } from '../rules/changed-values.js';
@@ -10,8 +16,8 @@ import { describe, isBeforeThrow, isInFailurePath, levelsOf, type ExternalStep }
 import { describeBlock, flowOfBlock, type GuardedBlock } from './guarded-calls.js';
 
 /**
- * Defers an unawaited call that queries, such as `void audit(order)`, until after the commit, or refuses: it would outlast the transaction.
- * `isGuarded`: an earlier read decides whether it runs. `block`: the statements that hold that read and the call, if they can move.
+ * Defers one such call, or refuses. `isGuarded`: an earlier read decides whether it runs. `block`: the statements that
+ * hold that read and the call, if they can move.
  */
 export function placeBackgroundWork(
   state: PlanState,

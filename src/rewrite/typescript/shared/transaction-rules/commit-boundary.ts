@@ -1,3 +1,12 @@
+/**
+ * Finds a place for an early commit, which lets an external call run outside the transaction without moving it:
+ *
+ *   await save();
+ *   await commitSoFar();  // inserted
+ *   await charge(); await markPaid(); await publish();
+ *
+ * The event then commits with the later write only.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isInside, statementOf } from '../../../../editing/ast.js';
 import { findLaterWrite } from '../rules/deferral.js';
@@ -20,9 +29,8 @@ import type { GuardedBlock } from './guarded-calls.js';
 import { canCommitInboxBefore } from './inbox-commits.js';
 
 /**
- * Returns the handler's statement before which an early commit lets an external call run outside the transaction, or null.
- * In `await save(); await charge(); await markPaid(); await publish();` that is `await charge();`.
- * `lookups` are the reads that decide whether the call runs, and `block` the statements that hold them and the call.
+ * Returns the handler's statement before which to commit for `step`, or null if that is not safe. `lookups` are the
+ * reads that decide whether the call runs, and `block` the statements that hold them and the call.
  */
 export function findEarlyCommit(
   state: PlanState,

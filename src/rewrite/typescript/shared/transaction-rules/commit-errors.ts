@@ -1,4 +1,10 @@
-/** Rules for error handling in a span that becomes one transaction: a `catch` that would miss a failed commit, and a publish that reports a failure. */
+/**
+ * Checks error handling in a span, the statements that become one transaction. There are two hazards:
+ *
+ * - The commit follows the span, so a `catch` inside it that handled failed writes misses a failed commit.
+ * - A publish that reports a failure, as in `catch (error) { await publish('failed'); throw error; }`, would be
+ *   discarded by the rollback.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isInTry } from '../../../../editing/ast.js';
 import { commitQuestion } from '../../../engine/questions/errors.js';
@@ -16,7 +22,10 @@ import {
 } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 
-/** If `catch` blocks in the span cover all writes, they miss a failed commit. Returns 'next' if that callback can take the error, or asks. */
+/**
+ * Handles a span whose writes are all inside a `try`. Returns 'next' if that callback can take the commit's error.
+ * Otherwise returns null, and asks if the error would go unhandled.
+ */
 export function checkCommitError(state: PlanState): string | null {
   const { steps, span, verdict, kind } = state;
   const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));

@@ -1,6 +1,10 @@
 /**
- * Chooses, without asking the user, whether an external call runs inside the transaction or after the commit, preserving behaviour.
- * The span is the code that becomes the transaction. A `Level` is a node in one call frame. "Today" means before the rewrite.
+ * Finds the external calls whose place is clear without asking the user, once the span (the code around them) becomes
+ * one transaction.
+ *
+ * A call stays inside if it is already in the user's own transaction, or only reads. In a subscriber, it moves behind
+ * the commit if the code cannot tell, as with an unawaited call or a cache eviction. A notice is mail, SMS, push, chat,
+ * analytics or a broadcast to browsers. A `Level` is a node in one call frame. "Today" means before the rewrite.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf } from '../../../../editing/ast.js';
@@ -199,16 +203,16 @@ function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]):
   if (change === undefined) return false;
   const { externals } = indexOf(steps);
   const later = [...externals.after(change), ...externals.before(change).filter((each) => sharesLoop(each, change))];
-  const feedsSpan = (each: ExternalStep): boolean =>
+  const readsCacheForSpan = (each: ExternalStep): boolean =>
     !calls.includes(each) && usesCache(code, each) && flowOf(each, true).reader !== null && !isOnlyGuard(each.node);
   // Reads of an in-memory cache are synchronous, so the trace has no steps for them.
-  const readsAtOnce = (node: ts.Node): boolean =>
+  const isSyncCacheRead = (node: ts.Node): boolean =>
     effectOfCall(code, node) === 'cache-read' &&
     !externals.all.some(({ node: own, parts = [own] }) => parts.some((part) => part === node));
   const reaches = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
-    (readsAtOnce(node) || calleeFunctions(code, node).some((fn) => findIn(fn, readsAtOnce) !== undefined));
-  return later.some(feedsSpan) || levelsOf(change).some((level) => findLater(level, reaches) !== undefined);
+    (isSyncCacheRead(node) || calleeFunctions(code, node).some((fn) => findIn(fn, isSyncCacheRead) !== undefined));
+  return later.some(readsCacheForSpan) || levelsOf(change).some((level) => findLater(level, reaches) !== undefined);
 }
 
 /** True for the read in `if (await cache.get(key)) await cache.del(key)`. */

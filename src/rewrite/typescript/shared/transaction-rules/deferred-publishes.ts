@@ -1,7 +1,9 @@
 /**
- * Captures the publishes of one transaction. All of them are sent after its commit. To capture a publish is to wrap it
- * so that the scope (`withOutbox` or `withInbox`) stores its message and delays its send. A publish's block is the
- * statements that belong to its send and wait with it. The span is the code that the scope wraps.
+ * Captures the publishes of a scope that is one transaction, all of which are sent after its commit.
+ *
+ * To capture a publish is to wrap it, as in `capture(bus, queue).add(…)`, so that the scope (`withOutbox` or
+ * `withInbox`) stores its message and delays its send. A publish's block is the statements that belong to its send,
+ * such as `connect()`, and wait with it. The span is the code that the scope wraps.
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, isSameSpan } from '../../../../core/place.js';
@@ -97,7 +99,10 @@ export function capturePublishes(state: ScopeState): Captured {
   return { modes: scopeModes, deferred };
 }
 
-/** A subscriber may call a handler that has the explicit form. Its send only has to wait for the commit. */
+/**
+ * True if the publish belongs to a handler that is at dual-publish already and stores its event itself, as one in the
+ * explicit form does. A subscriber may call such a handler. Its send only has to wait for the commit.
+ */
 function isStoredByHandler({ findings }: ScopeState, step: PublishStep): boolean {
   const spans = levelsOf(step).map(({ node }) => rangeOf(node));
   return findings.some(
@@ -128,7 +133,10 @@ function checkPublish(state: ScopeState, step: PublishStep, block: SendBlock | n
     );
 }
 
-/** A publisher that nobody awaits captures in time if it does not pause first. Otherwise the scope has to wait for it. */
+/**
+ * Wraps an unawaited publisher in `waitFor` if it awaits something before it publishes. The scope could otherwise
+ * commit before the message is captured.
+ */
 function waitForLateCapture(
   { steps, edits, verdict }: ScopeState,
   step: PublishStep,
@@ -136,12 +144,13 @@ function waitForLateCapture(
   deferred: ReadonlySet<TraceStep>,
 ): void {
   const { positionOf } = indexOf(steps);
-  const isOwn = (pause: TraceStep): boolean =>
+  const awaitsThisPublish = (pause: TraceStep): boolean =>
     isUnder(step, pause) && ancestorsOf(pause).every((node) => !ts.isIterationStatement(node, false));
   const isLate = (level: Level): boolean =>
     pausesBelow(steps)(level.frame, level.node).some(
       (pause) =>
-        !deferred.has(pause) && (positionOf(pause) < positionOf(step) || (sharesLoop(pause, step) && !isOwn(pause))),
+        !deferred.has(pause) &&
+        (positionOf(pause) < positionOf(step) || (sharesLoop(pause, step) && !awaitsThisPublish(pause))),
     );
   // `detached` calls drop their promise, which `waitFor` can pick up. A `lost` promise cannot be followed.
   for (const level of flow.detached.filter(isLate)) edits.wrap(waitedNode({ steps }, level), 'waitFor');

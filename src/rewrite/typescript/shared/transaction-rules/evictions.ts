@@ -1,4 +1,10 @@
-/** Rules for in-memory caches that a handler clears or fills after a write. */
+/**
+ * Handles in-memory caches that a handler clears or fills after a write, as in
+ * `await save(user); cache.delete(user.id);`.
+ *
+ * In one transaction, the eviction would precede the commit, and other requests could cache the old row again. It is
+ * deferred with `afterCommit` where that is safe, and otherwise the user is asked.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, isStatementList } from '../../../../editing/ast.js';
 import { cacheEntryQuestion, evictionQuestion } from '../../../engine/questions/calls.js';
@@ -11,7 +17,6 @@ import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-ca
 import { calleeFunctions } from '../trace/origins.js';
 import { describe, levelsOf, type Level } from '../trace/trace.js';
 
-/** Defers, or asks about, cache evictions after a write. Before the commit, other requests would cache the old row again. */
 export function checkEvictions(state: PlanState): void {
   checkMemoizedWrites(state);
   for (const [eviction, calls] of findChangesAfterWrite(state)) {

@@ -1,4 +1,10 @@
-/** Builds the choices and the recommendation for the question of where an external call, such as an HTTP request, runs after the rewrite. */
+/**
+ * Words the choices, and picks the recommended one, for the question of where an external call such as an HTTP request
+ * runs once its handler is one transaction: inside it, after the commit, or after an early commit.
+ *
+ * Each choice has a fixed text, to which this file adds the warnings that apply to the particular call.
+ * external-places.ts decides which choices are on offer.
+ */
 import type { Choice, Question } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
 import { identifiersIn } from '../../../../editing/scope.js';
@@ -30,15 +36,15 @@ export function insideChoice({ code }: PlanState, step: ExternalStep, losesEvent
 export function afterChoice(state: PlanState, step: ExternalStep): Choice {
   const { node, frame } = step;
   const argumentNames = ts.isCallExpression(node) ? node.arguments.filter(ts.isIdentifier).map(({ text }) => text) : [];
-  const shared = identifiersIn(frame.fn).find(
+  const argumentUsedLater = identifiersIn(frame.fn).find(
     ({ text, pos, parent }) => pos >= node.end && argumentNames.includes(text) && ts.isPropertyAccessExpression(parent),
   );
   let warnings = '';
-  if (shared !== undefined)
-    warnings += ` It gets '${shared.text}' as that is by then, and the code after it no longer sees what it puts there.`;
+  if (argumentUsedLater !== undefined)
+    warnings += ` It gets '${argumentUsedLater.text}' as that is by then, and the code after it no longer sees what it puts there.`;
   const isOvertaken = useOf(node).kind === 'awaited' && flowOf({ node, frame }, true).isUnawaited;
   if (isOvertaken) warnings += ' Its function no longer waits for it, so a later send can overtake it.';
-  warnings += describeDifferences(state, step, shared !== undefined);
+  warnings += describeDifferences(state, step, argumentUsedLater !== undefined);
   return { ...AFTER_COMMIT, text: AFTER_COMMIT.text + warnings };
 }
 

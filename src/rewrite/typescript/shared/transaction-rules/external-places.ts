@@ -1,8 +1,14 @@
 /**
- * Places each external call (HTTP, cache and so on) inside the transaction, after the commit, or after an early commit.
- * A block is a call with the reads that decide whether it runs, as in `if (await cache.get(key)) await cache.del(key)`;
- * it moves as a whole. `isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction
- * without an edit.
+ * Decides where each external call (HTTP, cache and so on) runs once its handler or subscriber is one transaction:
+ *
+ * - `inside`: it stays, and the written rows remain locked while it runs.
+ * - `after`: it is deferred, as `afterCommit(() => call())`.
+ * - `commit-before`: it stays, and `await commitSoFar()` precedes it.
+ *
+ * For each call, the places that would keep the code working are collected. The user chooses, unless one is a safe
+ * default; with none, the rewrite is refused. A block is a call with the reads that decide whether it runs, as in
+ * `if (await cache.get(key)) await cache.del(key)`, and moves as a whole. `code.isJoined` means that the pool is passed
+ * to `joinPool`, so its queries enter the scope's transaction without an edit.
  */
 import { ts } from '../../../../core/typescript.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../../engine/questions/calls.js';
@@ -70,6 +76,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
         );
       continue;
     }
+
     const flow = flowOf(step, true);
     const isAfterPublish = indexOf(steps).publishes.before(step).length > 0;
     // A call in a `finally` cannot be deferred: it would no longer run after an error.
@@ -101,10 +108,12 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
     const mustDefer =
       step.role === 'answer' ||
       (isAfterPublish && /disconnect|close|quit/i.test(step.node.getText().replace(/\([^]*\)$/, '')));
-    const isInInbox = state.kind === 'subscriber' && step.role === 'loader';
+    const isLoaderInInbox = state.kind === 'subscriber' && step.role === 'loader';
     const holdsLocks = followsWrite(state, step) || outlastsWrite(state, step, flow);
     // The call is not affected by the transaction, so it stays where it is.
-    if (!holdsLocks && !isInInbox && !(mustDefer && isAfterPublish)) continue;
+    if (!holdsLocks && !isLoaderInInbox && !(mustDefer && isAfterPublish)) continue;
+
+    // Collect the places that are possible for this call.
     const losesEvent = flow.swallowers.length > 0 && skipsPublish(state, step, flow);
     // The call is inside a function that nothing awaits today. If it stays, the commit has to wait for it.
     const isNewWait = flow.detached.some(({ node }) => node !== step.node);
@@ -114,14 +123,14 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
       mark === undefined &&
       block?.calls.some(({ role }) => role === 'background') !== true &&
       (!isNewWait || (state.code.isJoined && step.role !== 'timer'));
-    const boundary = mustDefer ? null : findEarlyCommit(state, step, block, lookups);
+    const earlyCommit = mustDefer ? null : findEarlyCommit(state, step, block, lookups);
     const laterWrite = modeOf(flow) === 'awaited' ? findLaterWrite(steps, step) : undefined;
     const commitChoice = state.kind === 'subscriber' ? COMMIT_BEFORE_RECORD : COMMIT_FIRST;
     // The choices, in order of preference. Deferring comes last if a later write depends on the call's success.
     const [first, ...rest] = [
       ...(canDefer && laterWrite === undefined ? [afterChoice(state, step)] : []),
       ...(canStay ? [insideChoice(state, step, losesEvent, isNewWait)] : []),
-      ...(boundary === null ? [] : [commitChoice]),
+      ...(earlyCommit === null ? [] : [commitChoice]),
       ...(canDefer && laterWrite !== undefined ? [afterWriteChoice(state, step, laterWrite)] : []),
     ];
     if (first === undefined) {
@@ -129,6 +138,8 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
       verdict.refuse('external-await', message);
       continue;
     }
+
+    // Take a safe default or ask, and make the edit for the answer.
     const choices = [first, ...rest] as const;
     const id = callQuestionId(state, 'external', step.node, choices);
     const canMove = ({ calls, statements, frame }: GuardedBlock): boolean =>
@@ -167,7 +178,7 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
     if (answer === 'after' && moved !== undefined)
       state.edits.deferBlock?.(moved.statements, modeOf(flowOfBlock(moved)));
     else if (answer === 'after') defer(state, step, flow);
-    if (answer === 'commit-before' && boundary !== null) state.edits.commitBefore?.(boundary);
+    if (answer === 'commit-before' && earlyCommit !== null) state.edits.commitBefore?.(earlyCommit);
   }
 }
 
@@ -212,6 +223,7 @@ function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMa
   return found;
 }
 
+/** True for a step under `if (process.env.NODE_ENV === 'test')`. */
 function runsOnlyInTests(step: TraceStep): boolean {
   const isTestBranch = (node: ts.Node): boolean =>
     ts.isIfStatement(node.parent) &&

@@ -1,7 +1,11 @@
 /**
- * Decides whether an error rolls a handler's writes back, or its scope (`withOutbox`) gets `keep: true` and keeps them
- * as today. `canCommitSoFar`: the scope is able to commit after an error. A failure record is a write or publish that
- * reports the error, and so has to outlast it.
+ * Decides whether an error rolls the writes of a scope back, or the scope gets `keep: true` and commits them as today:
+ *
+ *   await attempts.insert(login);
+ *   if (!isValid) throw new Unauthorized();  // today the row stays; one transaction would undo it
+ *
+ * A failure record is a write or publish that reports the error, as in `catch (e) { await markFailed(); throw e; }`,
+ * and so has to outlast it. `canCommitSoFar` tells whether the scope is able to commit after an error.
  */
 import type { Choice } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
@@ -117,9 +121,10 @@ function followsPublish({ steps }: PlanState, step: TraceStep): boolean {
 
 /** True for an uncaught `throw` that would newly roll back an earlier write. Throws in converters and publish helpers do not count. */
 function undoesWrite(state: PlanState, step: TraceStep): boolean {
-  // `false`: a `throw` fails synchronously, and not through a promise. Swallowers are the `try`s and calls that catch
-  // it.
-  if (step.kind !== 'throw' || isInFailurePath(step) || flowOf(step, false).swallowers.length > 0) return false;
+  if (step.kind !== 'throw' || isInFailurePath(step)) return false;
+  // `false`: a `throw` fails synchronously, and not through a promise.
+  const isCaught = flowOf(step, false).swallowers.length > 0;
+  if (isCaught) return false;
   const { queries, publishes } = indexOf(state.steps);
   const isHarmless = levelsOf(step).some(({ frame }) => {
     if (frame.kind !== 'call' || frame.site === null || queries.runsIn(frame)) return false;

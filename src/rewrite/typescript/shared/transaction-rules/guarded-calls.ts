@@ -1,6 +1,10 @@
 /**
- * Groups a deferred call with the reads that guard it. If only the delete of `if (await cache.get(key)) await cache.del(key)`
- * waited for the commit, an entry that another request adds in between would never be cleared.
+ * Groups an external call with the reads that decide whether it runs, so that they are deferred together as one block:
+ *
+ *   if (await cache.get(key)) await cache.del(key);
+ *
+ * If only the delete waited for the commit, an entry that another request adds in between would never be cleared. Such
+ * a guarding read is called a lookup here.
  */
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -65,6 +69,7 @@ export function findGuards(state: PlanState, deferred: ReadonlySet<TraceStep>): 
   }
   const candidates = [...lookups.keys()].flatMap((step) => findBlock(state, step, lookups) ?? []);
   const blocks = new Map<TraceStep, GuardedBlock>();
+  // A call belongs to one block at most, and larger blocks win.
   for (const block of candidates.sort((one, other) => other.calls.length - one.calls.length))
     if (block.calls.every((call) => !blocks.has(call) && !deferred.has(call)))
       for (const call of block.calls) blocks.set(call, block);
@@ -114,7 +119,10 @@ export function findBlockAround(
   return sharesVariables(block) ? null : block;
 }
 
-/** Returns the fewest statements that contain the nodes, all uses of their variables, and all code that their early exits skip. */
+/**
+ * Returns the fewest statements that contain the nodes, all uses of their variables, and all code that their early
+ * exits skip. Null if those cannot move into a callback.
+ */
 function growBlock(frame: TraceFrame, nodes: readonly ts.Node[]): Statements | null {
   const list = ts.findAncestor(
     nodes[0],

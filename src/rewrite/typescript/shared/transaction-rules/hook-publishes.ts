@@ -1,4 +1,10 @@
-/** Wraps publishes in ORM hooks such as `afterCreate` in `afterCommit`. They get no outbox row, so the hook remains a dual write. */
+/**
+ * Defers the publishes in an ORM hook, which would otherwise be sent before the scope's commit:
+ *
+ *   Order.afterCreate((order) => afterCommit(() => publish(order)));
+ *
+ * That only keeps today's order. They get no outbox row, so the hook remains a dual write.
+ */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -64,24 +70,25 @@ function publishingCalls({ code }: PlanState, hook: FunctionNode): readonly ts.C
 /** True if a hook's call can be deferred: its result is unused, and nothing that it reads changes or ends before the commit. */
 export function canDeferInHook({ code }: PlanState, hook: FunctionNode, call: ts.CallExpression): boolean {
   const use = useOf(call);
-  const end = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
+  const resultUse = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
   const hasAwait = findIn(call, (node) => ts.isAwaitExpression(node) && enclosingFunction(node) === hook) !== undefined;
   const names = referencedNames(call);
   const isChanged = [...assignedNames(hook)].some((name) => names.has(name));
   // Deadlock: the write waits for the hook's `next`, and the commit waits for the write.
   const usesContinuation = ['next', 'done', 'query'].some((name) => names.has(name));
-  if ((end !== 'discarded' && end !== 'returned') || hasAwait || isChanged || usesContinuation) return false;
+  if (resultUse !== 'discarded' && resultUse !== 'returned') return false;
+  if (hasAwait || isChanged || usesContinuation) return false;
   // The hook already defers this same call when it runs in a caller's transaction.
   if (hook.getText().includes(`.afterCommit(${call.expression.getText()})`)) return true;
   const callees = calleeFunctions(code, call);
   const closures = callees.filter((fn) => isWithin(rangeOf(fn), rangeOf(hook)));
   const effects = code.resolved(call)?.effects;
-  const queries = effects?.read === true || effects?.write === true;
+  const makesQueries = effects?.read === true || effects?.write === true;
   // TypeORM clears the id of a removed entity.
   const isOfRemoval = code.context.service.orm === 'typeorm' && /(?:before|after)Remove/i.test(hook.getText());
   return (
     !isOfRemoval &&
     ![call, ...callees].some((node) => CHANGE_TRACKING.test(node.getText())) &&
-    !(queries && [call, ...closures].some((node) => TRANSACTION_NAMES.test(node.getText())))
+    !(makesQueries && [call, ...closures].some((node) => TRANSACTION_NAMES.test(node.getText())))
   );
 }

@@ -1,4 +1,11 @@
-/** Rules for the hooks of an ORM, such as `afterCreate`, that now run inside the transaction. */
+/**
+ * Checks the ORM hooks, such as `afterCreate`, that a scope's writes trigger. They now run before the commit.
+ *
+ * A hook's publish is deferred, or else refused. An external call in a hook that follows a write is deferred or left in
+ * place where that is safe, and otherwise the user is asked. Unless `joinPool` sends all queries to the transaction
+ * (`code.isJoined`), a hook that queries without being given the transaction is refused, since it would use another
+ * connection.
+ */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { type FunctionNode, findIn, isFunctionNode } from '../../../../editing/ast.js';
@@ -18,21 +25,19 @@ import { describe, levelsOf, rangeOf, type ExternalStep, fileOf, isQuery } from 
 import { useOf } from '../trace/uses.js';
 import { deferHookPublishes, canDeferInHook } from './hook-publishes.js';
 
-/**
- * Checks hooks that publish, query or make external calls, since the rewrite makes them run before the commit.
- * Unless `joinPool` sends all queries to the transaction (`isJoined`), a hook's queries use another connection.
- */
+/** Applies these rules to each hook that the writes may run, and asks about the service's own after-commit hooks. */
 export function checkHooks(state: PlanState, orm: OrmRewriter): void {
   const { code, verdict } = state;
   const hooks = narrowHooks(state, findHooks(state, orm), hookNames);
   const unsafeWork = code.isJoined ? 'publishes' : 'publishes or queries by itself';
   for (const hook of hooks) {
-    const joins = code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
+    const usesTransaction =
+      code.isJoined || /\btransaction\b|\bevent\.(?:manager|queryRunner)|\bsession\b/.test(hook.getText());
     const isUnsafe = code.context.analysis
       .callsIn(rangeOf(hook))
       .some(
         ({ span, effects: { read, write, publish } }) =>
-          isWithin(span, rangeOf(hook)) && (publish || ((read || write) && !joins)),
+          isWithin(span, rangeOf(hook)) && (publish || ((read || write) && !usesTransaction)),
       );
     if (isUnsafe && !(code.isJoined && deferHookPublishes(state, hook, hooks)))
       verdict.refuse(
@@ -66,12 +71,14 @@ function placeByDefault(state: PlanState, hook: FunctionNode, step: ExternalStep
   // The user's answer takes precedence over a default.
   if (verdict.answerTo(question.id) !== undefined) return false;
   if (effect === 'read' || effect === 'cache-read') return true;
+  // The handler also uses a cache, and may read the entry that this call changes.
   const isReadBack = usesCache(code, step) && steps.some((each) => each.kind === 'external' && usesCache(code, each));
   const isSafe = (flow.isUnawaited && startsWork(code, step)) || effect === 'cache-clear';
+  // A read decides whether the call runs.
   const isGuarded = findLookups(code, stepsOf(code, hook), step).length > 0;
-  // It cannot move if the handler also uses a cache, if a read decides whether it runs, or if it is in a helper of the
-  // hook.
-  if (!isSafe || isReadBack || isGuarded || frame.parent !== null || !ts.isCallExpression(node)) return false;
+  if (!isSafe || isReadBack || isGuarded) return false;
+  const isInHelper = frame.parent !== null;
+  if (isInHelper || !ts.isCallExpression(node)) return false;
   if (useOf(node).isStarted || !canDeferInHook(state, hook, node) || seesOtherValues(state, step)) return false;
   verdict.assume(
     question,

@@ -1,4 +1,9 @@
-/** Decides whether a subscriber wrapped in `withInbox` may commit partway through its work, although deliveries can be duplicated. */
+/**
+ * Decides whether a subscriber in `withInbox` may commit partway through its work, with `await commitSoFar()`.
+ *
+ * The inbox record is then written only with the last part. Until that has committed, a duplicate delivery can run at
+ * the same time and see the first part, so the code must behave the same for both deliveries.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, referencedNames } from '../../../../editing/scope.js';
@@ -21,8 +26,9 @@ export function canCommitInboxBefore(state: PlanState, statement: ts.Node): bool
     (node): node is ts.TryStatement => ts.isTryStatement(node) && isInside(statement, node.tryBlock) && isInSpan(node),
   );
   if (tryAround === undefined) return true;
-  const isLater = (step: TraceStep): boolean => (levelsOf(step).at(-1) ?? step).node.pos >= tryAround.tryBlock.end;
-  return !calls.some(isLater);
+  const followsTryBlock = (step: TraceStep): boolean =>
+    (levelsOf(step).at(-1) ?? step).node.pos >= tryAround.tryBlock.end;
+  return !calls.some(followsTryBlock);
 }
 
 /**

@@ -1,6 +1,10 @@
 /**
- * Rules that put the queries of the span (the statements that `withOutbox` or `withInbox` wraps) into that scope's transaction, or refuse.
- * With a joined pool (`isJoined`), queries enter it unchanged; otherwise each needs `enlist(…)`. "Today" means before the rewrite.
+ * Puts the queries of the span (the statements that `withOutbox` or `withInbox` wraps) into that scope's transaction.
+ *
+ * With a joined pool (`code.isJoined`), queries enter it unchanged; otherwise each becomes `enlist(db).insert(…)`. Two
+ * kinds of query need more. One that nothing awaits could outlast the transaction, so the commit waits for it. One
+ * whose error is caught could abort the whole transaction, so the scope gets savepoints. "Today" means before the
+ * rewrite.
  */
 import { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
@@ -76,9 +80,9 @@ export function enlistQueries(state: PlanState): boolean {
       'catch-in-span',
       `${describe(nested.node)} opens a transaction, and MongoDB has no savepoints to nest it. Store the event in it by hand.`,
     );
-  const unguarded = caught.find(({ orm }) => database === 'mongodb' || orm.lacksSavepointsOn === database);
-  if (unguarded === undefined) return caught.length > 0;
-  verdict.decide({ id: handlerQuestionId(state, 'failure'), ...failureQuestion(describe(unguarded.node)) });
+  const withoutSavepoint = caught.find(({ orm }) => database === 'mongodb' || orm.lacksSavepointsOn === database);
+  if (withoutSavepoint === undefined) return caught.length > 0;
+  verdict.decide({ id: handlerQuestionId(state, 'failure'), ...failureQuestion(describe(withoutSavepoint.node)) });
   return false;
 }
 
@@ -168,6 +172,7 @@ function isStillBuilder(step: QueryStep, { frame }: Level): boolean {
     .every((level) => !useOf(level.node).isStarted && (level.frame === frame || !isAsync(level.frame.fn)));
 }
 
+/** Returns the whole chain of method calls that begins at a node: `query().where(…).first()` for `query()`. */
 function chainEndOf(start: ts.Node): ts.Node {
   const { parent } = start;
   const goesOn =

@@ -1,4 +1,9 @@
-/** Rules for calls that remove messages from the broker, such as `queue.remove(jobId)`. Their steps have the role `queue`. */
+/**
+ * Checks calls that remove messages from the broker, such as `queue.remove(jobId)`. Their steps have the role `queue`.
+ *
+ * The outbox stores publishes and not removals, so the relay could send a message after the call that was meant to
+ * remove it.
+ */
 import { removalQuestion } from '../../../engine/questions/calls.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../trace/branches.js';

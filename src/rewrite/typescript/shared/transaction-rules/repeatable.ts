@@ -1,4 +1,10 @@
-/** Decides whether the body of `withOutbox` or `withInbox` (a scope) can safely be retried after a deadlock or a write conflict. */
+/**
+ * Decides whether a scope (`withOutbox` or `withInbox`) can have `retry: true`, which runs its body again after a
+ * deadlock or a write conflict.
+ *
+ * A rollback undoes queries and captured publishes, but not an HTTP call or `this.count++`. So the body and its callees
+ * are searched for any other side effect. A call counts as one unless it is on the lists of pure functions below.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -49,6 +55,7 @@ export function isRepeatable(state: PlanState): boolean {
     ...iterations,
     ...steps.filter(isPublish).flatMap(({ node, call }) => [node, call]),
   ]);
+  // True if the code in `roots`, or a function that it calls, may change something that survives a rollback.
   const hasEffect = (roots: readonly ts.Node[], depth: number): boolean => {
     const isEffect = (node: ts.Node): boolean => {
       const target = assignedBy(node);

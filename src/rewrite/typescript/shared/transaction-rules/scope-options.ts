@@ -1,7 +1,10 @@
 /**
- * Decides which options a scope that is one transaction needs, such as `savepoints` or `retry`, and prints them. The
- * span is the code that the rewrite wraps in a scope (`withOutbox` or `withInbox`). `isJoined`: the pool is passed to
- * `joinPool`, so its queries enter the scope's transaction without an edit.
+ * Runs the rules for a scope that is one transaction, derives the options that it needs, and prints them:
+ *
+ *   { …, savepoints: true, isolation: 'read-committed', retry: true, keep: true, idleMs: 60000 }
+ *
+ * The span is the code that the rewrite wraps in the scope (`withOutbox` or `withInbox`). `code.isJoined` means that
+ * the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  */
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 import { supports } from '../../../../scaffold/api-level.js';
@@ -21,6 +24,7 @@ import { findQueryingValidators } from './validators.js';
 
 /** What a span needs of its transaction. */
 export interface TransactionNeeds extends Remedies {
+  /** A failed query must not abort the transaction, because the code catches its error or the scope keeps its work. */
   readonly savepoints: boolean;
   /** It waits for a call that may be slow. */
   readonly waits: boolean;
@@ -28,11 +32,14 @@ export interface TransactionNeeds extends Remedies {
   readonly keeps: boolean;
 }
 
-/** Applies the rules for the queries of a span, which enlist them. `isKept`: another rule has decided that it keeps its work. */
+/**
+ * Puts the span's queries into the transaction, and returns the options that it needs. `isKept`: another rule has
+ * already chosen `keep: true`.
+ */
 export function planTransaction(state: ScopeState, isKept = false): TransactionNeeds {
   const { workspace, service } = state.code.context;
   if (state.code.isJoined) promisifyListeners(state);
-  const catches = enlistQueries(state) || (state.code.isJoined && catchesBelow(state));
+  const catches = enlistQueries(state) || (state.code.isJoined && catchesErrorsInOrm(state));
   const keeps = isKept || checkThrows(state);
   // Without a savepoint, a query that fails would take the earlier writes with it.
   const savepoints = catches || (keeps && service.database !== 'mongodb');
@@ -58,8 +65,8 @@ function promisifyListeners({ code, steps, edits, verdict }: ScopeState): void {
   }
 }
 
-/** A joined pool also sees the errors that hooks, validators and the ORM itself catch. */
-function catchesBelow(state: PlanState): boolean {
+/** True if a hook, a validator or the ORM itself catches a query's error. A joined pool sees those errors too. */
+function catchesErrorsInOrm(state: PlanState): boolean {
   const { code, steps } = state;
   const queries = steps.filter(isQuery);
   const orm = queries[0]?.orm;
@@ -80,6 +87,7 @@ function waitsInside(state: ScopeState): boolean {
   );
 }
 
+/** True if `await commitSoFar()` is inserted directly before the handler's statement that leads to a step. */
 export function followsCommit({ edits }: ScopeState, step: TraceStep): boolean {
   return edits.followsCommit(levelsOf(step).at(-1)?.node ?? step.node);
 }

@@ -1,8 +1,12 @@
 /**
- * Rules for a write that follows a publish. In one transaction the send waits for the commit, so their order is
- * reversed. Of the publish's `Flow`, `left` is the innermost call that nothing awaits, `lost` is where its promise
- * cannot be followed, `reader` is where its result is read, and `swallowers` catch its error. `uses.jobIdReads` are the reads
- * of a queued job's id.
+ * Checks a write that follows a publish. In one transaction the send waits for the commit, so their order is reversed:
+ *
+ *   await queue.add('invoice', { id });
+ *   await orders.update(id, { status: 'queued' });  // would commit even if the send then fails
+ *
+ * The user is asked if the write may be a record of the send. Of the publish's `Flow`, `detached` are the calls that
+ * nothing awaits, `lost` is where its promise cannot be followed, `reader` is where its result is read, and
+ * `swallowers` catch its error.
  */
 import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -31,21 +35,19 @@ import {
 } from '../trace/trace.js';
 import { hasExit, useOf } from '../trace/uses.js';
 
-/**
- * Asks about a write that follows an awaited publish, as in `await send(); await markSent();`.
- * It may record that the broker has the message, but will commit before the send.
- */
+/** Asks about such a write, or only notes it if nothing suggests that it depends on the send. */
 export function askForLaterWrite(
   state: PlanState,
   step: PublishStep,
-  { isUnawaited, detached: [left], lost, reader, swallowers }: Flow,
+  { isUnawaited, detached: [innermostUnawaited], lost, reader, swallowers }: Flow,
   uses: ResultUses | null,
 ): void {
   // A promise that cannot be followed may well be awaited, and so may a callback.
   const mayWait = !isUnawaited || (lost !== null && reader !== null) || callbackOf(step) !== undefined;
-  const waits = (write: TraceStep): boolean => mayWait || (left !== undefined && isUnder(write, left));
+  const waitsForSend = (write: TraceStep): boolean =>
+    mayWait || (innermostUnawaited !== undefined && isUnder(write, innermostUnawaited));
   const dependsOnSend = (write: TraceStep): boolean =>
-    waits(write) &&
+    waitsForSend(write) &&
     // The question `send` is about a write that responds to a failed send.
     !(canCommitSoFar(state) && levelsOf(write).some((level) => isInCatchOf(step, level))) &&
     !cannotFollow(step, write) &&
@@ -98,14 +100,14 @@ function hidesOutcome(swallower: Level, step: PublishStep, write: TraceStep): bo
   const inner = levels.slice(0, levels.findIndex((level) => level.frame === frame) + 1);
   const staysSilent = inner.every((level) => {
     const root = level.frame === frame ? node : level.frame.fn;
-    return !leavesTrace(root, level.node);
+    return !mayRecordOutcome(root, level.node);
   });
   if (!staysSilent) return false;
   return isCatch || !hasExit(node) || (!isInFrame(write, frame) && isIgnored(frame));
 }
 
 /** Whether code around or after a call does more than log, and so may pass on how that call has ended. */
-const leavesTrace = oncePerPair((root: ts.Node, call: ts.Node): boolean => {
+const mayRecordOutcome = oncePerPair((root: ts.Node, call: ts.Node): boolean => {
   const isInLog = (node: ts.Node): boolean =>
     ts.findAncestor(node, (each) => ts.isCallExpression(each) && isLogging(each)) !== undefined;
   const acts = (node: ts.Node): boolean =>

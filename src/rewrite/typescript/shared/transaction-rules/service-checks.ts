@@ -1,7 +1,9 @@
 /**
- * Checks that the service can run all work of a span in one transaction. The span is the code that the rewrite wraps in
- * a scope (`withOutbox` or `withInbox`). `isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's
- * transaction without an edit.
+ * Checks that the service can run all work of a span in one transaction: its database, its ORM hooks and validators,
+ * and on MongoDB the write conflicts that a transaction brings.
+ *
+ * The span is the code that the rewrite wraps in a scope (`withOutbox` or `withInbox`). `code.isJoined` means that the
+ * pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  */
 import { ts } from '../../../../core/typescript.js';
 import { conflictQuestion } from '../../../engine/questions/databases.js';
@@ -65,6 +67,7 @@ export function mayConflict({ code, steps }: PlanState): boolean {
 /** True if a write inserts a new document, which cannot conflict with another writer. */
 function isInsert(code: Code, step: QueryStep): boolean {
   const text = step.node.getText().slice(step.root.end - step.node.getStart());
+  // The first method after the root, skipping `.collection(…)`, `.db(…)` and `.set(…)`.
   const [, method = ''] = /\.\s*(?!collection\b|db\b|set\b)(\w+)\s*[(<]/.exec(text) ?? [];
   if (method !== 'save') return /^(?:create|insert(?:One|Many)?)$/.test(method);
   return endsOf(code, rootOf(code, step)).every(

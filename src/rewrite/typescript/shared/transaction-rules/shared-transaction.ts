@@ -1,8 +1,15 @@
 /**
- * Finds the concurrency hazards, such as deadlocks, of moving separately committed statements into one transaction, in
- * any rewrite form. A `RowChange` is a statement that inserts or locks rows. It `isKeyed` if it is an insert that
- * tolerates a duplicate key, and its `criteria` select its rows. `sharesLoop(step, step)` tests whether a step is in a
- * loop, and `isUndoneWith` whether two steps already share a transaction of the code's own.
+ * Finds the concurrency hazards of moving statements that commit one by one into a single transaction:
+ *
+ *   await accounts.update(from, …);
+ *   await accounts.update(to, …);  // both rows now stay locked, so two opposite transfers deadlock
+ *
+ * `Hazards` lists the four kinds. A scope's option removes some of them, and the user is asked about the rest.
+ *
+ * - A `RowChange` is a statement that inserts or locks rows. Its `criteria` select its rows, and it `isKeyed` if it is
+ *   an insert that tolerates a duplicate key.
+ * - `sharesLoop(step, step)` tests whether a step is in a loop.
+ * - `isUndoneWith` tests whether two steps already share a transaction of the user's own.
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { note } from '../../../../core/note.js';
@@ -280,7 +287,10 @@ const variablesIn = oncePerObject((nodes: readonly ts.Node[]): readonly string[]
     .map((name) => ts.findAncestor(name, ({ parent }) => !ts.isPropertyAccessExpression(parent))?.getText() ?? ''),
 );
 
-/** InnoDB checks a foreign key or a taken key with a shared lock, which an update then has to make exclusive. */
+/**
+ * Describes a MySQL deadlock by lock upgrade, or returns null. InnoDB checks a foreign key or a taken key with a shared
+ * lock, which a later update has to make exclusive.
+ */
 function findSharedLock(code: Code, findPair: FindPair): string | null {
   const [keyed, laterUpdate] = findPair(
     (one, other) => one.kind === 'insert' && one.isKeyed && other.kind === 'update' && one.table === other.table,
@@ -309,6 +319,7 @@ const NEGATION = /\$ne\b|\b(?:ne|not|whereNot)\b|<>|!=/i;
 
 /** Finds a read that checks an earlier write but would miss concurrent uncommitted rows. A unique key or a commonly updated row is safe: the second request waits. */
 function findBlindCheck(code: Code, steps: readonly TraceStep[], changes: readonly RowChange[]): HazardQuestion | null {
+  // The first read that seems to decide nothing. It is reported only if no decisive one is found.
   let harmless: HazardQuestion | null = null;
   for (const { step, kind, table } of changes.filter((each) => isWrite(each.step) && !each.isKeyed)) {
     const isCheck = (read: QueryStep): boolean => {
@@ -384,6 +395,7 @@ function wouldTie(code: Code, one: RowChange, other: RowChange): boolean {
   );
 }
 
+/** Finds two inserts that would get the same `now()`, preferring a table that the service orders by time. */
 function findTiedTimes(code: Code, findPair: FindPair): HazardQuestion | null {
   const areTied = (one: RowChange, other: RowChange): boolean => wouldTie(code, one, other);
   const ordered = findPair((one, other) => areTied(one, other) && isOrderedByTime(code.context, one.table));

@@ -1,8 +1,12 @@
 /**
- * Rules for work that nothing awaits: whether the transaction may wait for it with `waitFor(…)`, and whether it shares
- * tables with other queries. An example is `void notify(order)` after a write. Such a call is `Detached`; its
- * `callback` is set for `list.forEach(async …)`. `isJoined`: the pool is passed to `joinPool`, so its queries enter the
- * scope's transaction without an edit.
+ * Decides whether a transaction may wait for work that nothing awaits today:
+ *
+ *   void notify(order)  becomes  void waitFor(notify(order))
+ *
+ * Otherwise that work's queries could run after the commit. Waiting slows the handler down, so the user is usually
+ * asked. Such a call is `Detached`; its `callback` is set for `list.forEach(async …)`. The tests for shared tables,
+ * which tell whether a query is independent of the transaction, are here too. `code.isJoined` means that the pool is
+ * passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -98,17 +102,18 @@ export function isAwaitedFromField({ frame, node }: Level): boolean {
 
 /** True if `query` uses none of the tables of `others`. False if any table is unknown. */
 export function sharesNoTable(state: PlanState, query: QueryStep, others: readonly QueryStep[]): boolean {
-  const own = tablesOf(state, query);
-  const isOther = (tables: readonly string[]): boolean =>
-    tables.length > 0 && !tables.some((each) => own.includes(each));
+  const queryTables = tablesOf(state, query);
+  const areDisjoint = (tables: readonly string[]): boolean =>
+    tables.length > 0 && !tables.some((each) => queryTables.includes(each));
   return (
-    own.length > 0 &&
+    queryTables.length > 0 &&
     others
       .filter(({ action }) => action === 'read' || action === 'write')
-      .every((step) => isOther(tablesOf(state, step)))
+      .every((step) => areDisjoint(tablesOf(state, step)))
   );
 }
 
+/** Returns the normalized names of the tables that a query reads or writes. Empty if they are unknown. */
 export function tablesOf({ code, findings }: PlanState, step: QueryStep): readonly string[] {
   if (step.action !== 'write') return tablesReadBy(code, step.node);
   const write = findings.flatMap(({ writes }) => writes).find(({ span }) => isWithin(span, rangeOf(step.node)));

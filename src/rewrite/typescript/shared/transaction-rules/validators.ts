@@ -1,4 +1,11 @@
-/** Finds the validators of Sequelize and Mongoose models that query the database, such as `validate: (email) => User.exists({ email })`. */
+/**
+ * Finds the validators of Sequelize and Mongoose models that query the database:
+ *
+ *   email: { type: String, validate: (email) => User.exists({ email }) }
+ *
+ * The ORM runs them during a write, on a connection of their own unless the pool is joined. They would miss the
+ * transaction's writes, and could exhaust the pool.
+ */
 import { ts } from '../../../../core/typescript.js';
 import type { PlanState } from '../rules/plan-state.js';
 import type { Code } from '../trace/code.js';
