@@ -1,3 +1,10 @@
+/**
+ * Warns about a Nest RabbitMQ server that acknowledges automatically, which is the default:
+ *
+ *   app.connectMicroservice({ transport: Transport.RMQ, options: { queue } });  // no `noAck: false`
+ *
+ * The broker then forgets a message on delivery, so a crash in the subscriber loses it, with or without an inbox.
+ */
 import { note, type Note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
 import { walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -6,7 +13,7 @@ import { findReachableNodes } from '../../../../editing/reachable.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 
-/** Warns if a Nest RabbitMQ server lacks `noAck: false`. The broker then drops a message on delivery, which no inbox can undo. */
+/** Returns the warning if the service has such a server, or else an empty list. */
 export function noAckNote(subscriber: FunctionNode, { workspace, service }: CodemodContext): readonly Note[] {
   const project = projectOf(workspace);
   const isServiceFile = (file: string): boolean => !isTestFile(file) && isInFolder(file, service.root);

@@ -1,4 +1,10 @@
-/** Checks whether a subscriber's `withInbox({ message }, …)` can read a message id from a header, an attribute or a job's options. */
+/**
+ * Checks whether a subscriber's existing `withInbox({ message }, …)` can read a message's id from a header, an
+ * attribute or a job's options.
+ *
+ * A quiet scope sends the id there, and leaves the body alone. An inbox that is given only the parsed body would find
+ * no id, and could not drop a duplicate.
+ */
 import type { ServiceConfig } from '../../../../core/config.js';
 import type { Subscriber } from '../../../../core/finding.js';
 import type { Span } from '../../../../core/place.js';
@@ -11,8 +17,13 @@ import { serviceOf } from '../../../../workspace/services.js';
 import type { Workspace } from '../../../../workspace/workspace.js';
 
 /**
- * `no-scope`: the subscriber has no `withInbox`. `body-only`, `wrapper`: the subscriber, or a wrapper that calls it, passes only the body.
- * `older-inbox`: the generated runtime is too old to look there. `no-attributes`: the SQS client does not request the attributes.
+ * Why an inbox cannot read such an id.
+ *
+ * - `no-scope`: the subscriber has no `withInbox`.
+ * - `body-only`: the subscriber passes only the body.
+ * - `wrapper`: a wrapper that calls the subscriber passes only the body.
+ * - `older-inbox`: the generated run time is too old to look there.
+ * - `no-attributes`: the SQS client does not request the attributes.
  */
 export type HeaderObstacle = 'no-scope' | 'body-only' | 'wrapper' | 'older-inbox' | 'no-attributes';
 
@@ -75,6 +86,7 @@ function valueOf(property: ts.ObjectLiteralElementLike): ts.Expression | undefin
   return unwrap(property.initializer);
 }
 
+/** Returns the values in `message: { payload, context }`, or else the expression itself. */
 function partsOf(message: ts.Expression): readonly ts.Expression[] {
   return ts.isObjectLiteralExpression(message) ? message.properties.flatMap((each) => valueOf(each) ?? []) : [message];
 }
@@ -98,6 +110,7 @@ function isClientMessage(node: ts.Expression, { bus }: Pick<Subscriber, 'bus'>):
   return decorators.includes('RabbitRequest');
 }
 
+/** True if a wrapper's call of the subscriber passes the client's full message first, or `fromMessage(…)` anywhere. */
 function passesClientMessage(project: Project, via: Span): boolean {
   const source = project.source(via.file);
   if (source === null) return false;

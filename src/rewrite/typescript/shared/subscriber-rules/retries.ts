@@ -1,3 +1,8 @@
+/**
+ * Asks about a subscriber that reads its delivery count, as in `if (job.attemptsMade === 0) await createInvoice()`.
+ *
+ * Its retry may rely on the writes of an earlier attempt, and an inbox rolls those back.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
 import { retryQuestion } from '../../../engine/questions/subscribers.js';
@@ -9,7 +14,7 @@ import { describe, isWrite, levelsOf } from '../trace/trace.js';
 const DELIVERY_COUNT =
   /^(?:attempts(?:Made|Started)|redelivered|(?:re)?deliveryCount|deliveryAttempt|ApproximateReceiveCount)$/;
 
-/** Asks the user if a subscriber reads its delivery count: a retry may rely on earlier writes, which an inbox rolls back. */
+/** Looks for the count in the functions that lead to a write. */
 export function checkRetries(state: PlanState): void {
   const writes = state.steps.filter(isWrite);
   const functions = new Set(writes.flatMap(levelsOf).map(({ frame }) => frame.fn));

@@ -1,4 +1,11 @@
-/** Detects when Nest's validation would remove `eventId`, by which the inbox recognises duplicates, from a subscriber's payload. */
+/**
+ * Detects when Nest's validation would remove `eventId` from a subscriber's payload:
+ *
+ *   app.useGlobalPipes(new ValidationPipe({ whitelist: true }));
+ *   handle(@Payload() event: OrderPlacedDto) { … }
+ *
+ * The pipe strips every field that the class does not declare, and the inbox needs `eventId` to recognise a duplicate.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
@@ -29,9 +36,9 @@ export function findStrippedClass(
   const hasWhitelist = (text: string): boolean => /whitelist\s*:\s*true/.test(text);
   const decorators = [...decoratorsOf(fn), ...decoratorsOf(fn.parent), ...fn.parameters.flatMap(decoratorsOf)];
   // Looks for a global pipe. One in a decorator, such as `@UsePipes(…)`, applies only there, so its text is removed first.
-  const hasGlobalWhitelist = (other: string): boolean => {
-    if (isTestFile(other)) return false;
-    const source = project.source(other);
+  const hasGlobalWhitelist = (otherFile: string): boolean => {
+    if (isTestFile(otherFile)) return false;
+    const source = project.source(otherFile);
     if (source === null) return false;
     let { text } = source;
     for (const decorator of pipeDecoratorsIn(source)) text = text.replace(decorator, '');
@@ -58,11 +65,11 @@ function pipeDecoratorsIn(source: ts.SourceFile): readonly string[] {
 
 /** True for a class with decorated members and no `eventId` field, counting inherited members. */
 function isValidatedWithoutId(context: CodemodContext, file: string, name: string): boolean {
-  const fields = fieldsOf(context, file, name, 0);
+  const fields = summarizeFields(context, file, name, 0);
   return fields.isDecorated && !fields.hasEventId;
 }
 
-function fieldsOf(
+function summarizeFields(
   context: CodemodContext,
   file: string,
   name: string,
@@ -76,7 +83,9 @@ function fieldsOf(
     ?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)
     ?.types[0]?.expression.getText();
   const inherited =
-    base === undefined ? { isDecorated: false, hasEventId: false } : fieldsOf(context, declared.file, base, depth + 1);
+    base === undefined
+      ? { isDecorated: false, hasEventId: false }
+      : summarizeFields(context, declared.file, base, depth + 1);
   return {
     isDecorated: inherited.isDecorated || members.some((member) => decoratorsOf(member).length > 0),
     hasEventId: inherited.hasEventId || members.some((member) => member.name?.getText() === 'eventId'),

@@ -1,7 +1,11 @@
 /**
- * Says which steps are the work of a subscriber, and checks one that swallows errors:
- * `try { …work… } catch (error) { log(error); }`. A step is a query, publish or external call in it or its callees. The
- * span is the code that `withInbox` wraps.
+ * Checks a subscriber that swallows its errors, and defines which steps are its work, the part that a duplicate skips.
+ *
+ *   try { await save(a); await save(b); } catch (error) { log(error); }
+ *
+ * Today `a` stays if `b` fails. An inbox would roll both back, and since the error is swallowed, no redelivery repeats
+ * them. A step is a query, publish or external call in the subscriber or its callees. The span is the code that
+ * `withInbox` wraps.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
@@ -12,8 +16,8 @@ import { describe, isQuery, isWrite, sharesLoop, type TraceStep, isInFailurePath
 import { findFailureRecord, keepChoice } from '../transaction-rules/failure-rules.js';
 
 /**
- * A subscriber that swallows an error gets no redelivery, so its rolled-back writes would be lost.
- * If a query inside its `try` can fail after a write, asks the user. Returns true if the earlier writes should be committed anyway.
+ * Asks the user if a query inside such a `try` can fail after a write. Returns true if the earlier writes should be
+ * committed anyway.
  */
 export function checkSwallowedWork(state: PlanState): boolean {
   const { span, steps, verdict } = state;

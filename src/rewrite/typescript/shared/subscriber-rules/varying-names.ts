@@ -1,4 +1,11 @@
-/** Detects one function that acts as several subscribers, as in `for (const queue of queues) consume(queue, () => work(queue))`. */
+/**
+ * Detects one function that acts as several subscribers:
+ *
+ *   for (const queue of queues) consume(queue, () => work(queue));
+ *
+ * They would share one `consumer` name in the inbox. A message that goes to several of them would be handled by the
+ * first, and skipped by the others as a duplicate.
+ */
 import { ts } from '../../../../core/typescript.js';
 import {
   findIn,
@@ -14,8 +21,8 @@ import { methodOf } from '../trace/external-calls.js';
 import { sourcesWith } from '../trace/sources.js';
 
 /**
- * Returns what lets one function act as several subscribers: a variable from a loop or a factory around it, or `this` of
- * a class that has several instances or subclasses. They would all share one name in the inbox. Null if there is none.
+ * Returns what makes the subscribers differ: a variable from a loop or a factory around the function, or `this` of a
+ * class that has several instances or subclasses. Null if there is none.
  */
 export function findVaryingPart(code: Code, subscriber: FunctionNode): ts.Node | null {
   const visited = new Set<ts.Node>();
@@ -45,6 +52,7 @@ export function findVaryingPart(code: Code, subscriber: FunctionNode): ts.Node |
   return findVarying(subscriber, (declaration) => isInside(declaration, subscriber)) ?? null;
 }
 
+/** True if the class around a `this` has several subclasses or different `new` calls, or is instantiated in a loop. */
 function hasSeveralInstances(code: Code, self: ts.Node): boolean {
   const name = ts.findAncestor(self, ts.isClassLike)?.name?.text;
   if (name === undefined) return false;
