@@ -1,3 +1,9 @@
+/**
+ * Moves a PHP handler from dual-publish to outbox-only, where only the relay sends. There are three cases:
+ * - The handler has a scope: `dualPublish(…)` becomes `storeOnly(…)`.
+ * - It has the explicit form, `$envelope = …store(…); $bus->dispatch($envelope);`: the dispatch is removed.
+ * - The scope of a caller or of an inbox stores its messages: it gets a `storeOnly` scope of its own.
+ */
 import type { Edit } from '../../core/edit.js';
 import type { Finding } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
@@ -49,7 +55,7 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   const scopes = findOutboxCalls(handler, /^dualPublish$/).filter((node) => storesOnly(plan, { file, node }, findings));
   const dispatches = new Map<PhpNode, readonly Edit[]>();
   // The findings that neither a scope of this handler nor an explicit `store` covers.
-  const others = findings.filter((finding) => {
+  const uncovered = findings.filter((finding) => {
     const anchor = anchorOf(plan.code, handler, finding.publish);
     if (anchor === undefined) return true;
     const removal = removeDispatch(plan, { file, node: anchor }, finding);
@@ -58,16 +64,16 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
   });
   const followUps = [ONLY_THE_RELAY, ...testsNote(plan, handler, findings)];
   // The scope of a caller, or of an inbox, stores other messages too. The innermost scope decides the stage.
-  if (others.length === findings.length) {
+  if (uncovered.length === findings.length) {
     const isQuiet = canHoldCommits(context) && supports(context.workspace, context.service, 'quietScope');
     const planScope = isQuiet ? planQuietly : planOneTransaction;
     const result = planScope(plan, findings, 'storeOnly');
     return result.kind === 'edits' ? { ...result, followUps: [...followUps, ...plan.verdict.notes] } : result;
   }
-  if (others[0] !== undefined)
+  if (uncovered[0] !== undefined)
     refuse(
       'several-publishes',
-      `${describeSubject(plan)} stores some messages itself, but not the one at ${others[0].publish.file}:${others[0].publish.line}. Add its class to the handler's scope first.`,
+      `${describeSubject(plan)} stores some messages itself, but not the one at ${uncovered[0].publish.file}:${uncovered[0].publish.line}. Add its class to the handler's scope first.`,
     );
   const removed = [...dispatches.values()].flat();
   const edits = [...scopes.map((scope) => replace(file, fieldOf(scope, 'name') ?? scope, 'storeOnly')), ...removed];
@@ -82,11 +88,11 @@ export function planOutboxOnly(plan: Plan, findings: HandlerFindings): CodemodRe
 function storesOnly({ code }: Plan, scope: Located, findings: HandlerFindings): boolean {
   const { file, node } = scope;
   if (findOutboxCalls(scope, /^publishThrough$/).length > 0) return true;
-  const own = findings
+  const ownClasses = findings
     .flatMap((each) => (isThroughPort(each) ? code.generatedClass('ClientCall') : (each.publish.messageClasses ?? [])))
     .flatMap((name) => code.project.lineage(name));
   return findAll(argumentValues(node).slice(0, 1), ({ type }) => type === 'class_constant_access_expression').every(
-    ({ children: [name] }) => name !== undefined && own.includes(classNameOf(file, name)),
+    ({ children: [name] }) => name !== undefined && ownClasses.includes(classNameOf(file, name)),
   );
 }
 
@@ -127,6 +133,9 @@ function dropAlsoSends({ file, node }: Located): readonly Edit[] {
   return [replace(file, { start: previous.end, end: flag.end }, '')];
 }
 
+/**
+ * Refuses to remove a dispatch that does more than send: it runs a synchronous handler or middleware, or deduplicates.
+ */
 function guardBus({ code }: Plan, dispatch: Located, { publish }: Finding): void {
   const synchronous = publish.messageClasses?.find((name) => isAlsoSynchronous(code, name));
   if (synchronous !== undefined)
@@ -165,21 +174,25 @@ function dropEnvelope(
   const unassigned = replace(file, { start: assignment.start, end: value.start }, '');
   const [closure] = argumentValues(value);
   const body = closure?.type === 'anonymous_function' ? fieldOf(closure, 'body') : undefined;
-  const [only, more] = findOwn(body === undefined ? [] : [body], ({ type }) => type === 'return_statement');
-  const [store] = only?.children ?? [];
-  if (closure === undefined || only === undefined || store === undefined || more !== undefined) return [unassigned];
-  if (!isStore(store) || body?.children.at(-1) !== only) return [unassigned];
+  const [onlyReturn, more] = findOwn(body === undefined ? [] : [body], ({ type }) => type === 'return_statement');
+  const [store] = onlyReturn?.children ?? [];
+  if (closure === undefined || onlyReturn === undefined || store === undefined) return [unassigned];
+  if (more !== undefined) return [unassigned];
+  if (!isStore(store) || body?.children.at(-1) !== onlyReturn) return [unassigned];
   const type = fieldOf(closure, 'return_type');
-  const line = lineStart(file.text, only.start);
-  const blank = startsLine(file.text, only.start) ? (/\n(\r?\n)$/.exec(file.text.slice(0, line))?.[1] ?? '') : '';
+  const line = lineStart(file.text, onlyReturn.start);
+  const startsOwnLine = startsLine(file.text, onlyReturn.start);
+  // The blank line above the `return` goes with it.
+  const blank = startsOwnLine ? (/\n(\r?\n)$/.exec(file.text.slice(0, line))?.[1] ?? '') : '';
   return [
     unassigned,
     ...(type === undefined ? [] : [replace(file, type, 'void')]),
     replace(file, { start: line - blank.length, end: line }, ''),
-    replace(file, { start: only.start, end: store.start }, ''),
+    replace(file, { start: onlyReturn.start, end: store.start }, ''),
   ];
 }
 
+/** Returns a note that lists the tests which may expect the send, or no note if there are none. */
 function testsNote({ code: { project } }: Plan, handler: Located, findings: HandlerFindings): readonly string[] {
   const owner = shortName(classAround(handler)?.name ?? '');
   const messages = findings.flatMap(({ publish }) => publish.messageClasses ?? []).map(shortName);

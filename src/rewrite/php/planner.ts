@@ -28,7 +28,9 @@ import { PhpCode } from './shared/trace/code.js';
 /** The one codemod whose result calls no generated code. */
 export const PLAIN_TRANSACTION = 'symfony-transaction';
 
-/** The id of each rewrite to a scope, whether quiet or with one transaction. It has been released, so its value stays. */
+/**
+ * The id of each rewrite to a scope, whether quiet or with one transaction. It has been released, so its value stays.
+ */
 const SCOPE_CODEMOD = 'symfony-scoped';
 
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
@@ -70,17 +72,17 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
     }),
   });
   if (to === 'outbox-only') return attempt('symfony-outbox-only', planOutboxOnly);
-  // Such a listener runs after the commit unless its flush is held as a whole.
+  // A `postFlush` listener runs after the commit, unless one transaction holds it together with its flush.
   if (findings.some(isAfterFlush)) return attempt(SCOPE_CODEMOD, planOneTransaction);
-  const isPlain = findings.every(needsOnlyTransaction);
+  const needsNoOutbox = findings.every(needsOnlyTransaction);
   if (context.form === 'explicit') {
-    const [id, plan] = isPlain ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
+    const [id, plan] = needsNoOutbox ? [PLAIN_TRANSACTION, planTransaction] : ['symfony-explicit', planExplicit];
     return attempt(id, (state, all) => withProtection(plan(state, all), 'all-writes'));
   }
   if (!canHoldCommits(context) || wantsOneTransaction(findings[0].handler, context))
     return attempt(SCOPE_CODEMOD, planWithGapAnswer);
   const quiet = attempt(SCOPE_CODEMOD, planQuietly);
-  return isPlain ? { ...quiet, result: withPlainAlternative(quiet.result) } : quiet;
+  return needsNoOutbox ? { ...quiet, result: withPlainAlternative(quiet.result) } : quiet;
 }
 
 /** In a quiet scope that release 0.5 wrote, a failed send both throws and is recovered. This chooses one of the two. */
@@ -116,7 +118,7 @@ function recordGapAnswer(plan: Plan): void {
   if (plan.verdict.answerTo(id) === 'close') plan.verdict.answered[id] = 'close';
 }
 
-/** A message for `doctrine://` can do without generated code. */
+/** Adds a hint to the refusal 'no-outbox': a message for `doctrine://` can do without generated code. */
 function withPlainAlternative(result: CodemodResult): CodemodResult {
   if (result.kind !== 'blocked') return result;
   const hint =

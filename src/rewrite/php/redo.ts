@@ -1,4 +1,8 @@
-/** Finds the PHP rewrites of earlier releases that may differ from the code that they replaced. */
+/**
+ * Finds the PHP rewrites that an earlier release wrote and that may behave differently from the code they replaced, so
+ * that the user can redo them. It searches the project for calls such as `$this->outbox->dualPublish(…)`, and applies
+ * today's rules to each. A notice is a message about a failure, such as one that is dispatched in a `catch`.
+ */
 import type { Place } from '../../core/place.js';
 import { Refusal } from '../../editing/refusal.js';
 import { fieldOf, lineOf, sourceOf } from '../../frontends/php/syntax.js';
@@ -23,7 +27,13 @@ export interface RewriteToRedo extends Place {
   readonly dropsNotice?: true;
 }
 
-/** Returns each scope that rolls back under code which reacts to its error or drops a notice, each `store` under such code, and each call moved without an answer. */
+/**
+ * Returns the calls of the outbox that need a new rewrite:
+ * - a scope that rolls back, where a `catch` around it may undo the same work;
+ * - a quiet scope whose rollback drops a notice;
+ * - a `store` whose row stays although a `catch` reacts to the failed dispatch;
+ * - an `afterCommit` that the user never agreed to.
+ */
 export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRedo[] {
   return resolveServices(input.workspace, input.config)
     .filter(({ orm }) => orm === 'doctrine')
@@ -65,7 +75,7 @@ function findReason(code: PhpCode, call: Located): string | null {
   }
 }
 
-/** The explicit form keeps the row of a message whose dispatch fails. */
+/** Returns a reason if a `catch` reacts to the failed dispatch after a `store`, whose row stays and is sent later. */
 function findUndoneSend(code: PhpCode, store: Located): string | null {
   const method = methodAround(store);
   const dispatches = method === undefined ? [] : findOutboxCalls(method, /^dispatch$/);
@@ -76,7 +86,10 @@ function findUndoneSend(code: PhpCode, store: Located): string | null {
   return `The stored message is sent later although ${describe(reaction)} may undo or repeat the work when its dispatch fails`;
 }
 
-/** The run time cannot tell a notice of a failure from the message about a write, and drops both after a rollback. */
+/**
+ * Returns a reason if a quiet scope may lose a notice. The run time cannot tell a notice of a failure from the message
+ * about a write, and drops both after a rollback.
+ */
 function findLostNotice(code: PhpCode, scope: Located): string | null {
   const method = methodAround(scope);
   const steps = method === undefined ? [] : traceBody(code, method);

@@ -1,4 +1,8 @@
-/** Messenger's messages that get no EventIdStamp when they are sent. A message that is stored in the outbox always has one. */
+/**
+ * Finds the dispatches that reach a subscriber without an event id, so that its inbox cannot tell a duplicate. A
+ * message that is stored in the outbox always has an `EventIdStamp`. Any other gets one from the generated
+ * `EventIdSubscriber`, unless the sending application lacks that class or has excluded the message's transport.
+ */
 import path from 'node:path';
 import { otherPublishes, type Subscriber } from '../../core/finding.js';
 import type { Place, Span } from '../../core/place.js';
@@ -19,7 +23,10 @@ export interface UnstampedMessage extends Place {
   readonly subscriber: Subscriber;
   /** Short name of the message's class. */
   readonly destination: string;
-  /** `not-updated`: the sender has no EventIdSubscriber. `skipped-transport`: its `SKIPPED_TRANSPORTS` has one of the message's. */
+  /**
+   * `not-updated`: the sender has no EventIdSubscriber. `skipped-transport`: its `SKIPPED_TRANSPORTS` has one of the
+   * message's.
+   */
   readonly cause: 'not-updated' | 'skipped-transport';
 }
 
@@ -58,7 +65,7 @@ export function findUnstampedMessages(
   });
 }
 
-/** Returns the innermost application first. */
+/** Returns the applications that have generated code, the innermost first. */
 function findApplications(workspace: Workspace): readonly Placed[] {
   const foldersWith = (name: string): string[] =>
     workspace
@@ -74,6 +81,7 @@ function findApplications(workspace: Workspace): readonly Placed[] {
     .sort((a, b) => b.root.length - a.root.length);
 }
 
+/** Returns the dispatches that neither an outbox nor their own code gives an id, once for each message class. */
 function findUnstoredDispatches(workspace: Workspace, result: ScanResult): readonly Dispatch[] {
   const stampsByHand = ({ file, start, end }: Span): boolean =>
     workspace.read(file)?.slice(start, end).includes('EventIdStamp') === true;
@@ -97,7 +105,10 @@ function findUnstoredDispatches(workspace: Workspace, result: ScanResult): reado
   return [...new Map(dispatches.map((each) => [`${each.file}:${each.line}:${each.destination}`, each])).values()];
 }
 
-/** Returns a function that says why an application sends a class, given by its short name, without an id. Null: it has one. */
+/**
+ * Returns a function that says why an application sends a class, given by its short name, without an id. Null: it has
+ * one.
+ */
 function createCauseFinder(workspace: Workspace, service: Placed): (name: string) => UnstampedMessage['cause'] | null {
   const stamping = readClass(workspace, service, 'Messenger/EventIdSubscriber.php');
   const skipped = parseSkippedTransports(workspace.read(settingFile(service, 'SKIPPED_TRANSPORTS')) ?? '');
@@ -119,7 +130,10 @@ function createCauseFinder(workspace: Workspace, service: Placed): (name: string
   };
 }
 
-/** As in Messenger, the longest wildcard counts only if neither the class nor a parent has a route. */
+/**
+ * Returns the transports of a class, or undefined if it has no route. As in Messenger, the longest wildcard counts only
+ * if neither the class nor a parent has one.
+ */
 function routedTransports(
   routing: ReadonlyMap<string, readonly string[]>,
   lineage: readonly string[],

@@ -1,3 +1,4 @@
+/** The last check of a PHP rewrite before any file is written. It guards against faults of outboxify itself. */
 import { analyseState } from '../../analysis/recent.js';
 import type { Reason } from '../../core/outcome.js';
 import type { Change } from '../../workspace/sink.js';
@@ -30,6 +31,7 @@ function reason(code: RefusalCode, message: string): Reason {
   return { code, message };
 }
 
+/** Returns a refusal if a file has fewer calls of some name after the rewrite than before, else null. */
 function findLostCall(changes: readonly Change[], promised: Promised): Reason | null {
   // That stage removes the dispatch on purpose.
   if (promised.kind === 'handler' && promised.stage === 'outbox-only') return null;
@@ -56,7 +58,10 @@ function listCalledNames(file: string, text: string): readonly string[] {
   return [...called, ...named].filter((name) => /^\w*$/.test(name));
 }
 
-/** A subscriber that has moved to an integration event reads its properties where it called the message's getters. */
+/**
+ * Returns the getters that may vanish: a subscriber that has moved to an integration event reads `$event->id` where it
+ * called `$event->getId()`.
+ */
 function replacedGetters(before: string, after: string): readonly string[] {
   const variables = new Set([...after.matchAll(/\(\s*[\w\\]+IntegrationEvent (\$\w+)/g)].map(([, name]) => name));
   return [...before.matchAll(/(\$\w+)->(\w+)\(\)/g)].flatMap(([, object, name = '']) =>

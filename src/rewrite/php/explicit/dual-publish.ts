@@ -1,4 +1,9 @@
-/** The explicit form of dual-publish for Symfony, which calls `store` in the handler's own `wrapInTransaction`. */
+/**
+ * Rewrites a Symfony handler to dual-publish in the explicit form, which uses Doctrine's own transaction and no scope:
+ *   $envelope = $em->wrapInTransaction(function () { $em->flush(); return $this->outbox->store(new Placed()); });
+ *   $bus->dispatch($envelope);
+ * `store` bypasses the bus, so this fits only a plain `flush` and `dispatch`. Most of the file refuses all other code.
+ */
 import type { Edit } from '../../../core/edit.js';
 import { transactionsOf, type Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -76,7 +81,7 @@ export function planExplicit(plan: Plan, findings: HandlerFindings): CodemodResu
   return toResult(plan, [...imports.edits(), ...edits], [scope], [ALL_OR_NOTHING, DEPLOY_FIRST]);
 }
 
-/** A scope leaves the calls that a test's doubles get as they are. This form does not. */
+/** Asks if tests build the handler's class. Unlike a scope, this form changes the calls that their mocks receive. */
 function checkTests(plan: Plan, handler: Located): void {
   const owner = classAround(handler);
   const sites = owner === null ? [] : findConstructions(plan.code.project, owner, nameOf(handler.file, handler.node));
@@ -86,12 +91,17 @@ function checkTests(plan: Plan, handler: Located): void {
   askAboutTests(plan, sites, why);
 }
 
-function busOf({ code }: Plan, { publish }: Finding): string | null {
+/** Returns the name of the bus that the message is dispatched on, or null if it may be one of several. */
+function findBusName({ code }: Plan, { publish }: Finding): string | null {
   const { buses, defaultBus } = code.settings.messenger;
   const onlyBus = buses.size === 1 ? defaultBus : null;
   return publish.route.client ?? onlyBus;
 }
 
+/**
+ * Refuses unless the handler dispatches one message itself, outside a transaction, and no middleware or listener of the
+ * project takes part.
+ */
 function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
   const { code } = plan;
   const { publish, writes } = finding;
@@ -101,7 +111,7 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
     refuse('bridge', `${who} does not call Messenger itself.`);
   if (writes.flatMap(transactionsOf).some((site) => site !== null))
     refuse('transaction-handed-in', `${who} can run in a transaction, whose commit the dispatch has to wait for.`);
-  const bus = busOf(plan, finding);
+  const bus = findBusName(plan, finding);
   const hasHook = busHooks
     .flatMap((name) => code.project.sourcesMentioning(name))
     .some(({ path }) => !code.isGenerated(path));
@@ -113,6 +123,7 @@ function guardFinding(plan: Plan, [finding, ...more]: HandlerFindings): void {
     refuse('hook', "'wrapInTransaction' flushes once more, and the project has a listener that every flush runs.");
 }
 
+/** The parts of `$em->flush(); $bus->dispatch(…);` that the rewrite needs. */
 interface Shape {
   /** The entity manager, as the handler writes it. */
   readonly manager: string;
@@ -137,7 +148,8 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
     classOf(plan.code.project, { file, node: manager }) ?? '',
   );
   const between = statements.slice(at + 1, -1);
-  const isPlain =
+  // Only getters run after the flush, no argument is named or spread, and the bus is a variable or a property.
+  const isPlainDispatch =
     between.every((statement) => isLocalAssignment(statement)) &&
     [...between, ...argumentsOf(dispatch)].every((node) => onlyReads({ file, node })) &&
     argumentsOf(dispatch).every(
@@ -154,8 +166,8 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
   const hasLiteralStamps = argumentsOf(dispatch)
     .slice(1)
     .every((each) => each.children[0]?.type === 'array_creation_expression');
-  const bus = busOf(plan, finding);
-  if (!isManager || !isPlain || !hasKnownStamps || !hasLiteralStamps) return null;
+  const bus = findBusName(plan, finding);
+  if (!isManager || !isPlainDispatch || !hasKnownStamps || !hasLiteralStamps) return null;
   return {
     manager: sourceOf(file, manager),
     dispatch,
@@ -163,6 +175,7 @@ function readShape(plan: Plan, { file, statements, returns, continues }: Region,
   };
 }
 
+/** Returns the method call that a statement consists of, or undefined for any other statement. */
 function callIn({ type, children: [inner] }: PhpNode): PhpNode | undefined {
   if (type !== 'expression_statement') return undefined;
   if (inner?.type !== 'member_call_expression') return undefined;
@@ -187,7 +200,7 @@ function onlyReads({ file, node }: Located): boolean {
   );
 }
 
-/** The `persist` and `remove` calls before a flush read best inside its transaction. */
+/** Extends a region by the `persist` and `remove` calls directly before it, which read best inside the transaction. */
 export function withPersists(region: Region, manager: string): Region {
   const { file, fn, statements } = region;
   const block = statements[0]?.parent;
@@ -200,6 +213,9 @@ export function withPersists(region: Region, manager: string): Region {
   return toRegion(file, fn, [...persists, ...statements]) ?? region;
 }
 
+/**
+ * Returns the edits that wrap the region, turn its `dispatch` into `store`, and dispatch the envelope after the commit.
+ */
 function wrap(
   { code, region, verdict }: ScopePlan,
   { manager, dispatch, bus }: Shape,
@@ -218,15 +234,16 @@ function wrap(
   const opening = `${envelope} = ${manager}->wrapInTransaction(${closureHead(needed, imports.nameFor(ENVELOPE))}`;
   const last = argumentsOf(dispatch).at(-1);
   const { workspace, service } = code.context;
-  let named = bus === null ? '' : `, bus: ${quote(bus)}`;
-  if (supports(workspace, service, 'sendNotes')) named += ', alsoSends: true';
+  let namedArguments = bus === null ? '' : `, bus: ${quote(bus)}`;
+  if (supports(workspace, service, 'sendNotes')) namedArguments += ', alsoSends: true';
   const previous = region.statements.at(-2);
-  const isTight = previous !== undefined && /^[ \t]*\r?\n[ \t]*$/.test(file.text.slice(previous.end, dispatch.start));
+  const lacksBlankLine =
+    previous !== undefined && /^[ \t]*\r?\n[ \t]*$/.test(file.text.slice(previous.end, dispatch.start));
   return [
-    ...(isTight ? [insert(file, dispatch.start - indentAt(file.text, dispatch.start).length, '\n')] : []),
+    ...(lacksBlankLine ? [insert(file, dispatch.start - indentAt(file.text, dispatch.start).length, '\n')] : []),
     ...surround(region, [opening], [], ['});'], [`${call}(${envelope});`]),
     replace(file, { start: dispatch.start, end: list.start }, `return ${outbox}->store`),
-    ...(named === '' || last === undefined ? [] : [insert(file, last.end, named)]),
+    ...(namedArguments === '' || last === undefined ? [] : [insert(file, last.end, namedArguments)]),
   ];
 }
 

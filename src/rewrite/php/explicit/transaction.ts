@@ -1,3 +1,8 @@
+/**
+ * The explicit form for a handler whose messages all go to a `doctrine://` transport. That transport is a table of the
+ * same database, so no outbox is needed. One ordinary transaction makes the writes and the messages commit together:
+ *   $em->wrapInTransaction(function () { $em->flush(); $bus->dispatch(new Placed()); });
+ */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { findSymfonyObstacle } from '../../../scaffold/common/php-application.js';
@@ -53,9 +58,12 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
     if (checkScope(scope).isReadCommitted)
       refuse('transaction-shape', `${describeSubject(plan)} reads twice, so its transaction has to be READ COMMITTED.`);
     const manager = findManager(scope, handler) ?? injector.useService(MANAGER, 'EntityManager');
-    const open = mayWrap(scope) ? `${manager}->wrapInTransaction(` : `${manager}->getConnection()->transactional(`;
+    const open = canUseWrapInTransaction(scope)
+      ? `${manager}->wrapInTransaction(`
+      : `${manager}->getConnection()->transactional(`;
     const asked = [...Object.keys(verdict.answered), ...verdict.questions.map(({ id }) => id)];
-    if (!mayWrap(scope) && asked.some((id) => id.startsWith('closed:')))
+    // The question `closed` means that code goes on after a rollback. `transactional` leaves the manager open for it.
+    if (!canUseWrapInTransaction(scope) && asked.some((id) => id.startsWith('closed:')))
       refuse(
         'transaction-shape',
         `After a rollback in ${describeSubject(plan)}, the entity manager would take its changes for saved.`,
@@ -65,12 +73,12 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
     return wrapRegion(wrapped, captures, [{ open, close: ')' }]);
   });
   const injected = injector.edits(imports);
-  // Promoted parameters and attributes need PHP 8.
-  const isPlain =
+  // Promoted parameters and attributes need PHP 8, so an old application can only get an assignment in its constructor.
+  const isClassicInjection =
     findMethod(owner, '__construct') !== undefined &&
     injected.some(({ text }) => /\$this->\w+ = /.test(text)) &&
     !injected.some(({ text }) => text.includes('#['));
-  if (injected.length > 0 && isOld(plan) && !isPlain)
+  if (injected.length > 0 && isOldApplication(plan) && !isClassicInjection)
     refuse(
       'not-injectable',
       `Give the class of ${describeSubject(plan)} an 'EntityManagerInterface' property, and run this again.`,
@@ -81,10 +89,13 @@ export function planTransaction(plan: Plan, findings: HandlerFindings): CodemodR
 }
 
 /** True if the application cannot run the generated code. */
-function isOld({ code: { context } }: Plan): boolean {
+function isOldApplication({ code: { context } }: Plan): boolean {
   return findSymfonyObstacle(context.workspace, context.service) !== null;
 }
 
+/**
+ * Refuses what a plain transaction cannot hold: a send to a broker, a deferred dispatch, or an error that is caught.
+ */
 function guardSteps(plan: ScopePlan): void {
   const { steps } = plan;
   const sends = steps.filter(({ kind }) => kind === 'publish' || kind === 'mail');
@@ -110,7 +121,7 @@ function guardSteps(plan: ScopePlan): void {
  * Whether `wrapInTransaction` keeps the behaviour; if not, the connection's `transactional` is used. It ends with a
  * flush, and closes the entity manager after any error, also one before the first write.
  */
-function mayWrap(plan: ScopePlan): boolean {
+function canUseWrapInTransaction(plan: ScopePlan): boolean {
   const { code, steps, region } = plan;
   const first = steps.find(({ kind }) => kind === 'flush');
   // The steps of the whole function, up to the end of the wrapped statements.
@@ -119,7 +130,7 @@ function mayWrap(plan: ScopePlan): boolean {
   );
   return (
     first !== undefined &&
-    !isOld(plan) &&
+    !isOldApplication(plan) &&
     !ancestorsOf(rootOf(first).node).some(
       (node) => contains(region, node) && (isLoop(node) || node.type === 'if_statement'),
     ) &&
@@ -135,7 +146,7 @@ function mayWrap(plan: ScopePlan): boolean {
 function findManager({ code, region, steps }: ScopePlan, handler: Located): string | undefined {
   const { file, fn } = region;
   const isManager = (type: string | null): boolean => type === MANAGER || type === 'Doctrine\\ORM\\EntityManager';
-  const own = [
+  const managers = [
     ...parametersOf(fn)
       .filter((node) => isManager(declaredClass({ file, node })))
       .map((node) => ({ node, text: nameOf(file, node) })),
@@ -150,8 +161,8 @@ function findManager({ code, region, steps }: ScopePlan, handler: Located): stri
       return callee?.kind === 'external' && isManager(callee.module);
     })
     .map(({ node }) => sourceOf(file, fieldOf(node, 'object')))
-    .find((text) => /^\$this->\w+$/.test(text) || own.some((each) => each.text === text));
-  const certain = own.find(({ node }) => !/\?|null/i.test(sourceOf(file, node)));
+    .find((text) => /^\$this->\w+$/.test(text) || managers.some((each) => each.text === text));
+  const nonNullable = managers.find(({ node }) => !/\?|null/i.test(sourceOf(file, node)));
   if (flushed !== undefined) return flushed;
-  return code.settings.entityManagers.length <= 1 ? certain?.text : undefined;
+  return code.settings.entityManagers.length <= 1 ? nonNullable?.text : undefined;
 }

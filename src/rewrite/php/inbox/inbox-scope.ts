@@ -1,6 +1,9 @@
 /**
- * Gives a message handler an inbox: `handleOnce` records the message in the transaction of the work, and skips a
- * duplicate. What the handler publishes is stored by an outbox scope inside it.
+ * Gives a Messenger handler an inbox, by moving its body into a closure:
+ *   $this->inbox->handleOnce($message, 'service.name', function () use ($message): void { … });
+ * `handleOnce` records the message in the transaction of the work, and skips a duplicate. What the handler publishes is
+ * stored by an outbox scope inside that closure. A handler that writes nothing may get a comment that marks it as
+ * idempotent instead.
  */
 import type { Edit } from '../../../core/edit.js';
 import { isStorable, type Finding, type Subscriber } from '../../../core/finding.js';
@@ -98,6 +101,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   return toResult(plan, [...imports.edits(), ...edits], [scope], notes);
 }
 
+/** Asks whether a handler without a write should be recorded after its work, or is idempotent. Returns the answer. */
 function askAboutEffect(plan: Plan, canRecord: boolean): string {
   return ask(plan, ['effect'], {
     text: phpEffectText(plan.subject.name),
@@ -105,13 +109,18 @@ function askAboutEffect(plan: Plan, canRecord: boolean): string {
   });
 }
 
-/** A queued mail waits for the commit and is not stored. Today a redelivery repeats it. */
+/**
+ * Asks about a queued mail. It would wait for the commit and is not stored, and a redelivery would no longer repeat it.
+ */
 function checkMails(plan: Plan, steps: readonly TraceStep[]): void {
   const mail = steps.find(({ kind }) => kind === 'mail');
   if (mail !== undefined) ask(plan, ['mail'], mailQuestion(describe(mail)));
 }
 
-/** Returns the variable that holds the message. */
+/**
+ * Checks that the handler's signature allows an inbox. Returns its message parameter, or null if it has none or no
+ * body.
+ */
 function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): string | null {
   const { code, verdict } = plan;
   const { file, node } = handler;
@@ -153,6 +162,7 @@ function isAbstract({ node }: Located): boolean {
   return node.type === 'trait_declaration' || node.children.some(({ type }) => type === 'abstract_modifier');
 }
 
+/** Returns the name under which the inbox records this handler's messages. Refuses if there is no usable one. */
 function consumerName(plan: Plan, subscriber: Subscriber): string {
   const name = consumerOf(subscriber, plan.code.context)?.replace(/\.__invoke$/, '') ?? '';
   if (name === '' || name.length > CONSUMER_LENGTH)
@@ -174,6 +184,7 @@ function isUnderMiddleware({ code }: Plan, handler: Located): boolean {
     if (publish.messageClasses?.includes(type ?? '') !== true) return [];
     return publish.route.client ?? [...buses.keys()];
   });
+  // The best evidence counts: the handler's attribute, else the buses that send its message, else all buses.
   const candidates = [named, senders, [...buses.keys()]].find((each) => each.length > 0) ?? [];
   return candidates.length > 0 && candidates.every((bus) => hasTransactionMiddleware(code, bus));
 }
@@ -189,7 +200,10 @@ function findingsIn({ code }: Plan, handler: Located, steps: readonly TraceStep[
   );
 }
 
-/** A publish without a write is no dual write today. Beside the inbox's record it becomes one, so it has to be stored. */
+/**
+ * Returns the classes of the messages that the handler publishes without a write. Such a publish is no dual write
+ * today. Beside the inbox's record it becomes one, so it has to be stored too.
+ */
 function unpairedMessages(plan: ScopePlan, findings: readonly Finding[]): readonly string[] {
   const isKnown = (step: TraceStep): boolean =>
     levelsOf(step).some(({ file, node, frame }) => {

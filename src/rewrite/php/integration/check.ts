@@ -1,3 +1,8 @@
+/**
+ * Checks that the integration events of a service still match its code. An integration event is a generated class of
+ * primitive fields that the relay sends in place of a message, and its mapping converts between the two. They fall out
+ * of step when the message gains a property, the event's class is deleted, or a new bus is added.
+ */
 import type { ServiceConfig } from '../../../core/config.js';
 import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';
 import { shortName } from '../../../ir/php.js';
@@ -14,7 +19,7 @@ export function findMappingProblems(workspace: Workspace, service: ServiceConfig
   if (mappings.length === 0) return new Map();
   const project = new PhpProject(workspace, service.root);
   const { files, messenger } = readSymfonySettings(workspace, service.root);
-  const unwired = findWiringFiles(workspace, files).flatMap((file) =>
+  const busProblems = findWiringFiles(workspace, files).flatMap((file) =>
     [...messenger.buses.keys()]
       .filter((bus) => !hasLocator(workspace.read(file) ?? '', bus))
       .map(
@@ -30,12 +35,13 @@ export function findMappingProblems(workspace: Workspace, service: ServiceConfig
       const [problem] = [
         ...missing,
         ...instanceProperties(project, message)
+          // A mapping names a property as `'name'`, `->name` or `name:`.
           .filter(({ name }) => !new RegExp(`['">]${name}\\b|\\b${name}:`).test(text))
           .map(
             ({ name }) =>
               `'${file}' does not map '${shortName(message)}::$${name}', so subscribers would not get it. Add it there and to '${shortName(event)}'.`,
           ),
-        ...unwired,
+        ...busProblems,
       ];
       if (problem === undefined) return [];
       return [[shortName(message), problem] as const];

@@ -1,3 +1,8 @@
+/**
+ * Generates the two PHP classes that `--integration-event` needs for a message such as `OrderPlaced`.
+ * `OrderPlacedIntegrationEvent` has only primitive fields, and the relay sends it in place of the message, so that
+ * consumers need not know the application's classes. `OrderPlacedMapping` converts between the two.
+ */
 import { createHash } from 'node:crypto';
 import { getOrMake } from '../../../core/memo.js';
 import type { NewFile } from '../../../core/outcome.js';
@@ -9,6 +14,7 @@ import { readShape } from './shape.js';
 /** Returns the integration event of a message, and its mapping. */
 export function renderIntegrationEvent(code: PhpCode, message: string): readonly NewFile[] {
   const { outbox } = code.context.service;
+  // Messages of different namespaces may share a short name. A hash then keeps their generated classes apart.
   const isShared = code.project.classesNamed(shortName(message)).length > 1;
   const suffix = isShared ? createHash('sha256').update(message).digest('hex').slice(0, 6) : '';
   const stem = shortName(message) + suffix;
@@ -22,9 +28,9 @@ export function renderIntegrationEvent(code: PhpCode, message: string): readonly
     if (getOrMake(imports, shortName(type), () => type) === type) return shortName(type);
     return `\\${type}`;
   };
-  const own = nameFor(message);
+  const messageName = nameFor(message);
   const { fields, build } = readShape({ code, nameFor }, message);
-  const all = [{ name: 'eventId', type: 'string', read: '$eventId' }, ...fields];
+  const eventFields = [{ name: 'eventId', type: 'string', read: '$eventId' }, ...fields];
   const head = (folder: string): string =>
     `<?php\n\ndeclare(strict_types=1);\n\nnamespace ${code.generatedClass(folder)};\n`;
   // Without a constructor, the event does no harm where a `resource` registers it as a service.
@@ -32,7 +38,7 @@ export function renderIntegrationEvent(code: PhpCode, message: string): readonly
 /** ${shortName(message)} as it leaves the application. Consumers depend on these names and types. */
 final class ${event}
 {
-${all.map(({ name, type }) => `    public ${type} $${name};`).join('\n')}
+${eventFields.map(({ name, type }) => `    public ${type} $${name};`).join('\n')}
 }
 `;
   const mappingText = `${head('Routes')}
@@ -45,7 +51,7 @@ final class ${mapping} implements Mapping
 {
     public static function type(): string
     {
-        return ${own}::class;
+        return ${messageName}::class;
     }
 
     public static function eventType(): string
@@ -58,17 +64,17 @@ final class ${mapping} implements Mapping
         return true;
     }
 
-    /** @param ${own} $message */
+    /** @param ${messageName} $message */
     public static function toEvent(object $message, string $eventId): ${event}
     {
         $event = new ${event}();
-${all.map(({ name, read }) => `        $event->${name} = ${read};`).join('\n')}
+${eventFields.map(({ name, read }) => `        $event->${name} = ${read};`).join('\n')}
 
         return $event;
     }
 
     /** @param ${event} $event */
-    public static function toMessage(object $event): ${own}
+    public static function toMessage(object $event): ${messageName}
     {
         return ${build.replaceAll('\n', '\n        ')};
     }

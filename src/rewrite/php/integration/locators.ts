@@ -1,4 +1,8 @@
-/** Decorates the handlers locator of each bus, so that an integration event reaches the handlers of its message. */
+/**
+ * Edits the generated Symfony configuration so that an integration event (the class that the relay sends in place of a
+ * message) reaches the handlers of that message. Messenger finds handlers through one "handlers locator" service per
+ * bus. Each gets a decorator that converts the event back.
+ */
 import type { Edit } from '../../../core/edit.js';
 import { findWiringFiles } from '../../../scaffold/symfony/interfaces.js';
 import { refuse } from '../../engine/refusal.js';

@@ -28,10 +28,14 @@ export function withIntegrationEvents(planned: Planned, findings: HandlerFinding
   if (result.kind === 'skip' && result.reason.code !== 'already-there') return planned;
   const plan = { code: new PhpCode(context), subject: findings[0].handler, verdict: new Verdict(context.answers) };
   if (result.kind === 'blocked' && result.reasons.length > 0) return planned;
-  return { codemod: planned.codemod ?? 'symfony-scoped', result: guarded(() => extend(plan, findings, result)) };
+  return {
+    codemod: planned.codemod ?? 'symfony-scoped',
+    result: guarded(() => addIntegrationEvents(plan, findings, result)),
+  };
 }
 
-function extend(plan: Plan, findings: HandlerFindings, result: CodemodResult): CodemodResult {
+/** Adds the classes and the configuration for the handler's integration events to the `result` of its rewrite. */
+function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: CodemodResult): CodemodResult {
   const { code, verdict } = plan;
   const { workspace, service } = code.context;
   const messages = messagesOf(plan, findings);
@@ -115,7 +119,7 @@ function guardGeneratedCode({ workspace, service, advise }: CodemodContext): voi
     refuse('no-outbox', `The code in '${service.outbox}' is too old for integration events. ${advise('update')}`);
 }
 
-/** Only the handlers of this service get the message converted back. */
+/** Asks if other code may expect the old class. Only the handlers of this service get the message converted back. */
 function checkConsumers({ code, verdict }: Plan, message: string): void {
   const { project, settings, context } = code;
   const subscribers = context.analysis.result.subscribers.filter(
@@ -145,7 +149,7 @@ function checkConsumers({ code, verdict }: Plan, message: string): void {
     });
 }
 
-/** An undo leaves the mapping, switched off. */
+/** Returns the edit that makes a mapping's `isPublished()` return true again. An undo leaves it returning false. */
 function switchOn(file: string, text: string): readonly Edit[] {
   const found = IS_PUBLISHED.exec(text);
   if (found?.[0] !== 'false') return [];

@@ -1,4 +1,8 @@
-/** Flattens a message class into the primitive fields of its integration event, and writes the PHP that converts both ways. */
+/**
+ * Flattens a message class into the primitive fields of its integration event (the class that the relay sends in its
+ * place), and writes the PHP that converts both ways. A property `Money $total` with `amount` and `currency` becomes
+ * the fields `totalAmount` and `totalCurrency`.
+ */
 import { childOfType, docCommentOf, fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import { shortName } from '../../../ir/php.js';
 import { refuse } from '../../engine/refusal.js';
@@ -34,6 +38,7 @@ export interface Shape {
 interface Source {
   /** The name of its field, which is also the prefix of the fields inside it. The message itself has no prefix. */
   readonly name: string;
+  /** The PHP expression that reads it. */
   readonly read: string;
   /** Whether it, or an object around it, may be null. */
   readonly isNullable: boolean;
@@ -43,13 +48,16 @@ interface Source {
 
 interface Reader {
   readonly code: PhpCode;
+  /** Returns how the generated mapping writes a class name, and imports the class if it can. */
   readonly nameFor: (type: string) => string;
 }
 
 export type Member = Property & { readonly owner: PhpClass };
 
 const SCALAR = '(?:int|string|float|bool)';
+/** A declared type such as `?int` or `int|string|null`. */
 const SCALARS = new RegExp(`^\\??${SCALAR}(?:\\|(?:${SCALAR}|null))*$`);
+/** A doc comment's type such as `int[]`, `list<string>` or `array<string, int>`. */
 const LIST = `\\??(?:${SCALAR}\\[\\]|(?:non-empty-)?(?:list|array)<(?:${SCALAR},\\s*)?${SCALAR}>)(?:\\|null)?`;
 const UID = /^Symfony\\Component\\Uid\\U[ul]id\w*$|^Ramsey\\Uuid\\UuidInterface$/;
 
@@ -97,6 +105,7 @@ export function accessorsOf(project: PhpProject, type: string, { owner, node, na
     .map((each) => (each === node ? name : `${nameOf(file, each)}()`));
 }
 
+/** Flattens an object property by property. The generated `Properties` reads the private ones, and builds it again. */
 function objectShape(reader: Reader, type: string, source: Source): Shape {
   const { project } = reader.code;
   const around = [...source.around, type];
@@ -123,6 +132,7 @@ function objectShape(reader: Reader, type: string, source: Source): Shape {
   };
 }
 
+/** Returns why a class cannot be flattened, as the end of a sentence, or null if it can. */
 function findObstacle(code: PhpCode, type: string, around: readonly string[]): string | null {
   const parts = partsOf(code.project, type);
   const [own] = parts;
@@ -136,6 +146,7 @@ function findObstacle(code: PhpCode, type: string, around: readonly string[]): s
   return hasHook ? 'serializes itself' : null;
 }
 
+/** Flattens one property by its declared type. Refuses one whose values are not known. */
 function memberShape(reader: Reader, member: Member, source: Source): Shape {
   const { owner, node, name, type } = member;
   const written = sourceOf(owner.file, fieldOf(node, 'type')).replace(/\s/g, '');
@@ -175,19 +186,22 @@ function toField({ name, isNullable }: Source, type: string, read: string): Fiel
   return { name, type: isNullable && !/^\?|\|null/.test(type) ? nullable : type, read };
 }
 
+/**
+ * Flattens a value of a class: a date to two strings, a UUID or an enum to one scalar, and any other by its properties.
+ */
 function valueShape(reader: Reader, type: string, source: Source): Shape {
   const { code, nameFor } = reader;
   const value = `$event->${source.name}`;
-  const of = source.isNullable ? `${source.read}?->` : `${source.read}->`;
+  const receiver = source.isNullable ? `${source.read}?->` : `${source.read}->`;
   const single = (scalar: string, read: string, build: string): Shape => ({
-    fields: [toField(source, scalar, of + read)],
+    fields: [toField(source, scalar, receiver + read)],
     build,
   });
   if (/^DateTime(?:Immutable|Interface)?$/.test(type))
     return {
       fields: [
-        toField(source, 'string', `${of}format('Y-m-d\\TH:i:s.uP')`),
-        toField({ ...source, name: `${source.name}Timezone` }, 'string', `${of}format('e')`),
+        toField(source, 'string', `${receiver}format('Y-m-d\\TH:i:s.uP')`),
+        toField({ ...source, name: `${source.name}Timezone` }, 'string', `${receiver}format('e')`),
       ],
       build: `(new \\${type.replace('Interface', 'Immutable')}(${value}))->setTimezone(new \\DateTimeZone(${value}Timezone))`,
     };

@@ -32,7 +32,7 @@ interface Method extends Located {
   readonly owner: PhpClass;
   readonly type: PhpNode;
   readonly variable: string;
-  /** The closure of `handleOnce`, or the method if it is idempotent. */
+  /** The closure of `handleOnce`, or the method itself if it is marked as idempotent and so has no inbox. */
   readonly work: PhpNode;
   /** Where it uses the message, apart from handing it to the inbox and to closures. */
   readonly uses: readonly PhpNode[];
@@ -83,7 +83,7 @@ export function withMove(planned: Planned, subscriber: Subscriber, context: Code
   };
 }
 
-/** Reads a method as it is after the edits of its inbox. */
+/** Reads a method as it is after the edits of its inbox. Returns null if it has no typed message parameter. */
 function readMethod(old: Located, edits: readonly Edit[]): Method | null {
   const { path, text } = old.file;
   const file = parseFile(
@@ -111,6 +111,7 @@ function readMethod(old: Located, edits: readonly Edit[]): Method | null {
   return { file, node, owner, type, variable, work, uses };
 }
 
+/** Returns why the parameter's type has to stay as it is, as a clause for the user, or null. */
 function findObstacle({ project, settings }: PhpCode, { file, owner, type, work, uses }: Method): string | null {
   const tags = [...settings.services.values()].flatMap(({ className, tags: own }) =>
     className === owner.name ? own : [],
@@ -124,45 +125,27 @@ function findObstacle({ project, settings }: PhpCode, { file, owner, type, work,
   return "it uses the message outside a function body in 'handleOnce'";
 }
 
-/** Makes the event the only type, if just Messenger calls the method and it only reads values that the event has as they are. */
+/**
+ * Returns the edits that make the event the parameter's only type, and turn `$message->getId()` into `$message->id`.
+ * Returns null unless only Messenger calls the method, and it reads only values that the event copies unchanged.
+ */
 function replaceType(
   code: PhpCode,
   method: Method,
   [mapping]: readonly Mapping[],
   imports: Imports,
 ): readonly Edit[] | null {
-  const { project, context } = code;
-  const { file, node, owner, type, uses } = method;
+  const { project } = code;
+  const { file, type, uses } = method;
   if (mapping === undefined) return null;
   if (classNameOf(file, type) !== mapping.message) return null;
   if (project.descendants(mapping.message).length > 0) return null;
-  // Other code may depend on the parameter's type, or on the order of the handlers.
-  const isBound =
-    project.filesMentioning(shortName(owner.name)).length > 1 ||
-    project
-      .lineage(owner.name)
-      .slice(1)
-      .some(
-        (name) =>
-          !name.endsWith('\\MessageHandlerInterface') &&
-          (project.findClass(name)?.file.text.includes('function') ?? true),
-      ) ||
-    new RegExp(
-      `(?:->|::|['"])${nameOf(file, node)}\\b|\\$this\\(|\\b(?:compact|get_defined_vars|func_get_args?)\\(`,
-    ).test(file.text) ||
-    docCommentOf(file, node).includes('@param') ||
-    // Handlers of the event alone run after those of the message, which may rely on their order.
-    context.analysis.result.subscribers.some(
-      (each) => each.destination === shortName(mapping.message) && project.file(each.file)?.text.includes('priority'),
-    ) ||
-    [...code.settings.services.values()].some(({ tags }) =>
-      tags.some(({ name, attributes }) => name === 'messenger.message_handler' && 'priority' in attributes),
-    );
-  const copies = project.file(mapping.file)?.text ?? '';
+  const mustKeepType = mayDependOnType(code, method) || mayDependOnOrder(code, mapping);
+  const mappingText = project.file(mapping.file)?.text ?? '';
   const fields = new Map<string, string>(
     instanceProperties(project, mapping.message).flatMap((member) => {
       const accessors = accessorsOf(project, mapping.message, member);
-      if (!copies.includes(`$event->${member.name} = $message->${accessors[0] ?? ''};`)) return [];
+      if (!mappingText.includes(`$event->${member.name} = $message->${accessors[0] ?? ''};`)) return [];
       return accessors.map((each) => [`->${each}`, member.name] as const);
     }),
   );
@@ -172,11 +155,39 @@ function replaceType(
     if (name === undefined) return null;
     return replace(file, { start: end, end: parent.end }, `->${name}`);
   });
-  if (isBound || !reads.every((each) => each !== null)) return null;
+  if (mustKeepType || !reads.every((each) => each !== null)) return null;
   return [replace(file, type, imports.nameFor(mapping.event)), ...reads];
 }
 
-/** Accepts the events too. The conversion is inside the inbox, which has to see the object that arrived. */
+/** Whether other code may call, inherit or document the method, and so depend on the type of its parameter. */
+function mayDependOnType({ project }: PhpCode, { file, node, owner }: Method): boolean {
+  if (project.filesMentioning(shortName(owner.name)).length > 1) return true;
+  const mayDeclareMethods = (parent: string): boolean =>
+    !parent.endsWith('\\MessageHandlerInterface') &&
+    (project.findClass(parent)?.file.text.includes('function') ?? true);
+  if (project.lineage(owner.name).slice(1).some(mayDeclareMethods)) return true;
+  // A call of the method in its own file, or code that reaches its parameter without naming it.
+  const hiddenUse = new RegExp(
+    `(?:->|::|['"])${nameOf(file, node)}\\b|\\$this\\(|\\b(?:compact|get_defined_vars|func_get_args?)\\(`,
+  );
+  return hiddenUse.test(file.text) || docCommentOf(file, node).includes('@param');
+}
+
+/** Whether a handler may have a priority. Handlers of the event alone run after those of the message, despite it. */
+function mayDependOnOrder({ project, context, settings }: PhpCode, mapping: Mapping): boolean {
+  const hasPriorityInCode = context.analysis.result.subscribers.some(
+    (each) => each.destination === shortName(mapping.message) && project.file(each.file)?.text.includes('priority'),
+  );
+  if (hasPriorityInCode) return true;
+  return [...settings.services.values()].some(({ tags }) =>
+    tags.some(({ name, attributes }) => name === 'messenger.message_handler' && 'priority' in attributes),
+  );
+}
+
+/**
+ * Turns `Placed $message` into `Placed|PlacedIntegrationEvent $message`, and converts an event back at the start of the
+ * work. The conversion is inside the inbox's closure, because the inbox has to see the object that arrived.
+ */
 function widenType(
   { file, type, variable, work, uses }: Method,
   mappings: readonly Mapping[],

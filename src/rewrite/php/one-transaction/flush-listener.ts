@@ -1,4 +1,9 @@
-/** A `postFlush` listener gets a scope, and an attribute that makes it run before the flush commits. */
+/**
+ * Plans the rewrite of a Doctrine listener that publishes in `postFlush`, when the flush has committed already:
+ *   public function postFlush(): void { foreach ($this->events as $event) $this->bus->dispatch($event); }
+ * The listener gets a scope, and the attribute `#[BeforeCommit]`. That makes it run before the flush commits, so that
+ * its messages are stored with the data.
+ */
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
 import { fieldOf } from '../../../frontends/php/syntax.js';
@@ -26,8 +31,9 @@ export function isAfterFlush({ writes }: Finding): boolean {
 }
 
 /**
- * The scope starts at the first statement with an effect, so that a flush which the listener ignores opens none. Its
- * first step stands for the flush that fired the listener.
+ * Returns the plan of the listener's scope, or null if its statements cannot be wrapped. The scope starts at the first
+ * statement with an effect, so that a flush which the listener ignores opens none. Its first step stands for the flush
+ * that fired the listener.
  */
 export function planListenerScope(plan: Plan, handler: Located, findings: readonly Finding[]): ScopePlan | null {
   const { file, node: fn } = handler;
@@ -68,7 +74,10 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
   };
 }
 
-/** A change to an entity waits for the next flush, and a 'library' call stays in the process, so neither needs the scope. */
+/**
+ * A change to an entity waits for the next flush, and a 'library' call stays in the process, so neither needs the
+ * scope.
+ */
 function isEffect({ kind }: TraceStep): boolean {
   const isEntityChange = kind === 'change';
   const isInProcessCall = kind === 'library';

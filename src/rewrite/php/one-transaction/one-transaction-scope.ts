@@ -1,8 +1,9 @@
 /**
- * The rewrite that holds all writes of a handler and their messages in one transaction.
- * Each scope wraps a region of statements. Its rules record in `partial` where it departs from all-or-nothing: `points`
- * get a `commitSoFar()`, `deferrals` move into `afterCommit()`, and `keeps` commits the work despite an error.
- * `isJoined` means that a transaction is always open around the code already.
+ * The rewrite that holds all writes of a handler and their messages in one transaction, as `--answer gap=close` asks:
+ *   $this->outbox->dualPublish([Placed::class], function () { $em->flush(); …; $bus->dispatch(new Placed()); });
+ * Each scope wraps a region, which is a run of statements. The rules record in `partial` where it departs from
+ * all-or-nothing: `points` get a `commitSoFar()`, `deferrals` move into `afterCommit()`, and `keeps` commits the work
+ * despite an error. `isJoined` means that a transaction is always open around the code already.
  */
 import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -104,6 +105,7 @@ export function planOneTransaction(
   return withProtection(result, 'last-write', describe({ file: handler.file, node: cut.statement }));
 }
 
+/** Returns one plan for each scope that the handler needs, or null if its statements cannot be wrapped. */
 function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): readonly ScopePlan[] | null {
   if (findings.some(isAfterFlush)) {
     const scope = planListenerScope(plan, handler, findings);
@@ -138,6 +140,7 @@ function deferStatements({ region: { file, start }, partial }: ScopePlan, inject
   });
 }
 
+/** Returns the notes that tell the user what behaves differently after the rewrite. */
 function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly string[] {
   const change = ({ isInFlush, isJoined, partial }: ScopePlan): string => {
     if (isInFlush === true) return BEFORE_COMMIT;
@@ -145,7 +148,8 @@ function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings):
     if (findings.every(needsOnlyTransaction)) return ONE_TRANSACTION;
     return isJoined ? JOINED : ALL_OR_NOTHING;
   };
-  // The end of a dispatch follows the commit of its middleware at once.
+  // A write without a receiver is a hook, such as a listener's flush. Only the commit of a middleware (`ambient`) is
+  // followed at once by the end of a dispatch, which sends the messages. After any other they wait.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
   const waits = plans.flatMap(findOuterTransactions).some(({ style }) => isHook || style !== 'ambient');
   const notes = [...new Set(plans.map(change))];

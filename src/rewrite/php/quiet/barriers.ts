@@ -31,7 +31,11 @@ import { isFlushObserved } from './observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
 
-/** `publishes` are those that the scope stores. A step with a fractional index stands for what a call does unseen. */
+/**
+ * Returns the barriers in the order in which they run. `publishes` are those that the scope stores, and are no
+ * barriers. Where the cause has no step of its own, as inside a middleware, a step is made up. Its index of ±0.5 sorts
+ * it just before or after the real one.
+ */
 export function findBarriers(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
   const blind = new Set(findBlindReads(plan));
   return [
@@ -45,7 +49,10 @@ export function findBarriers(plan: ScopePlan, publishes: readonly TraceStep[]): 
     .toSorted((a, b) => a.index - b.index);
 }
 
-/** The trace counts a step as in a transaction also if a branch has skipped the begin, or has rolled back. */
+/**
+ * Whether a step that the trace places in a transaction may run outside it: a branch has skipped the
+ * `beginTransaction`, or has rolled back.
+ */
 function mayBeOutsideTransaction(steps: readonly TraceStep[], step: TraceStep): boolean {
   const isInDoubt = (opening: Level): boolean => {
     const begin = controlsAmong(steps).find(({ frame, node }) => frame === opening.frame && node === opening.node);
@@ -75,6 +82,7 @@ function endsTransaction({ file, node }: TraceStep): boolean {
   return /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node));
 }
 
+/** Whether the flush with which `wrapInTransaction` ends has an unflushed change to write. */
 function flushesChange(steps: readonly TraceStep[], end: TraceStep): boolean {
   const last = steps.findLast(({ kind, index }) => index < end.index && (kind === 'change' || kind === 'flush'));
   return nameOf(end.file, end.node) === 'wrapInTransaction' && last?.kind === 'change';
@@ -94,7 +102,10 @@ function findEmptyTransactions(steps: readonly TraceStep[]): readonly TraceStep[
   });
 }
 
-/** The run time commits these at once: a function that a query calls, and a transaction that a bundle tells others of. */
+/**
+ * Returns a barrier after each write that the run time commits at once and does not hold: a query that calls an SQL
+ * function, and a flush or commit that a bundle reports to others, such as a search index.
+ */
 function findUnheldWrites({ code, steps }: ScopePlan): readonly TraceStep[] {
   const isUnheld = (step: TraceStep): boolean => {
     if (step.kind === 'commit') return step.transactions.length === 1 && isFlushObserved(code);
@@ -141,7 +152,7 @@ function isBarrier(plan: ScopePlan, step: TraceStep): boolean {
   }
 }
 
-/** Such a loop may be waiting for what another process does with the write. */
+/** Whether a read is in a `while` or `do` loop, which may be polling for what another process does with the write. */
 function mayWait(read: TraceStep): boolean {
   return loopsAround(read).some(({ node }) => node.type === 'while_statement' || node.type === 'do_statement');
 }
@@ -157,7 +168,10 @@ function mayBeStale({ code, steps }: ScopePlan, read: TraceStep): boolean {
   );
 }
 
-/** A lock that a callee or a middleware takes around a write may be released when that call returns. */
+/**
+ * Returns a barrier after each call in which a callee or a middleware locks around a write, since the lock may be
+ * released when that call returns.
+ */
 function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
   const { steps } = plan;
   const inMiddleware = findMiddlewareRelease(plan);
@@ -174,7 +188,10 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
   });
 }
 
-/** The bus runs its middleware between the write and the store. */
+/**
+ * Returns a barrier before each dispatch if a middleware of the project makes an outside call. The bus runs it between
+ * the write and the storing of the message.
+ */
 function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
   const { code } = plan;
   // A middleware that looks for these stamps is taken to act only in a worker.

@@ -1,8 +1,9 @@
 /**
- * Decides where one quiet scope commits: before its barriers, and at which of its publishes.
- * The scope wraps a region of statements, and holds its last write uncommitted until the message is stored. A barrier
- * is a step, such as an HTTP call, before which the held write has to commit. A span is one publish with the writes
- * that it may be about.
+ * Decides where one quiet scope commits. The scope holds its last write uncommitted until the message is stored. A
+ * barrier is a step, such as an HTTP call, that must not run while a write is held, so the rewrite commits before it:
+ *   $em->flush(); $this->outbox->commitSoFar(); $http->request(…);
+ * A publish commits too, unless the scope stores several messages together and sends them when it ends. A region is the
+ * statements that the scope wraps, and a span is one publish with the writes that it may be about.
  */
 import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../shared/rules/flushes.js';
@@ -38,7 +39,7 @@ export interface Commits {
   readonly obstacle: TraceStep | undefined;
 }
 
-/** `plan` has the steps of the whole handler. */
+/** Plans the commits of the scope around `region`. `plan` and `all` cover the whole handler. */
 export function planCommits(
   plan: ScopePlan,
   region: Region,
@@ -71,9 +72,9 @@ export function planCommits(
     const open = held.filter((write) => !isCommitted(write, barrier));
     const statement = statementOf(barrier, region.fn);
     // Whether a `commitSoFar()` before the barrier's statement would commit all of them.
-    const fits = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
+    const isCommitEnough = statement !== undefined && !open.some((write) => isHeldWithin(statement, write, barrier));
     if (open.length === 0) return [];
-    return { barrier, statement: fits ? statement : undefined };
+    return { barrier, statement: isCommitEnough ? statement : undefined };
   });
   const obstacle = needed.find(({ statement }) => statement === undefined)?.barrier;
   const statements = obstacle === undefined ? [...new Set(needed.flatMap(({ statement }) => statement ?? []))] : [];
@@ -88,6 +89,7 @@ export function planCommits(
   return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), obstacle };
 }
 
+/** Whether a step runs in a region, directly or in a function that the region calls. */
 export function isIn(region: Region, step: Level): boolean {
   return contains(region, rootOf(step).node);
 }
@@ -104,7 +106,10 @@ function isHeldWithin(statement: PhpNode, write: TraceStep, barrier: TraceStep):
   return write.index < barrier.index || isRepeatedWithin;
 }
 
-/** A loop around the scope does not count, since each round has a scope of its own. */
+/**
+ * Whether `first` may run before `second` in one run of the scope. A loop around the scope does not count, since each
+ * iteration has a scope of its own.
+ */
 function isBefore(region: Region, first: TraceStep, second: TraceStep): boolean {
   return (
     (first.index < second.index && mayPrecede(first, second)) ||
@@ -112,7 +117,10 @@ function isBefore(region: Region, first: TraceStep, second: TraceStep): boolean 
   );
 }
 
-/** Whether nobody can tell if a message is sent, and its error is thrown, only when the scope ends. */
+/**
+ * Whether a send can wait until the scope ends without any visible change: nothing catches its error or uses its
+ * result, and no write, barrier or change of state follows it.
+ */
 function canWait(
   { steps }: ScopePlan,
   { region, captures }: { readonly region: Region; readonly captures: Captures },

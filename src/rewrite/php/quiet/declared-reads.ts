@@ -1,6 +1,7 @@
 /**
- * The owner's declarations that a method of a library only reads. A quiet scope commits before a call of an unknown
- * library, which may have outside effects. After such a declaration it need not.
+ * Handles the answer `only-reads`, by which the user declares that a method of a library reaches nothing but the
+ * database. A quiet scope commits before a call of an unknown library, such as `$this->pricing->quote($order)`, because
+ * it may have outside effects. After such a declaration it need not, which can close the handler's gap.
  */
 import { libraryReadId, ONLY_READS, type LibraryCall } from '../../engine/questions/protection.js';
 import type { Plan } from '../shared/rules/plan-state.js';
@@ -17,7 +18,7 @@ export function listLibraryCalls(code: PhpCode, steps: readonly TraceStep[]): re
   return [...new Map(calls.map((call) => [libraryReadId(call), call])).values()];
 }
 
-/** Whether the owner has declared that a step only reads. If so, the plan rests on that answer. */
+/** Whether the user has declared that a step only reads. If so, the answer is recorded as one that the plan used. */
 export function isDeclaredRead({ code, verdict }: Plan, step: TraceStep): boolean {
   const call = findLibraryCall(code, step);
   if (call === null) return false;
@@ -26,6 +27,9 @@ export function isDeclaredRead({ code, verdict }: Plan, step: TraceStep): boolea
   return verdict.answered[id] === ONLY_READS;
 }
 
+/**
+ * Returns the library and the method that a step calls, or null if it is not a call that may be declared to only read.
+ */
 function findLibraryCall(code: PhpCode, step: TraceStep): LibraryCall | null {
   if (step.kind !== 'external' && step.kind !== 'library') return null;
   if (outsideEffectOf(code, step) !== 'unknown' || code.isPublish(step)) return null;

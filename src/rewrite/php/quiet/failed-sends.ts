@@ -1,4 +1,8 @@
-/** Chooses the one outcome of a failed send: recovery sends the event, or the code gets the error and the row is withdrawn. */
+/**
+ * Chooses what a failed send leads to, as an option of `quiet()`. With `recover`, the request succeeds and recovery
+ * sends the event later. With `withdraw`, the code gets the error and the stored row is deleted. That is needed where
+ * the code uses the send's result, or reacts to its error: `catch (\Throwable) { $this->cancel($order); }`.
+ */
 import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findSendReaction } from '../shared/rules/reactions.js';
@@ -23,7 +27,10 @@ const NEEDS_RECOVERY = note(
   "A failed send still fails this request, and its event is withdrawn, since this service has no recovery. Run 'outboxify recovery --write' to change that.",
 );
 
-/** `ways` lead to the sends whose error would reach the handler. */
+/**
+ * Returns `withdraw` if any send needs its error, else `recover`. `ways` lead to the sends whose error would reach the
+ * handler.
+ */
 export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome {
   const [cause] = ways.flatMap((way) => findNeedForError(code, way) ?? []);
   if (cause !== undefined)
@@ -43,6 +50,7 @@ export function isResultUsed(way: Way): boolean {
   return way.map(useOf).findLast((use) => use !== 'returned') !== 'discarded';
 }
 
+/** Returns why the code has to get the error of a send, as a clause for the user, or undefined if it need not. */
 function findNeedForError(code: PhpCode, way: Way): string | undefined {
   const send = way.at(-1);
   if (send !== undefined && isResultUsed(way)) return `the result of ${describe(send)} is used`;

@@ -11,12 +11,12 @@ import { leadsTo, mustFollow } from './order.js';
 
 /** Whether a publish that precedes a write may tell of a failure instead of that write. */
 export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, write: TraceStep): boolean {
-  const isApart = (clause: Level | undefined): boolean => clause !== undefined && !isInside(write, clause);
+  const excludesWrite = (clause: Level | undefined): boolean => clause !== undefined && !isInside(write, clause);
   const throwsFirst = (step: TraceStep): boolean =>
     step.kind === 'throw' && step.index < write.index && leadsTo(publish, step) && mustFollow(publish, step);
   return (
     leadsTo(publish, write) &&
-    (isApart(catchAround(publish)) || isApart(finallyAround(publish)) || steps.some(throwsFirst))
+    (excludesWrite(catchAround(publish)) || excludesWrite(finallyAround(publish)) || steps.some(throwsFirst))
   );
 }
 
@@ -34,7 +34,10 @@ export function checkFailureNotice(plan: ScopePlan, publish: TraceStep, hasOuter
   );
 }
 
-/** Returns why a publish announces no write that commits, or null if it does. */
+/**
+ * Returns why a stored message would be rolled back although it is sent today, as a clause for the user. Returns null
+ * if it would commit.
+ */
 export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, hasOuter: boolean): string | null {
   const isInTransaction = hasOuter || publish.transactions.length > 0;
   const clause = catchAround(publish);
@@ -54,7 +57,9 @@ export function explainLoss(steps: readonly TraceStep[], publish: TraceStep, has
   return `${describe(early)} can end its transaction before anything is written`;
 }
 
-/** Whether a publish runs in a `finally`, or in the `catch` of a write, while the transaction around the `try` is open. */
+/**
+ * Whether a publish runs in a `finally`, or in the `catch` of a write, while the transaction around the `try` is open.
+ */
 function isInFailedTransaction(steps: readonly TraceStep[], publish: TraceStep, hasOuter: boolean): boolean {
   const isAround = (clause: Level): boolean =>
     hasOuter || publish.transactions.some((opening) => !isInside(opening, clause));

@@ -25,7 +25,7 @@ interface PlannedScope {
   readonly isInTransaction: boolean;
 }
 
-/** `places` are the steps in the way. */
+/** Asks what to do about a gap. `places` are the steps that force a commit between the write and the publish. */
 export function askAboutGap(
   plan: ScopePlan,
   scopes: readonly Commits[],
@@ -40,7 +40,7 @@ export function askAboutGap(
   if (between !== undefined && flush !== undefined)
     text = `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
   // A message for `doctrine://` gains nothing from a scope that holds none of its writes.
-  const isInVain = scopes.some(({ region, spans, obstacle }) =>
+  const gainsNothing = scopes.some(({ region, spans, obstacle }) =>
     spans.some(
       ({ publish, earlier, position }) =>
         isToOwnDatabase(plan, publish) &&
@@ -48,8 +48,8 @@ export function askAboutGap(
         (obstacle !== undefined || !earlier.some((write) => isIn(region, write))),
     ),
   );
-  plan.verdict.decide({ ...question, text, ...(isInVain ? { recommended: ONLY_CLOSE_HELPS } : {}) });
-  if (isInVain && plan.verdict.answerTo(question.id) === 'as-is')
+  plan.verdict.decide({ ...question, text, ...(gainsNothing ? { recommended: ONLY_CLOSE_HELPS } : {}) });
+  if (gainsNothing && plan.verdict.answerTo(question.id) === 'as-is')
     plan.verdict.refuse(
       'own-outbox',
       `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
@@ -57,8 +57,8 @@ export function askAboutGap(
 }
 
 /**
- * Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. In a caller's
- * transaction, the scope still saves it.
+ * Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. In a
+ * caller's transaction, the scope still saves it.
  */
 export function refuseUseless(
   plan: ScopePlan,
@@ -76,6 +76,7 @@ export function refuseUseless(
   plan.verdict.refuse('nothing-to-protect', describeUseless(gap, `${cause}.`, `${move} ${close}`));
 }
 
+/** Returns two sentences for the refusal: what causes the gap, and which line to move to close it. */
 function explainGap(
   { publish, later: [flush], position }: Span,
   places: readonly TraceStep[],

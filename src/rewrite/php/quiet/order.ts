@@ -1,6 +1,8 @@
 /**
- * The order of the steps (the traced queries, publishes and calls) within one run of a handler. A step's levels are the
- * calls from the handler down to it, each in the frame of its function; its root is the first of them.
+ * Answers in which order the steps of a handler (its traced queries, publishes and calls) can or must run. The answers
+ * come from the syntax around the steps: branches, loops, `catch` and `return`.
+ * A step may be in a callee. Its levels are the calls from the handler down to it, each in a frame (one run of a
+ * function). Its root is the first level, which is in the handler itself.
  */
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isJump, leavesFunction } from '../shared/source/flow.js';
@@ -46,7 +48,9 @@ export function runsWith(first: TraceStep, second: TraceStep): boolean {
   return !ancestorsOf(from.node, from.frame.fn).some(isOptional);
 }
 
-/** Whether a later step runs whenever `first` has, unless something throws. It also looks into the functions on the way. */
+/**
+ * Whether a later step runs whenever `first` has, unless something throws. It also looks into the functions on the way.
+ */
 export function mustFollow(first: TraceStep, second: TraceStep): boolean {
   const earlier = levelsOf(first);
   return levelsOf(second).every(({ frame, node }) => {
@@ -62,6 +66,7 @@ export function mustFollow(first: TraceStep, second: TraceStep): boolean {
   });
 }
 
+/** The arms of a branch, of which only one runs. */
 const CHOICES = /^(?:else_if_clause|(?:case|default)_statement|match_(?:conditional|default)_expression)$/;
 
 /** Whether `step` runs on every way from `first` to `last`, also on one through a `catch`. */
@@ -76,10 +81,12 @@ export function liesBetween(first: TraceStep, step: TraceStep, last: TraceStep):
       const isOptional = BRANCHES.test(parent.type) || CHOICES.test(parent.type) || isLoop(parent);
       return isOptional && !(from !== undefined && contains(part, from));
     };
-    const isWayRound = (each: PhpNode): boolean => {
+    const jumpsOverStep = (each: PhpNode): boolean => {
       const leaves = isJump(each) || (each.type === 'return_statement' && to === undefined);
       return leaves && each.start >= (from?.end ?? 0) && each.end <= node.start;
     };
-    return ![node, ...ancestorsOf(node, frame.fn)].some(maySkip) && findOwn(frame.statements, isWayRound).length === 0;
+    return (
+      ![node, ...ancestorsOf(node, frame.fn)].some(maySkip) && findOwn(frame.statements, jumpsOverStep).length === 0
+    );
   });
 }

@@ -16,7 +16,7 @@ import { sendsInPlace, type Span } from './spans.js';
 
 export interface Protected {
   readonly protection: Protection;
-  /** Of `gap`, the calls in the way; of `last-write`, the first protected write. */
+  /** For `gap`, the steps that force the early commit. For `last-write`, the first protected write. */
   readonly places: readonly TraceStep[];
 }
 
@@ -34,14 +34,14 @@ export function findProtections(
     const sends = scopes
       .filter((each) => each !== scope || !each.isTogether)
       .flatMap(({ spans }) => spans.filter((span) => sendsInPlace(plan, span)).map(({ publish }) => publish));
-    const early = barriers.filter((step) => isIn(scope.region, step) && precedesItsFlush(plan, step));
+    const earlyPublishes = barriers.filter((step) => isIn(scope.region, step) && precedesItsFlush(plan, step));
     return scope.spans.map((span): MessageProtection => {
       // A transaction that is always open around the handler holds all writes and the message.
       if (plan.isJoined) return { span, protection: 'all-writes', places: [] };
       const own = protectionOf(plan, scope, span, { barriers, sends });
-      if (early.length === 0) return { span, ...own };
+      if (earlyPublishes.length === 0) return { span, ...own };
       const ownGaps = own.protection === 'gap' ? own.places : [];
-      return { span, protection: 'gap', places: [...ownGaps, ...early] };
+      return { span, protection: 'gap', places: [...ownGaps, ...earlyPublishes] };
     });
   });
 }
@@ -52,14 +52,20 @@ export function findWeakest(all: readonly Protected[]): Protected {
   return { protection, places: all.flatMap((each) => (each.protection === protection ? each.places : [])) };
 }
 
-/** A callee's own message is stored and sent in its place, so one about an unflushed change stays ahead of it. */
+/**
+ * Whether a step is a publish between a change to an entity and the flush of that change. A callee's own message is
+ * stored and sent in its place, so it stays ahead of its write.
+ */
 function precedesItsFlush({ steps }: ScopePlan, step: TraceStep): boolean {
   if (step.kind !== 'publish' || step.transactions.length > 0) return false;
   const last = steps.findLast((each) => (each.kind === 'change' || each.kind === 'flush') && leadsTo(each, step));
   return last?.kind === 'change' && steps.some((each) => each.kind === 'flush' && leadsTo(step, each));
 }
 
-/** `sends` are the publishes that commit the held write. `obstacle` is a barrier that lets the scope hold no write. */
+/**
+ * Returns the protection of one publish. `sends` are the publishes that commit the held write. `obstacle` is a barrier
+ * before which no commit can go, so that the scope holds no write at all.
+ */
 function protectionOf(
   plan: ScopePlan,
   { region, obstacle }: Commits,
@@ -71,7 +77,7 @@ function protectionOf(
   if (position === 'between') return { protection: 'gap', places: [publish] };
   const writes = listAnnouncedWrites(region, span);
   // The steps that force a commit between a write and the publish. Each is a gap unless a held write follows it.
-  const breaks = [...barriers, ...sends].filter(
+  const forcedCommits = [...barriers, ...sends].filter(
     (step) =>
       step.kind !== 'exit' &&
       step.transactions.length === 0 &&
@@ -92,19 +98,20 @@ function protectionOf(
     isHeldAfter(step) && earlier.every((write) => held.includes(write) || isHeldAfter(write));
   const gaps = [
     ...(obstacle === undefined || position === 'inside' ? [] : [obstacle]),
-    ...breaks.filter((step) => !isFollowedByWrite(step) && !precedesLastWrite(step)),
+    ...forcedCommits.filter((step) => !isFollowedByWrite(step) && !precedesLastWrite(step)),
     ...(sends.includes(publish) && repeats(span) ? [publish] : []),
   ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };
   // The writes before which the scope commits, since it holds only one at a time.
   const cuts = writes.filter((write) => beginsTransaction(span, writes, write));
-  const from = Math.max(...[...breaks, ...cuts].map(({ index }) => index));
+  const from = Math.max(...[...forcedCommits, ...cuts].map(({ index }) => index));
   const first = writes.find((write) => write.index >= from && isIn(region, write));
-  const isWhole = breaks.length + cuts.length === 0 && writes.every((write) => isIn(region, write));
+  const isWhole = forcedCommits.length + cuts.length === 0 && writes.every((write) => isIn(region, write));
   if (isWhole) return { protection: 'all-writes', places: [] };
   return { protection: 'last-write', places: [first ?? publish] };
 }
 
+/** Returns the writes that a message is about. That depends on whether it is sent after, before or among them. */
 function listAnnouncedWrites(region: Region, { publish, position, earlier, later }: Span): readonly TraceStep[] {
   if (position === 'ahead') return later.filter((write) => isIn(region, write));
   if (position === 'inside') return [...earlier, ...later.filter((write) => isSameUnit(write, publish))];

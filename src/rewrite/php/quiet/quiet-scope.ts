@@ -58,7 +58,10 @@ import { askAboutGap, refuseUseless } from './gaps.js';
 import { findProtections, findWeakest, type MessageProtection } from './protection.js';
 import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
 
-/** Puts quiet scopes around the last writes and the publishes of a handler. */
+/**
+ * Puts quiet scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
+ * and their commits, works out the protection, and then checks and renders each scope.
+ */
 export function planQuietly(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
@@ -68,6 +71,8 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
   const calls = findStoredCalls(whole);
   // The plan of the whole handler, in which each stored call of a publisher counts as one publish.
   const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
+
+  // Choose the statements that each scope wraps.
   const found = findSpans(survey, handler);
   const publishes = found.map(({ publish }) => publish);
   const barriers = findBarriers(survey, publishes);
@@ -79,15 +84,16 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
 
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
+  // Decide where each scope commits, and what a crash can then lose.
   const planned = regions.map((region) => {
     const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
     return { region, captures, commits: planCommits(survey, region, { spans, barriers, captures }) };
   });
   const commits = planned.map((each) => each.commits);
-  const reached = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
-  const { protection, places } = findWeakest(reached);
-  const asks = protection === 'gap' && method === 'dualPublish';
-  const libraryCalls = asks ? listLibraryCalls(code, places) : [];
+  const protections = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
+  const { protection, places } = findWeakest(protections);
+  const asksAboutGap = protection === 'gap' && method === 'dualPublish';
+  const libraryCalls = asksAboutGap ? listLibraryCalls(code, places) : [];
   const answer = verdict.answerTo(idOf(plan, 'gap'));
   const undeclared = libraryCalls.map(libraryReadId).filter((id) => verdict.answered[id] === undefined);
   // This answer declares that the library calls in the gap only read. They are then no barriers, so plan again.
@@ -95,10 +101,12 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
     for (const id of undeclared) verdict.answered[id] = ONLY_READS;
     return planQuietly(plan, findings, method);
   }
+
+  // Check each scope, and write its edits.
   const scopes = planned.map(({ region, captures, commits: own }) => {
     const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
-    const inScope = reached.filter(({ span }) => own.spans.includes(span));
+    const inScope = protections.filter(({ span }) => own.spans.includes(span));
     const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
     const edits = [
       ...wrapRegion(region, captures, [
@@ -115,10 +123,12 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
     ...scopes.flatMap((scope) => scope.edits),
     ...rewriteClientCalls(plan, calls.clientCalls, home),
   ];
-  if (asks) askAboutGap(survey, commits, places, libraryCalls);
+
+  // Ask about a gap, and check that the generated code supports these scopes.
+  if (asksAboutGap) askAboutGap(survey, commits, places, libraryCalls);
   // The owner may still remove the gap with that answer, so it is too early to refuse.
   const mayBeDeclared = libraryCalls.length > 0 && answer === undefined;
-  if (asks && !mayBeDeclared) refuseUseless(survey, scopes, reached);
+  if (asksAboutGap && !mayBeDeclared) refuseUseless(survey, scopes, protections);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const feature = scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope';
   if (verdict.reasons.length === 0) requireQuietScope(plan, feature);
@@ -126,13 +136,14 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
   if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
   else
     result = toResult(plan, [...imports.edits(), ...edits], scopes, [
-      ...describeBetterProtected(reached, protection),
+      ...describeBetterProtected(protections, protection),
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
       ...describeChange(survey, spans),
     ]);
-  return withProtection(result, protection, places[0] && describe(places[0]), listByFinding(findings, reached));
+  return withProtection(result, protection, places[0] && describe(places[0]), listByFinding(findings, protections));
 }
 
+/** Returns the protection of each finding by its id: the weakest among its publishes. */
 function listByFinding(findings: HandlerFindings, messages: readonly MessageProtection[]): Protections {
   const entries = findings.flatMap((finding) => {
     const own = messages.filter(({ span }) => span.findings.includes(finding));
@@ -144,6 +155,7 @@ function listByFinding(findings: HandlerFindings, messages: readonly MessageProt
   return Object.fromEntries(entries);
 }
 
+/** Returns a note for each publish whose protection is better than the `weakest`, which is stated for the handler. */
 function describeBetterProtected(messages: readonly MessageProtection[], weakest: Protection): readonly string[] {
   return [...groupBy(messages, ({ span }) => describe(span.publish))].flatMap(([publish, own]) => {
     const { protection } = findWeakest(own);
@@ -179,7 +191,9 @@ function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings):
   return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
 }
 
-/** Of a handler that is too large, only the end has been traced. */
+/**
+ * Lowers `all-writes` to `last-write` if the handler was too large to trace, and a write lies before the traced part.
+ */
 function withUntracedWrites(
   plan: ScopePlan,
   handler: Located,
@@ -272,6 +286,9 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   };
 }
 
+/**
+ * Returns the text around the scope's closure, such as `$this->outbox->quiet(recover: true)->dualPublish([A::class], `.
+ */
 function renderWrapper(
   scope: QuietScope & { readonly protection: Protection },
   method: ScopeMethod,
@@ -291,11 +308,13 @@ function renderWrapper(
   return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
 }
 
+/** Returns the notes that tell the user what behaves differently after the rewrite. */
 function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly string[] {
   const { findings } = plan;
   if (findings.every(needsOnlyTransaction)) return [QUIET_OWN_DATABASE];
   const outer = findOuterTransactions(plan);
-  // The end of a dispatch follows the commit of its middleware at once.
+  // A write without a receiver is a hook, such as a listener's flush. Only the commit of a middleware (`ambient`) is
+  // followed at once by the end of a dispatch, which sends the messages. After any other they wait.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
   const hasPhantom = spans.some(({ position }) => position === 'ahead' || position === 'inside');
   const notes: string[] = [];

@@ -1,6 +1,7 @@
 /**
- * Gives one outcome to the quiet scopes of release 0.5, in which a failed send both throws and is recovered. It adds
- * `recover: true` (recovery sends the event) or `withdraw: true` (the code gets the error, and no event follows).
+ * Upgrades the quiet scopes that release 0.5 wrote, in which a failed send both throws and is recovered. `quiet()`
+ * becomes `quiet(recover: true)` (recovery sends the event) or `quiet(withdraw: true)` (the code gets the error, and no
+ * event follows). That option is the scope's outcome.
  */
 import type { Edit } from '../../../core/edit.js';
 import type { Finding } from '../../../core/finding.js';
@@ -17,7 +18,10 @@ import { PhpCode } from '../shared/trace/code.js';
 import { findOutboxCalls } from '../shared/trace/regions.js';
 import { chooseOutcome } from './failed-sends.js';
 
-/** Returns a handler's quiet scopes at dual-publish that choose no outcome, where stored messages are sent. */
+/**
+ * Returns a handler's quiet scopes that have neither option. Empty unless it is at dual-publish, and recovery or a
+ * relay sends its stored messages.
+ */
 export function findPhpScopesWithoutOutcome(findings: HandlerFindings, context: CodemodContext): readonly Located[] {
   if (findings.some(({ stage }) => stage !== 'dual-publish') || !sendsStoredMessages(context)) return [];
   const handler = new PhpCode(context).project.functionAt(findings[0].handler.span);

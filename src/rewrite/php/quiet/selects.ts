@@ -1,6 +1,7 @@
 /**
- * Finds the queries that the generated PHP keeps out of the transaction in which a quiet scope holds a write. It
- * mirrors `StatementKind.php`.
+ * Finds the queries that must not run in the transaction in which a quiet scope holds a write: `SELECT charge(?)` calls
+ * a function that may write, and `SELECT now()` would get the time at which the transaction began. The generated PHP
+ * detects them at run time, in `StatementKind.php`. This file mirrors that, to predict where a scope commits.
  */
 import { nameOf } from '../shared/source/nodes.js';
 import type { PhpCode } from '../shared/trace/code.js';
@@ -27,7 +28,9 @@ const HARMLESS = new RegExp(
   'i',
 );
 
-/** Whether a query calls a function that may write, or reads PostgreSQL's clock, which stands still in a transaction. */
+/**
+ * Whether a query calls a function that may write, or reads PostgreSQL's clock, which stands still in a transaction.
+ */
 export function needsCommitFirst(code: PhpCode, query: TraceStep): boolean {
   const strings = expand(query).match(STRING) ?? [];
   if (query.kind === 'read' && !code.isOnMysql && strings.some((text) => TELLS_TIME.test(text))) return true;

@@ -37,8 +37,11 @@ import { isNoticeBefore } from './failure-notices.js';
 import { alwaysPrecedes, leadsTo, liesBetween } from './order.js';
 
 /**
- * `behind`: the publish follows its writes. `ahead`: it precedes them, and waits for them. `between`: it may be about a write
- * on either side, or about a failure, so it stays in its place. `inside`: a transaction is open, whose commit it waits for.
+ * Where a publish stands among its writes.
+ * - `behind`: it follows them, as in `flush(); dispatch();`.
+ * - `ahead`: it precedes them, as in `dispatch(); flush();`, and will wait for them.
+ * - `between`: it may be about a write on either side, or about a failure, so it stays in its place.
+ * - `inside`: a transaction is open, whose commit it will wait for.
  */
 export type Position = 'behind' | 'ahead' | 'between' | 'inside';
 
@@ -52,7 +55,7 @@ export interface Span {
   readonly later: readonly TraceStep[];
 }
 
-/** `plan` has the steps of the whole handler. */
+/** Returns a span for each traced publish of a finding. `plan` has the steps of the whole handler. */
 export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
   const { code, steps } = plan;
   const anchors = new Map(plan.findings.map((each) => [each, publishAnchors(code, handler, each, steps)]));
@@ -97,7 +100,10 @@ function findLaterWrites(writes: readonly TraceStep[], publish: TraceStep): read
   return last === -1 ? all : all.slice(0, last + 1);
 }
 
-/** The run time tells by its class whether a message waits, so none does if another of its scope and class may not. */
+/**
+ * Turns `ahead` into `between` where the run time could not tell a message that waits from one that does not. It goes
+ * by the message's class, and another publish of the same scope may have that class.
+ */
 export function withClearPositions(
   plan: ScopePlan,
   { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
@@ -156,13 +162,16 @@ function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
       step.kind === 'change' &&
       step.index > lastFlush &&
       leadsTo(step, publish) &&
-      (step.frame.caller === null || !isPartOf(step, publish)),
+      (step.frame.caller === null || !feedsPublish(step, publish)),
   );
   return isPersisted && later.some(({ kind }) => kind === 'flush') ? 'between' : usual;
 }
 
-/** An entity that hands out its recorded events changes only in memory. */
-function isPartOf(change: TraceStep, publish: TraceStep): boolean {
+/**
+ * Whether a change only fetches the messages, as in `foreach ($order->releaseEvents() as $e) $bus->dispatch($e);`. Such
+ * an entity changes only in memory.
+ */
+function feedsPublish(change: TraceStep, publish: TraceStep): boolean {
   const [root, call] = [rootOf(change).node, rootOf(publish).node];
   return contains(call, root) || (root.parent?.type === 'foreach_statement' && contains(root.parent, call));
 }
@@ -179,7 +188,7 @@ export function isHeldAt(write: TraceStep, barrier: TraceStep): boolean {
   return barrier.transactions.length === 0 && mayPrecede(write, barrier);
 }
 
-/** Returns one region for each group of spans that overlap; null if there is none for some. */
+/** Returns one region for each group of spans that overlap, or null if some span cannot be wrapped. */
 export function findQuietRegions(
   plan: ScopePlan,
   handler: Located,
@@ -188,7 +197,7 @@ export function findQuietRegions(
   const { code, steps, findings } = plan;
   const regionAround = (publish: PhpNode, writes: readonly PhpNode[]): Region | null =>
     findRegion(handler.file, withOwnTransactions(handler, [publish, ...writes], steps), publish);
-  // The trace has no step for a publish that it cannot follow to.
+  // A publish that the tracer could not reach has no span, so its region comes from the finding alone.
   const unseen = findings
     .filter((finding) => !spans.some((span) => span.findings.includes(finding)))
     .map(({ publish, writes }) => {
@@ -209,7 +218,10 @@ export function findQuietRegions(
   return mergeRegions(regions);
 }
 
-/** On MySQL, the insert of the message resets `lastInsertId()`, which only the scope remembers. */
+/**
+ * Returns the calls of `lastInsertId()` after a publish, which the scope has to include. On MySQL, the insert of the
+ * message resets that value, and only the scope remembers it.
+ */
 function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish, later }: Span): readonly PhpNode[] {
   const from = rootOf(publish).node.end;
   const to = later[0] === undefined ? fn.end : rootOf(later[0]).node.start;
@@ -249,6 +261,7 @@ function findHeldWrites(
           alwaysPrecedes(barrier, publish) ||
           contains(statementOf(barrier, fn) ?? handler.node, rootOf(write).node)),
     );
+  // The publish is in a transaction of the code's own, before which this write commits.
   const isCommittedFirst = (write: TraceStep): boolean =>
     position === 'inside' && earlier.some((own) => isSameUnit(own, publish)) && !isSameUnit(write, publish);
   // An earlier message that cannot wait for this one commits the write, in a scope of its own.
@@ -257,13 +270,17 @@ function findHeldWrites(
     .map((other) => other.publish)
     .filter((sender) => barriers.some((barrier) => leadsTo(sender, barrier) && leadsTo(barrier, publish)));
   const candidates = earlier.filter((write) => write === earlier.at(-1) || isPaired(write));
+  // On every path to the publish, an earlier send or a later write commits this one.
   const isNeverLast = (write: TraceStep): boolean =>
     senders.some((sender) => liesBetween(write, sender, publish)) ||
     candidates.some((next) => replacesHeldWrite(plan, write, next, barriers) && liesBetween(write, next, publish));
   return candidates.filter((write) => !isCutOff(write) && !isCommittedFirst(write) && !isNeverLast(write));
 }
 
-/** A flush may have nothing to write, so the write before it stays in the scope unless a barrier would need a commit there. */
+/**
+ * Whether the scope can begin at the later write `next`, and leave `write` out. A flush may have nothing to write, so
+ * the write before it stays in the scope unless a barrier would need a commit there.
+ */
 function replacesHeldWrite(
   { code, steps }: ScopePlan,
   write: TraceStep,

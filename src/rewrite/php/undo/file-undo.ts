@@ -1,4 +1,8 @@
-/** Takes a PHP rewrite out of one file, which may have been edited since. */
+/**
+ * Takes a PHP rewrite out of one file, which may have been edited since. It diffs the file's text after the rewrite
+ * against that before it, and applies these hunks to the present text. Imports are left out of the diff and handled by
+ * name. The injection is what the rewrite added to give the class its outbox, such as a constructor parameter.
+ */
 import { applyEdits } from '../../../core/edit.js';
 import { withLineEndsOf } from '../../../core/line-ends.js';
 import { lineOf } from '../../../frontends/php/syntax.js';
@@ -23,7 +27,9 @@ export interface Reverted {
   readonly remainder: string | null;
 }
 
-/** Takes a rewrite out of the present text of its file. The injection and the imports stay while other code uses them. */
+/**
+ * Takes a rewrite out of the present text of its file. The injection and the imports stay while other code uses them.
+ */
 export function revertFile({ file, before, after }: Versions, now: string): Reverted {
   if (now === after) return { text: before, remainder: null };
   const [old, rewritten] = [parseFile(file, before), parseFile(file, after)];
@@ -31,14 +37,15 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
   const hunks = findHunks(body, bodyOf(old));
   const methods = new Set(methodsOf(old).map(({ name }) => name));
   // The hunks in the bodies of methods that were there before, except the constructor. The others are the injection.
-  const own = hunks.filter((hunk) => isInMethod(body, hunk, methods));
+  const methodHunks = hunks.filter((hunk) => isInMethod(body, hunk, methods));
   const locate = locator(body, bodyOf(parseFile(file, now)));
+  // Returns the present text with some hunks reverted, or null if the lines of one cannot be found any more.
   const apply = (chosen: readonly Hunk[]): string | null => {
     const located = chosen.flatMap((hunk) => locate(hunk) ?? []);
     if (located.length < chosen.length) return null;
     return applyHunks(bodyOf(parseFile(file, now)), located);
   };
-  const partly = apply(own);
+  const partly = apply(methodHunks);
   if (partly === null) throw changedSince(file, 'the lines of the rewrite have been edited');
   const wholly = apply(hunks);
   // A parameter that the rewrite removed has to come back with the code that uses it.
@@ -49,7 +56,7 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
   assertDeclared(old, parseFile(file, text));
   const kept = addedImports(old, rewritten).filter((name) => plainImports(parseFile(file, text)).has(name));
   if (isWhole && kept.length === 0) return { text, remainder: null };
-  return { text, remainder: revertImports(old, rewritten, applyHunks(body, isWhole ? hunks : own), kept) };
+  return { text, remainder: revertImports(old, rewritten, applyHunks(body, isWhole ? hunks : methodHunks), kept) };
 }
 
 /** Takes a rewrite out of a test or a configuration file. Returns null if its lines were edited. */

@@ -1,6 +1,8 @@
 /**
- * Plans the undo of a PHP rewrite from its record, which has each file's old text and patch. A remainder is the part of
- * a rewrite that has to stay for now. `texts` collects the new text of each file; null deletes it.
+ * Plans the undo of a PHP rewrite from its record, which has each file's old text and patch.
+ * Rewrites share code: two methods of a class use one injected `$outbox`. What others still use has to stay, and is
+ * called a remainder. It gets a record of its own, with the stage `keptStage`, and each later undo tries to remove it.
+ * `texts` collects the new text of each file; null deletes the file.
  */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config, ServiceConfig } from '../../../core/config.js';
@@ -29,8 +31,8 @@ import { revertFile, revertLines } from './file-undo.js';
 import { findInjected, removeDoubles, unusedDoubles } from './test-undo.js';
 
 /**
- * Returns the changes that take a PHP rewrite back. The injection, the imports and the routes that other rewrites use stay,
- * in a record of their own, and go with the undo that frees them.
+ * Returns the changes that take a PHP rewrite back. The injection, the imports and the routes that other rewrites use
+ * stay, in a record of their own, and go with the undo that frees them.
  */
 export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRecord): UndoPlan {
   const texts = new Map<string, string | null>([[record.path, null]]);
@@ -51,6 +53,7 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
   if (service != null)
     for (const file of [...unusedRoutes(current(), config, service), ...unusedDoubles(current(), service)])
       unused.add(file);
+  // Deletes the files that a rewrite created (`before` is null) and nothing uses, and records what is left.
   for (const [each, files] of open) {
     const rest = files.filter(({ file, before, afterHash }) => {
       if (before !== null) return true;
@@ -96,6 +99,7 @@ function takeEdits(
   return rest;
 }
 
+/** Reverts the edited source files into `texts`. Returns their remainders, and the files that the rewrite created. */
 function takeSources(
   workspace: Workspace,
   files: readonly UndoFile[],
@@ -114,7 +118,7 @@ function takeSources(
   });
 }
 
-/** If the lines of a remainder were edited, it stays. */
+/** Like `takeEdits`, but a remainder whose lines were edited stays, and is no error. */
 function takeRemainder(
   workspace: Workspace,
   files: readonly UndoFile[],
@@ -138,6 +142,7 @@ function unusedRoutes(workspace: Workspace, config: Config, service: ServiceConf
     .flatMap((call) => project.sourcesMentioning(call))
     .filter(({ path }) => !isInFolder(path, service.outbox))
     .map(({ text }) => text);
+  // The classes in the first argument of these calls, with an import's alias resolved.
   const listed = texts.flatMap((text) =>
     [...text.matchAll(/->(?:dualPublish|storeOnly|publishThrough|publishWith)\(\s*(\[[^\]]*\]|[^,]*)/g)].flatMap(
       ([, list = '']) =>

@@ -1,4 +1,7 @@
-/** Takes the in-memory outbox and inbox out of a project's tests when a rewrite is undone. */
+/**
+ * Takes the in-memory outbox and inbox (the doubles) out of a project's tests when a rewrite is undone:
+ * `new OrderService($em, new InMemoryOutbox())` becomes `new OrderService($em)` again.
+ */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
 import { sourceOf } from '../../../frontends/php/syntax.js';

@@ -1,3 +1,4 @@
+/** Verifies the undo of a PHP rewrite before any file is written, by parsing and scanning the proposed files. */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { isMail } from '../../../core/finding.js';
@@ -7,7 +8,10 @@ import type { UndoPlan } from '../../engine/undo-records.js';
 import { changed, type UndoVerification } from '../../engine/verification.js';
 import { checkSyntax } from '../shared/source/syntax-check.js';
 
-/** Verifies a PHP undo in memory: it parses, and a scan shows the handler where it was and every other subscriber unchanged. */
+/**
+ * Verifies a PHP undo in memory: it parses, and a scan shows the handler where it was and every other subscriber
+ * unchanged.
+ */
 export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoVerification {
   const refused = (code: string, message: string): UndoVerification => ({
     reasons: [{ code, message: `${message} Take it back by hand or with git. No file was changed.` }],
@@ -23,7 +27,10 @@ export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, r
   return differs === null ? { reasons: [], typesChecked: isLinted } : refused('scan-differs', differs);
 }
 
-/** The first rewrite that reaches a shared publisher gives it `publishWith`, and later ones rely on that. */
+/**
+ * Describes a handler that would stop storing its message, or returns null. The first rewrite that reaches a shared
+ * publisher gives it `publishWith`. Later ones rely on that edit, so undoing the first would break them.
+ */
 function findUncapturedHandler({ before, after }: Scans, workspace: Workspace): string | null {
   const known = new Set(
     before.result.findings

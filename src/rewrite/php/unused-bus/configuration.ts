@@ -1,4 +1,8 @@
-/** Removes the bus from a class's service definitions. A slot is the name and position of its constructor parameter. */
+/**
+ * Removes an unused bus from a class's service definitions, such as `arguments: { $bus: '@event.bus' }` in
+ * services.yaml. Symfony rejects an argument that the constructor no longer takes. Only plain YAML is edited: in any
+ * other case the bus stays. A slot is the name and position of its constructor parameter.
+ */
 import { isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml';
 import type { Edit } from '../../../core/edit.js';
 import { shortName } from '../../../ir/php.js';
@@ -7,7 +11,10 @@ import { lineEnd, lineStart } from '../shared/source/layout.js';
 import type { Slot } from '../shared/source/lists.js';
 import type { PhpCode } from '../shared/trace/code.js';
 
-/** Returns the edits that take an argument out of the service definitions of every environment, or why that is not possible. */
+/**
+ * Returns the edits that take an argument out of the service definitions of every environment, or why that is not
+ * possible.
+ */
 export function removeConfiguredArgument(
   code: PhpCode,
   classes: readonly string[],
@@ -61,6 +68,7 @@ function removeFromYaml(source: Source, classes: readonly string[], slot: Slot):
     const [id, definition] = entry;
     if (!isMap(definition)) return isOwn(entry) && !isScalar(definition) ? null : [];
     if (isOwn(entry)) return removeFromDefinition(source, definition, slot);
+    // Another entry is left alone, unless it may pass the bus too: by `bind`, as a child, or for a whole folder.
     const covers = definition.has('resource') && classes.some((name) => name.startsWith(id));
     if (binds(definition, slot)) return null;
     if (ids.includes(definition.get('parent'))) return null;
@@ -72,6 +80,7 @@ function removeFromYaml(source: Source, classes: readonly string[], slot: Slot):
   return results.flatMap((each) => each ?? []);
 }
 
+/** Whether a definition's `bind` names the parameter or the bus's type. */
 function binds(definition: YAMLMap, { name }: Slot): boolean {
   const bound = definition.get('bind');
   return (
@@ -96,6 +105,7 @@ function removeFromDefinition({ file, text }: Source, definition: YAMLMap, slot:
   if (!isScalar(item.value) || item.value.anchor !== undefined) return null;
   const offset = (node: unknown, side: 0 | 1): number => (isNode(node) ? (node.range?.[side] ?? 0) : 0);
   const [start, end] = [offset(item.key, 0), offset(item.value, 1)];
+  // A flow collection is written inline, as `[a, b]` or `{ a: b }`. Otherwise each item has a line of its own.
   if (list.flow === true) {
     const comma = /^\s*,\s*/.exec(text.slice(end))?.[0];
     // The last item takes the comma before it along.

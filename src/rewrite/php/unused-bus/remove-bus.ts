@@ -1,6 +1,7 @@
 /**
- * Removes a class's message bus once outbox-only has removed its last dispatch. The bus is a property, or, where
- * `property` is null, a parameter of the method.
+ * Removes a class's message bus once outbox-only has removed its last dispatch: the parameter, the property, the
+ * import, and the arguments in tests and service definitions. The bus is a property (`$this->bus`), or, where
+ * `property` is null, a parameter of a controller's action.
  */
 import type { Edit } from '../../../core/edit.js';
 import { classNameOf } from '../../../frontends/php/names.js';
@@ -39,7 +40,10 @@ interface Supply {
   readonly statements: readonly PhpNode[];
 }
 
-/** Returns the edits that remove a bus whose last use goes with `gone`, and those that keep its tests green. Notes why one stays. */
+/**
+ * Returns the edits that remove a bus whose last use the edits `gone` delete, and those that keep its tests passing. If
+ * an unused bus has to stay, a note says why.
+ */
 export function removeBus({ code, verdict }: Plan, bus: Located, gone: readonly Edit[]): readonly Edit[] {
   const { file } = bus;
   const owner = classAround(bus);
@@ -62,9 +66,9 @@ export function removeBus({ code, verdict }: Plan, bus: Located, gone: readonly 
   };
   const family = [owner, ...code.project.descendants(owner.name)];
   const sites = property === null ? [] : findConstructions(code.project, owner);
-  const fixed = sites.find((site) => !canDropBus(site, slot));
+  const dependentTest = sites.find((site) => !canDropBus(site, slot));
   let obstacle = property === null ? findActionObstacle(code, supply) : findConstructorObstacle(code, supply, family);
-  if (obstacle === null && fixed !== undefined) obstacle = `a test may rely on it: ${describe(fixed)}`;
+  if (obstacle === null && dependentTest !== undefined) obstacle = `a test may rely on it: ${describe(dependentTest)}`;
   const classes = property === null ? [] : family.map(({ name }) => name);
   // The edits of the configuration, or why the bus stays.
   const configured = obstacle ?? removeConfiguredArgument(code, classes, slot);
@@ -81,6 +85,7 @@ function readParameter(owner: PhpClass, bus: Located): Supply | null {
   return { owner, method, parameter, statements: [] };
 }
 
+/** Returns null unless the property is promoted, or the constructor simply assigns a parameter to it. */
 function readProperty(owner: PhpClass, name: string): Supply | null {
   const { file } = owner;
   const [method, declared] = [
@@ -99,6 +104,7 @@ function readProperty(owner: PhpClass, name: string): Supply | null {
   return null;
 }
 
+/** Whether the bus is mentioned outside the ranges in `gone`, or by a trait of its class. */
 function isUsed(
   { project }: PhpCode,
   owner: PhpClass,
@@ -129,6 +135,7 @@ function toMentionPattern({ file, node }: Located, property: string | null): Reg
   return new RegExp(`[$'"]${sourceOf(file, node).replace(/\W/g, '')}\\b|func_get_arg`, 'g');
 }
 
+/** Returns why the constructor has to keep its bus parameter, as a clause for the user, or null. */
 function findConstructorObstacle(code: PhpCode, supply: Supply, family: readonly PhpClass[]): string | null {
   const { owner, method, parameter, statements } = supply;
   const { file } = owner;
@@ -148,7 +155,10 @@ function findConstructorObstacle(code: PhpCode, supply: Supply, family: readonly
   return `${describe(created)} passes it`;
 }
 
-/** Only the framework fills the parameters of an action, and it goes by their names. */
+/**
+ * Returns why a method has to keep its bus parameter, or null for a controller's action that no code calls. The
+ * framework fills those parameters by name.
+ */
 function findActionObstacle(code: PhpCode, supply: Supply): string | null {
   const { owner, method } = supply;
   const { project } = code;
@@ -173,6 +183,7 @@ function inherited({ project }: PhpCode, { owner, method }: Supply): readonly Ph
     .flatMap((each) => findMethod(each, nameOf(owner.file, method)) ?? []);
 }
 
+/** Removes the parameter, the property and its assignment, the `@param` tag, and the imports that only they used. */
 function removeSupply(
   { owner: { file }, method, parameter, statements }: Supply,
   gone: readonly Edit[],

@@ -1,6 +1,8 @@
 /**
- * Calls of a broker's own client, or of a publisher that takes plain values. The outbox stores their arguments. The
- * relay then repeats the call. A route names the class, the property and the method that it needs for that.
+ * Decides how to store a publish that bypasses Messenger and has no typed message: a call of a broker's own client, or
+ * of a publisher that takes plain values, such as `$this->producer->publish($json, 'order.placed')`. The outbox stores
+ * the arguments, and the relay repeats the call. For that it needs a route, which names the class, the property and the
+ * method. Each `find…Obstacle` returns why the relay could not repeat a call, or null if it could.
  */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -39,6 +41,7 @@ export function findClientCall(plan: ScopePlan, publish: TraceStep): ClientCall 
   const rewritten = levels.find(({ file, node }) => nameOf(file, node) === 'publishWith');
   if (rewritten !== undefined) return { ...rewritten, route: null };
   const tried = levels.map((level) => toClientCall(plan, level, publish));
+  // If no call will do, report the obstacle of the publisher around the client, or else of the client itself.
   return tried.find((each) => typeof each !== 'string') ?? tried[1] ?? tried[0] ?? '';
 }
 
@@ -76,6 +79,7 @@ function findStateObstacle(
   { owner, property, isClient }: { readonly owner: PhpClass; readonly property: string; readonly isClient: boolean },
 ): string | null {
   const { file } = call;
+  // Whether a use of the property may configure, replace or close the client.
   const changesClient = (use: PhpNode): boolean => {
     const method = methodAround({ file, node: use });
     const user = use.parent?.type === 'argument' ? use.parent.parent?.parent : use.parent;
@@ -94,6 +98,7 @@ function findStateObstacle(
   return `may depend on ${describe({ file, node: use.parent ?? use })}`;
 }
 
+/** The arguments of a client's call have to be storable: of no known class, or an `AMQPMessage`. */
 function findArgumentObstacle({ code }: ScopePlan, { file, node }: Level): string | null {
   if (/^(?:batch_basic_publish|send)$/.test(nameOf(file, node))) return 'needs other objects or calls of its client';
   const other = argumentValues(node)

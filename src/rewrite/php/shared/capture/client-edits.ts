@@ -1,3 +1,7 @@
+/**
+ * Writes the edits for the calls of a broker's client that a scope stores, and that client-calls.ts has chosen. Such a
+ * call may be in another class than the handler, which then gets the outbox injected too.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import { groupBy } from '../../../../core/group.js';
 import { fieldOf } from '../../../../frontends/php/syntax.js';
@@ -19,19 +23,24 @@ interface Home {
   readonly imports: Imports;
 }
 
-/** Turns `$this->producer->publish(…)` into `$this->outbox->publishWith(Route::class, $this->producer, 'publish', …)`. */
+/**
+ * Turns `$this->producer->publish(…)` into `$this->outbox->publishWith(Route::class, $this->producer, 'publish', …)`.
+ */
 export function rewriteClientCalls(plan: Plan, all: readonly ClientCall[], home: Home): readonly Edit[] {
   const calls = [...new Map(all.filter(({ route }) => route !== null).map((call) => [call.node, call])).values()];
   return [...groupBy(calls, (call) => classAround(call)?.name)].flatMap(([name, group]) => {
     const first = group[0] as ClientCall;
     if (name === home.name) return group.flatMap((call) => rewriteCall(plan, call, home));
-    const other = {
+    const otherClass = {
       injector: new Injector(plan, { file: first.file, node: first.frame.fn }),
       imports: new Imports(first.file, first.node.start),
     };
-    const edits = [...group.flatMap((call) => rewriteCall(plan, call, other)), ...other.injector.edits(other.imports)];
+    const edits = [
+      ...group.flatMap((call) => rewriteCall(plan, call, otherClass)),
+      ...otherClass.injector.edits(otherClass.imports),
+    ];
     checkGeneratedCode({ ...plan, subject: { ...plan.subject, file: first.file.path } }, 'outbox');
-    return [...other.imports.edits(), ...edits];
+    return [...otherClass.imports.edits(), ...edits];
   });
 }
 

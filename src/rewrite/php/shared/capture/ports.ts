@@ -1,6 +1,7 @@
 /**
- * Checks and rewrites a publish that bypasses Messenger. A port is the project's own publisher of typed messages, as
- * in `$this->bus->publish($event)`.
+ * Checks and rewrites a publish that bypasses Messenger. A scope cannot intercept it, so the call itself is edited to
+ * go through the outbox, and the relay repeats it later. A port is the project's own publisher of typed messages, as in
+ * `$this->bus->publish($event)`. Where there is none, the arguments of a client's call are stored (client-calls.ts).
  */
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
@@ -37,7 +38,9 @@ import { checkClientCall, findClientCall, stepsBelow, type ClientCall } from './
 
 /** A call of a project's publisher that does not end in Messenger. The relay repeats it for each message. */
 export interface PortCall extends Level {
+  /** The class or interface of the publisher. */
   readonly port: string;
+  /** The class of its message parameter. */
   readonly message: string;
 }
 
@@ -46,7 +49,10 @@ export interface StoredCalls {
   readonly clientCalls: readonly ClientCall[];
 }
 
-/** Returns the calls through which the region reaches a client other than Messenger. Refuses those that cannot be repeated. */
+/**
+ * Returns the calls through which the region reaches a client other than Messenger. Refuses those that cannot be
+ * repeated.
+ */
 export function findStoredCalls(plan: ScopePlan): StoredCalls {
   const publishes = plan.findings.filter(isThroughPort).map(({ publish }) => publish);
   const steps = plan.steps.filter(
@@ -65,8 +71,8 @@ export function findStoredCalls(plan: ScopePlan): StoredCalls {
     const obstacle = found.find((each) => typeof each === 'string');
     // A port's messages keep their class, but an entity is better stored as what the publisher makes of it.
     const message = plan.code.project.findClass(port?.message ?? '');
-    const fits = trial.reasons.length === 0 && message !== null && !isEntity(plan.code, message);
-    if (port !== null && (fits || obstacle !== undefined)) portCalls.push(toPortCall(plan, root) ?? port);
+    const prefersPort = trial.reasons.length === 0 && message !== null && !isEntity(plan.code, message);
+    if (port !== null && (prefersPort || obstacle !== undefined)) portCalls.push(toPortCall(plan, root) ?? port);
     else if (obstacle !== undefined) refuseClient(plan, obstacle);
     else clientCalls.push(...calls);
   }
@@ -81,6 +87,7 @@ function refuseClient({ verdict }: ScopePlan, obstacle: string): void {
   );
 }
 
+/** Reads a call as that of a port, and checks it. Returns null unless it passes only typed messages to a property. */
 function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
   const { project } = plan.code;
   const { file, node } = call;
@@ -101,9 +108,9 @@ function toPortCall(plan: ScopePlan, call: Level): PortCall | null {
   const message = declaredClass({ file: method.file, node: parameter });
   const given = argumentsOf(node);
   // The call passes nothing but messages: one, or any number to a variadic parameter.
-  const fits = parameter.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
+  const passesOnlyMessages = parameter.type === 'variadic_parameter' || (given.length === 1 && !isSpread(given[0]));
   const isPlain = node.type === 'member_call_expression' && given.every((each) => fieldOf(each, 'name') === undefined);
-  if (message === null || !fits || !isPlain || given.length === 0) return null;
+  if (message === null || !passesOnlyMessages || !isPlain || given.length === 0) return null;
   const found = { ...call, port, message };
   checkWiring(plan, found, property);
   checkPortInKernels(plan, port);
@@ -115,7 +122,7 @@ function isSpread(argument: PhpNode | undefined): boolean {
   return argument !== undefined && childOfType(argument, 'variadic_unpacking') !== undefined;
 }
 
-/** The relay gets the port by its type alone. */
+/** Refuses a port that may not be the autowired service of its type, which is the one that the relay gets. */
 function checkWiring({ code, verdict }: ScopePlan, call: PortCall, property: string): void {
   const owner = classAround(call);
   const constructor = owner === null ? undefined : findMethod(owner, '__construct');
@@ -129,6 +136,9 @@ function checkWiring({ code, verdict }: ScopePlan, call: PortCall, property: str
     );
 }
 
+/**
+ * Checks that the relay can repeat the port's call: it only publishes, its result is unused, and its errors get out.
+ */
 function checkPort(plan: ScopePlan, call: PortCall): void {
   const { code, steps, verdict } = plan;
   const inner = stepsBelow(steps, call);
@@ -160,7 +170,10 @@ function checkPort(plan: ScopePlan, call: PortCall): void {
   );
 }
 
-/** The relay takes a port that returns for one that has sent. */
+/**
+ * Checks a `catch` in the port that swallows the broker's errors. The relay counts a call that returns as sent, so the
+ * `catch` is refused unless it passes the message to a fallback.
+ */
 function checkSwallower({ verdict }: ScopePlan, clause: Level): void {
   const messages = parametersOf(clause.frame.fn).map((each) => nameOf(clause.file, each));
   const handsOn = findAll([clause.node], isCall).some((node) =>
@@ -204,6 +217,7 @@ export function replaceCallHead({ file, node }: Located, head: string): readonly
   ];
 }
 
+/** Whether a publish bypasses Messenger, through a port or through a broker's client. */
 export function isThroughPort({ publish }: Finding): boolean {
   return publish.bus !== 'messenger';
 }

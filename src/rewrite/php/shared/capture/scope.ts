@@ -29,7 +29,9 @@ export type ScopeMethod = 'dualPublish' | 'storeOnly';
 
 /** What a scope stores. */
 export interface Scope extends StoredCalls {
+  /** `dualPublish` stores and sends. `storeOnly` leaves the send to the relay. */
   readonly method: ScopeMethod;
+  /** The classes that the scope lists. */
   readonly messages: readonly string[];
   readonly logsSendErrors: boolean;
   readonly isReadCommitted: boolean;
@@ -109,15 +111,17 @@ export function readFunction(plan: Plan, span: Finding['handler']['span']): Loca
   return null;
 }
 
+/** Whether a rule has refused, or a question is unanswered. */
 export function isBlocked({ verdict }: Plan): boolean {
   return verdict.reasons.length > 0 || verdict.questions.length > 0;
 }
 
+/** Returns the result of a plan that cannot go ahead. Only a refusal comes with the snippet to write by hand. */
 export function blocked({ verdict: { reasons, questions } }: Plan, snippet: string): CodemodResult {
   return { kind: 'blocked', reasons, questions, snippet: reasons.length > 0 ? snippet : null };
 }
 
-/** States the protection of a form that holds all its writes in one transaction, or in the parts that its owner has chosen. */
+/** Adds the protection to a result that has edits or only questions. Edits also get a note that explains it. */
 export function withProtection(
   result: CodemodResult,
   protection: Protection,

@@ -1,4 +1,8 @@
-/** Injects the outbox or the inbox into a class, through its constructor or a setter, and updates its tests. */
+/**
+ * Injects the outbox or the inbox into a class, so that the rewritten code can call `$this->outbox`. Symfony's
+ * autowiring passes it to a new constructor parameter, or to a `#[Required]` setter where the constructor cannot
+ * change. Tests that build the class are given an in-memory double. A class's family is itself and its subclasses.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -151,6 +155,10 @@ export function creationsOf({ project }: PhpCode, family: readonly PhpClass[]): 
     );
 }
 
+/**
+ * Refuses a class that the container would not give a new dependency: code builds it with `new`, or it is not
+ * autowired.
+ */
 function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): void {
   const { settings, context } = code;
   const [created] = creationsOf(code, family);
@@ -174,7 +182,7 @@ function checkAutowired({ code, verdict }: Plan, family: readonly PhpClass[]): v
     );
 }
 
-/** A setter is for classes whose constructor cannot change alone. */
+/** Whether the dependency has to come through a setter, because a change to the constructor would break other code. */
 function needsSetter(code: PhpCode, family: readonly PhpClass[], constructor: PhpNode | undefined): boolean {
   const [owner, ...children] = family;
   if (owner === undefined || owner.node.type === 'trait_declaration') return true;

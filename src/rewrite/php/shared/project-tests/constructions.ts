@@ -1,4 +1,7 @@
-/** Finds where tests build a class: with `new`, in a subclass, or as a partial mock. */
+/**
+ * Finds where tests build a class: with `new`, in a subclass, or as a partial mock. When a rewrite adds the outbox to
+ * that class or removes its bus, each of these places has to follow, or the tests break.
+ */
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -30,8 +33,10 @@ export interface Construction extends Located {
   /** Whether the node's value is the new object. */
   readonly isObject: boolean;
   /**
-   * The constructor's arguments: those of a call, or an expression for an array. `none`: `new X` without parentheses.
-   * `indirect`: a subclass passes them, which is a construction of its own. `unknown`: also if the constructor is skipped.
+   * The constructor's arguments: an argument list, or an expression for an array of them. Otherwise one of:
+   * - `none`: `new X` without parentheses.
+   * - `indirect`: a subclass passes them, in a call that is listed as a construction of its own.
+   * - `unknown`: they cannot be seen, or the constructor is skipped.
    */
   readonly given: PhpNode | 'none' | 'indirect' | 'unknown';
 }
@@ -39,7 +44,10 @@ export interface Construction extends Located {
 /** By class: whether `new` runs the constructor of the class under test directly. */
 type Family = ReadonlyMap<string, boolean>;
 
-/** Returns where tests build a class or a subclass. Doubles that run none of its code are left out. */
+/**
+ * Returns where tests build a class or a subclass. Doubles that run none of its code are left out. `method` is the
+ * rewritten method: a double that replaces it does not run it.
+ */
 export function findConstructions(project: PhpProject, owner: PhpClass, method = ''): readonly Construction[] {
   const family = new Map([owner, ...project.descendants(owner.name)].map(({ name }) => [name, true]));
   // In the order of their first mention. One that cannot build any of the classes is not parsed.
@@ -83,6 +91,7 @@ function toCreation(place: Located, holder: PhpNode, isDirect: boolean): Constru
   return { ...place, isObject: true, given: childOfType(holder, 'arguments') ?? 'none' };
 }
 
+/** Returns the `parent::__construct(…)` calls in the constructor of a test's subclass. */
 function parentCalls(child: PhpClass, constructor: PhpNode, method: string): readonly Construction[] {
   const { file } = child;
   const calls = findAll(
@@ -101,10 +110,12 @@ function parentCalls(child: PhpClass, constructor: PhpNode, method: string): rea
   }));
 }
 
+/** Returns the construction that a call is, or null if it builds no class of the family. */
 function readCall(call: Located, family: Family, method: string): Construction | null {
   const { file, node } = call;
   const created = createdClass(call);
   if (created !== null && family.has(created)) return toCreation(call, node, family.get(created) === true);
+  // In phpspec, the class `spec\App\FooSpec` builds `App\Foo`.
   if (nameOf(file, node) === 'beConstructedWith') {
     const subject = /(?:^|\\)spec\\(.*)Spec$/i.exec(classAround(call)?.name ?? '')?.[1];
     const isOwn = subject !== undefined && [...family.keys()].some((name) => `\\${name}`.endsWith(`\\${subject}`));
@@ -137,7 +148,10 @@ function namedClass(file: PhpFile, node: PhpNode | undefined): string {
   return classNameOf(file, first);
 }
 
-/** Reads a call of PHPUnit, Mockery, Codeception or reflection whose first argument names the class. */
+/**
+ * Reads a call of PHPUnit, Mockery, Codeception or reflection whose first argument names the class. Returns null if the
+ * resulting double runs none of the class's code.
+ */
 function readDouble(call: Located, method: string): Construction | null {
   const { file, node } = call;
   const [, second] = argumentValues(node);
@@ -212,6 +226,7 @@ export function targetOf({ file, node: { parent } }: Located): string | null {
   return target;
 }
 
+/** Whether some code is a variable or a property, such as `$bus`, `$this->bus` or `self::$bus`. */
 export function isVariable(code: string): boolean {
   return /^(?:\w+::)?\$\w+(?:->\w+)*$/.test(code);
 }

@@ -1,4 +1,8 @@
-/** Edits the tests that build a rewritten class, so that they pass it a double such as `new InMemoryOutbox()`. */
+/**
+ * Edits the tests that build a rewritten class, so that they still run. `new OrderService($em)` becomes
+ * `new OrderService($em, new InMemoryOutbox())`, or is followed by a setter call if the class got a setter. A site is
+ * one place where a test builds the class.
+ */
 import type { Edit } from '../../../../core/edit.js';
 import { getOrMake } from '../../../../core/memo.js';
 import type { NewFile } from '../../../../core/outcome.js';
@@ -29,10 +33,12 @@ export interface Injection {
 /** Property names, each with the expression that a test passes. */
 type Values = readonly (readonly [name: string, value: string])[];
 
-/** Returns the edits that give each hand-built instance its in-memory services. Asks about those that it cannot edit. */
+/**
+ * Returns the edits that give each hand-built instance its in-memory services. Asks about those that it cannot edit.
+ */
 export function passDoubles(plan: Plan, sites: readonly Construction[], injection: Injection): readonly Edit[] {
   const imports = new Map<string, Imports>();
-  const left: Construction[] = [];
+  const uneditable: Construction[] = [];
   const edits = sites.flatMap((site, index) => {
     const { file, node } = site;
     const editWith = (nameFor: (type: string) => string): readonly Edit[] | null => {
@@ -42,7 +48,7 @@ export function passDoubles(plan: Plan, sites: readonly Construction[], injectio
     };
     // A first try without imports, so that a file which stays as it is gets none.
     const tried = editWith((type) => type);
-    if (tried === null) left.push(site);
+    if (tried === null) uneditable.push(site);
     if (tried === null || tried.length === 0) return [];
     const own = getOrMake(
       imports,
@@ -51,10 +57,10 @@ export function passDoubles(plan: Plan, sites: readonly Construction[], injectio
     );
     return editWith((type) => own.nameFor(type)) ?? [];
   });
-  if (left.length > 0)
+  if (uneditable.length > 0)
     askAboutTests(
       plan,
-      left,
+      uneditable,
       `It needs a '${[...injection.doubles.values()].join("' and a '")}', which cannot be added there.`,
     );
   return [...[...imports.values()].flatMap((each) => each.edits()), ...edits];
@@ -66,8 +72,8 @@ export function doubleOf(type: string): string {
 }
 
 /**
- * Returns the in-memory classes that the service lacks, if these edits use one. Both come at once: branches that each added one
- * would conflict in the record of generated code.
+ * Returns the in-memory classes that the service lacks, if these edits use one. Both come at once: branches that each
+ * added one would conflict in the record of generated code.
  */
 export function renderDoubles({ context }: Plan['code'], edits: readonly Edit[]): readonly NewFile[] {
   const { workspace, service } = context;
@@ -120,11 +126,12 @@ function addArguments(site: Construction, values: Values, constructor: PhpNode |
   return insertItems(list, items.length, added);
 }
 
-/** Code below these nodes runs later, or not always. */
+/** Code below these nodes runs later, or not always, so it cannot move into a statement before them. */
 const CONDITIONAL = /^(?:arrow_function|(?:conditional|binary|match|augmented_assignment)_expression)$/;
 
 /**
- * Returns null if the construction cannot be edited. `rank` counts the earlier ones in its file, to name a variable.
+ * Calls the setters on the new object, which first gets a variable if it has none. Returns null if the construction
+ * cannot be edited. `rank` counts the earlier ones in its file, to give that variable a unique name.
  */
 function callSetters(site: Construction, values: Values, rank: number): readonly Edit[] | null {
   const { file, node } = site;

@@ -1,6 +1,7 @@
 /**
- * Keeps the tests working that expect a dispatch on a mocked bus, by writing `new InMemoryOutbox($bus)`. A site is
- * where a test builds the class, and the slot is the name and position of the constructor's bus parameter.
+ * Keeps the tests working that expect a dispatch on a mocked bus, once the handler is at outbox-only and no longer
+ * dispatches. `new InMemoryOutbox()` becomes `new InMemoryOutbox($bus)`, which passes each stored message on to the
+ * mock. A site is where a test builds the class, and the slot is the name and position of its bus parameter.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -8,6 +9,7 @@ import { insert } from '../source/layout.js';
 import { findItem, removeItem, type Slot } from '../source/lists.js';
 import { isVariable, listOf, type Construction } from './constructions.js';
 
+/** What a test passes to the constructor for the bus and for the outbox. */
 interface Passed {
   /** The argument for the bus, and its expression. */
   readonly item: PhpNode;
@@ -18,6 +20,7 @@ interface Passed {
   readonly isSettled: boolean;
 }
 
+/** Returns null if the site's arguments do not show the bus. */
 function readPassed(site: Construction, slot: Slot): Passed | null {
   const list = listOf(site);
   if (list === null) return null;
@@ -26,6 +29,7 @@ function readPassed(site: Construction, slot: Slot): Passed | null {
   const bus = sourceOf(site.file, item.children.at(-1));
   const outboxWith = (argument: string): PhpNode | undefined =>
     list.node.children.find((each) => sourceOf(site.file, each).endsWith(`InMemoryOutbox(${argument})`));
+  // An inline `$this->createMock(Bus::class)` has no expectations.
   const isBare = /^[$\w>:-]+create(?:Mock|Stub)\([\w\\]+::class\)$/.test(bus);
   return { item, bus, outbox: outboxWith(''), isSettled: isBare || outboxWith(bus) !== undefined };
 }
@@ -36,7 +40,10 @@ export function canDropBus(site: Construction, slot: Slot): boolean {
   return site.given === 'indirect' || (passed !== null && (passed.isSettled || passed.outbox !== undefined));
 }
 
-/** Hands each test's bus to its in-memory outbox, which dispatches what the handler now only stores. */
+/**
+ * Hands each test's bus to its in-memory outbox, which dispatches what the handler now only stores. `argument` says
+ * whether the constructor still takes the bus.
+ */
 export function relayToBus(sites: readonly Construction[], slot: Slot, argument: 'keep' | 'drop'): readonly Edit[] {
   return sites.flatMap((site) => {
     const { file } = site;

@@ -1,6 +1,7 @@
 /**
  * Finds the blind reads: those that count or search a table after an uncommitted write to it. Two concurrent requests
- * that each insert a booking and then count the bookings would miss each other's row.
+ * that each insert a booking and then count the bookings would miss each other's row. Today they see it, because each
+ * insert commits first. In a scope's transaction they would not.
  */
 import { shortName } from '../../../../ir/php.js';
 import { toTableKey } from '../../../engine/shared-transaction.js';
@@ -17,7 +18,10 @@ export function findBlindReads(plan: ScopePlan): readonly TraceStep[] {
   return reads.filter((read) => findHiddenChange(plan, changes, read) !== undefined);
 }
 
-/** Returns an earlier change to a table that a read counts or searches, which would no longer be committed by then. */
+/**
+ * Returns an earlier change to a table that a read counts or searches, which would no longer be committed by then. A
+ * search can miss only an insert. A read of a whole `set`, such as a count, can also miss an update.
+ */
 export function findHiddenChange(
   plan: ScopePlan,
   changes: readonly RowChange[],
@@ -39,7 +43,7 @@ export function findHiddenChange(
   );
 }
 
-/** Whether one call can run both steps, or one step twice, and today not in one transaction. */
+/** Whether two steps commit separately today, and would share the new transaction. They may be one step in a loop. */
 export function isNewlyJoined(first: TraceStep, second: TraceStep): boolean {
   return isSameUnit(first, second) ? loopsAround(unitOf(first)).length > 0 : mayPrecede(first, second);
 }

@@ -1,4 +1,8 @@
-/** Looks at the callers of a handler: which of them hold a transaction around it, and which flush after it. */
+/**
+ * Looks at the callers of a handler: which of them hold a transaction around it, and which flush after it. The first
+ * decides when a stored message commits. The second is a hazard: if a caller runs
+ * `$service->place($order); $em->flush();`, a scope in `place` would commit the message before its write.
+ */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import { transactionsOf, type ResolvedCall, type TransactionSite } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
@@ -13,6 +17,7 @@ import { traceBody } from '../trace/traces.js';
 import { mayLeaveFlush } from './flushes.js';
 import { describeSubject, type Plan, type ScopePlan } from './plan-state.js';
 
+/** The call graph reversed: the calls of each function, keyed by its file and end offset. */
 const callsByCallee = oncePerObject((analysis: Analysis) =>
   groupBy(
     [...analysis.calls()].flatMap((call) =>
@@ -46,8 +51,8 @@ export function methodAround({ file, node }: Located): Located | undefined {
 }
 
 /**
- * A handler that only persists leaves the flush to its callers. Where one of them has no transaction, a scope in the handler
- * would commit the message before the write.
+ * A handler that only persists leaves the flush to its callers. Where one of them has no transaction, a scope in the
+ * handler would commit the message before the write.
  */
 export function checkFlushingCallers(plan: Plan, handler: Located): void {
   if (!mayLeaveFlush(traceBody(plan.code, handler))) return;
@@ -59,7 +64,10 @@ export function checkFlushingCallers(plan: Plan, handler: Located): void {
     );
 }
 
-/** Walks up from a function, and returns the flush on a way to an entry point that opens no transaction. */
+/**
+ * Searches the call graph upwards from `fn` for a path to an entry point on which no transaction is open. Returns the
+ * first flush after the call on that path, or null if there is none. `flush` is the one that has been passed so far.
+ */
 function findPlainFlush(
   code: PhpCode,
   { fn, flush }: { readonly fn: Located; readonly flush: Located | null },

@@ -13,32 +13,36 @@ import { isWrite, levelsOf, type TraceStep } from '../trace/steps.js';
 import { isWiredByName } from '../trace/wiring.js';
 import type { ScopePlan } from './plan-state.js';
 
-/** The tables are on the default connection, and so is the transaction. Asks if a write may use another one. */
+/** Asks if a write may use a connection other than the default one, which has the outbox's table and transaction. */
 export function checkConnection(plan: ScopePlan): void {
   const { code } = plan;
   const { connections, entityManagers, messenger } = code.settings;
   if (connections.length <= 1 && entityManagers.length <= 1) return;
   const writes = plan.steps.filter(isWrite);
   const hasOtherMiddleware = [...messenger.transactionManagers.values()].some((name) => name !== entityManagers[0]);
-  const doubtful = writes.find((write) => mayUseOther(code, write));
-  const own = questionId('database', plan.subject.file, plan.subject.name);
+  const doubtful = writes.find((write) => mayUseOtherConnection(code, write));
+  const handlerId = questionId('database', plan.subject.file, plan.subject.name);
   // One answer serves every handler that reaches the same write. An answer for this handler alone comes first.
   const isShared =
     doubtful !== undefined &&
     doubtful.file.path !== plan.subject.file &&
-    plan.verdict.answerTo(own) === undefined &&
-    writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOther(code, write));
+    plan.verdict.answerTo(handlerId) === undefined &&
+    writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOtherConnection(code, write));
   const isInDoubt = doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code));
   if (!isInDoubt) return;
-  const id = isShared ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn)) : own;
+  const id = isShared
+    ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn))
+    : handlerId;
   const described = doubtful === undefined ? `each write of '${plan.subject.name}'` : describe(doubtful);
   plan.verdict.decide({ id, ...entityManagerQuestion(described) });
 }
 
-function mayUseOther(code: PhpCode, write: TraceStep): boolean {
+/** Whether a write may go through a connection or an entity manager other than the default one. */
+function mayUseOtherConnection(code: PhpCode, write: TraceStep): boolean {
   const { file, node, frame } = write;
   const isOfEntity = /getEntityManager\(|->_em\b|getManagerForClass\(/.test(sourceOf(file, frame.fn));
   if (isOfEntity && hasOtherMappings(code)) return true;
+  // `getManager('reports')` or `getConnection($name)`, anywhere in the file.
   if (/->get(?:Manager|Connection)\(\s*(?!\)|['"]default['"])/.test(file.text)) return true;
   // A connection may be handed down from any class on the way.
   const isOwn = /^\$this->/.test(sourceOf(file, fieldOf(node, 'object')));
@@ -49,7 +53,7 @@ function mayUseOther(code: PhpCode, write: TraceStep): boolean {
 /** Whether a function or its class is given a connection or a manager other than the default one. */
 function isGivenOther(code: PhpCode, place: Located): boolean {
   const { project, settings } = code;
-  const names = [...settings.connections.slice(1), ...settings.entityManagers.slice(1)].map(plain);
+  const names = [...settings.connections.slice(1), ...settings.entityManagers.slice(1)].map(normalize);
   const own = classAround(place)?.name ?? '';
   const family = [
     ...project.lineage(own).flatMap((name) => project.findClass(name) ?? []),
@@ -61,14 +65,14 @@ function isGivenOther(code: PhpCode, place: Located): boolean {
       if (!/^Doctrine\\.*(?:Connection|Manager(?:Interface)?)$/.test(declaredClass(parameter) ?? '')) return false;
       const isInjected = node.parent?.parent === findMethod(owner, '__construct');
       return (
-        names.some((name) => plain(nameOf(owner.file, node)).startsWith(name)) ||
+        names.some((name) => normalize(nameOf(owner.file, node)).startsWith(name)) ||
         (isInjected && isWiredByName(code, parameter))
       );
     }),
   );
 }
 
-function plain(name: string): string {
+function normalize(name: string): string {
   return name.replace(/[^a-z0-9]/gi, '').toLowerCase();
 }
 
@@ -90,6 +94,7 @@ const NOT_IN_TRANSACTION =
 
 /** Whether a statement changes the schema, locks tables or ends a transaction. */
 export function needsOwnTransaction(step: TraceStep): boolean {
+  // In a helper, the SQL may be anywhere in its function.
   const searched = step.frame.caller === null ? step.node : step.frame.fn;
   return NOT_IN_TRANSACTION.test(sourceOf(step.file, searched));
 }

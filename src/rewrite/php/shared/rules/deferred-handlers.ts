@@ -1,3 +1,9 @@
+/**
+ * Refuses a handler whose write or publish happens only after its scope has ended, because it is reached through
+ *   $bus->dispatch($message, [new DispatchAfterCurrentBusStamp()]);
+ * While Messenger handles another message, that stamp postpones the handlers of `$message` until the outermost dispatch
+ * ends.
+ */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { argumentValues, describe, type Located } from '../source/nodes.js';
@@ -6,7 +12,7 @@ import { assignedValues } from '../trace/types.js';
 import { callsOf, methodAround } from './callers.js';
 import type { ScopePlan } from './plan-state.js';
 
-/** Messenger runs the handlers of a deferred message when the outermost dispatch ends, which may be after the scope. */
+/** Refuses if the way to a write or a publish has such a dispatch, and the region may run inside a bus. */
 export function checkDeferredHandlers({ code, region, findings, verdict }: ScopePlan): void {
   const deferred = findings
     .flatMap(({ publish, writes }) => [publish, ...writes].flatMap(({ path }) => path))
@@ -21,6 +27,7 @@ export function checkDeferredHandlers({ code, region, findings, verdict }: Scope
     );
 }
 
+/** Whether a dispatch has the stamp, in its arguments or in a variable that it is given. */
 function hasStamp({ file, node }: Located): boolean {
   const variables = argumentValues(node).filter(({ type }) => type === 'variable_name');
   return [node, ...variables.flatMap((each) => assignedValues({ file, node: each }))].some((each) =>

@@ -1,4 +1,8 @@
-/** Finds the publishes that come before the flush of what they announce, where that flush may fail or never run. */
+/**
+ * Finds the publishes that come before the flush of what they announce, where that flush may fail or never run:
+ *   $em->persist($order); $bus->dispatch(new Placed()); try { $em->flush(); } catch (\Exception) { … }
+ * A scope around such code would store a message about a write that never happened.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { contains, describe, findAll, findOwn, isCall, nameOf, oncePerNode } from '../source/nodes.js';
@@ -15,7 +19,10 @@ import {
 } from '../trace/steps.js';
 import type { ScopePlan } from './plan-state.js';
 
-/** A scope outlives a failed flush that its work catches, and would commit the messages about what was not saved. */
+/**
+ * Refuses a publish before a flush whose failure is caught, since the scope would go on and commit the message.
+ * `errors` matches the names of the exception classes that count.
+ */
 export function checkCaughtFlushes({ steps, verdict }: ScopePlan, errors: RegExp): void {
   const early = steps.filter((step) => step.kind === 'publish' && mayReportUnflushed(steps, step));
   for (const flush of steps.filter(({ kind }) => kind === 'flush')) {
@@ -33,16 +40,22 @@ export function checkCaughtFlushes({ steps, verdict }: ScopePlan, errors: RegExp
   }
 }
 
-/** Whether a function never writes, or can publish about something that it has persisted and then end without a flush. */
+/**
+ * Whether a function never writes, or can publish about something that it has persisted and then end without a flush.
+ */
 export function mayLeaveFlush(steps: readonly TraceStep[]): boolean {
-  const isLeft = (publish: TraceStep): boolean => !writesAmong(steps).some((step) => alwaysFollows(step, publish));
+  const hasNoLaterWrite = (publish: TraceStep): boolean =>
+    !writesAmong(steps).some((step) => alwaysFollows(step, publish));
   return (
     !steps.some(isWrite) ||
-    steps.some((step) => step.kind === 'publish' && mayReportUnflushed(steps, step) && isLeft(step))
+    steps.some((step) => step.kind === 'publish' && mayReportUnflushed(steps, step) && hasNoLaterWrite(step))
   );
 }
 
-/** Whether `second` runs whenever `first` has, unless something throws. A function that it calls is taken to run to its end. */
+/**
+ * Whether `second` runs whenever `first` has, unless something throws. A function that it calls is taken to run to its
+ * end.
+ */
 export function alwaysFollows(second: TraceStep, first: TraceStep): boolean {
   if (second.index <= first.index) return false;
   const [from, to] = [rootOf(first), rootOf(second)];

@@ -34,6 +34,7 @@ export function checkKernelWiring(plan: Plan, role: 'outbox' | 'inbox'): void {
   if (answers[questionId('wiring', service.name)] === 'yes') return;
   const { kernels, files, changes, problems } = wiringOf(plan.code);
   const code = role === 'outbox' ? 'no-outbox' : 'no-inbox';
+  // A configuration file that still has to be created or changed.
   const [due] = [...files.filter(({ file }) => workspace.read(file) === null), ...changes];
   const lack = kernels.find((kernel) => kernel.lack !== null && mayBuildSubject(plan, kernel))?.lack;
   if (problems[0] !== undefined) plan.verdict.refuse(code, problems[0].message);
@@ -49,7 +50,10 @@ export function checkKernelWiring(plan: Plan, role: 'outbox' | 'inbox'): void {
     );
 }
 
-/** The route of a port is a service in every kernel that has the outbox, and autowires the port there. */
+/**
+ * Refuses a port that only some kernels provide. Its route is a service in every kernel that has the outbox, and
+ * autowires the port there.
+ */
 export function checkPortInKernels({ code, verdict }: Plan, port: string): void {
   const found = code.project.findClass(port);
   if (found === null) return;
@@ -69,6 +73,7 @@ export function checkPortInKernels({ code, verdict }: Plan, port: string): void 
     );
 }
 
+/** Whether a kernel's container may instantiate the rewritten class or a subclass. */
 function mayBuildSubject({ code: { project }, subject }: Plan, kernel: CheckedKernel): boolean {
   const file = project.file(subject.file);
   if (file === null) return false;
@@ -79,6 +84,7 @@ function mayBuildSubject({ code: { project }, subject }: Plan, kernel: CheckedKe
     .some((each) => registers(kernel, each) && (missing === undefined || !dependsOn(project, each.name, missing)));
 }
 
+/** Whether a class is a service of a kernel, through a `resource` folder or a definition of its own. */
 function registers(kernel: CheckedKernel, { file, name }: PhpClass): boolean {
   return findResources(kernel, file.path).length > 0 || defines(kernel, name);
 }
@@ -103,6 +109,7 @@ function dependsOn(project: PhpProject, name: string, type: RegExp, known = new 
   return result;
 }
 
+/** Returns the classes that a constructor needs, without those of optional parameters. It may be an inherited one. */
 function requiredTypes(project: PhpProject, name: string): readonly string[] {
   for (const owner of project.lineage(name).flatMap((each) => project.findClass(each) ?? [])) {
     const constructor = findMethod(owner, '__construct');

@@ -1,4 +1,8 @@
-/** Finds the changes that a handler leaves for a middleware or a listener to flush, after its scope has committed. */
+/**
+ * Finds the changes that a handler leaves for a middleware or a listener to flush, as when it calls
+ * `$em->persist($order)` and a `kernel.response` listener calls `flush()`. That flush would come after the scope or the
+ * inbox has committed, so the write would not share its transaction.
+ */
 import { describe, nameOf, type Located } from '../source/nodes.js';
 import type { PhpCode } from '../trace/code.js';
 import { listenersAfter, ownMiddleware } from '../trace/middleware.js';
@@ -53,18 +57,18 @@ export function isAlwaysFlushed(steps: readonly TraceStep[], change: TraceStep):
 /** Returns why the inbox's record would commit before the handler's changes are flushed, or null. */
 export function findFlushAfterInbox(plan: Plan, steps: readonly TraceStep[]): string | null {
   // The changes to entities that the handler may leave unflushed.
-  const open = steps.filter((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step));
-  const flushes = open.length === 0 ? [] : findLateFlushes(plan.code, ['message']);
+  const unflushed = steps.filter((step) => step.kind === 'change' && !isAlwaysFlushed(steps, step));
+  const flushes = unflushed.length === 0 ? [] : findLateFlushes(plan.code, ['message']);
   const late = flushes[0]?.flush;
   // A `persist` that no flush follows counts on one elsewhere, also where that cannot be seen.
-  const isLeft = (change: TraceStep): boolean =>
+  const isNeverFlushed = (change: TraceStep): boolean =>
     /^(?:persist|remove)$/.test(nameOf(change.file, change.node)) &&
     !flushesAmong(steps).some((step) => mayPrecede(change, step));
   // Made by the handler or its callees, and not by a listener that it fires.
   const isOwn = (change: TraceStep): boolean =>
     levelsOf(change).every((level) => plan.code.resolved(level)?.deliveries === undefined);
   const isSavedLate = (change: TraceStep): boolean => flushes.some(({ isForOthers }) => isForOthers || isOwn(change));
-  const change = open.find(isLeft) ?? open.find(isSavedLate);
+  const change = unflushed.find(isNeverFlushed) ?? unflushed.find(isSavedLate);
   if (change === undefined) return null;
   const lateFlush = late === undefined ? 'a later flush' : describe(late);
   return `${describeSubject(plan)} can end without flushing ${describe(change)}. If ${lateFlush} then fails, the inbox has recorded the message, and its retry is skipped. Call 'flush' in the handler, or add 'doctrine_transaction' to its bus.`;

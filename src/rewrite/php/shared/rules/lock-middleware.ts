@@ -1,10 +1,17 @@
-/** Finds where Messenger's middleware releases a lock. */
+/**
+ * Finds a Messenger middleware of the project that holds a lock while a message is handled. If a scope wraps a dispatch
+ * whose handler writes, the middleware would release its lock before that write commits, and the next process would get
+ * the lock and not see the write.
+ */
 import { ownMiddleware } from '../trace/middleware.js';
 import { isWrite, levelsOf, type Level, type TraceStep } from '../trace/steps.js';
 import { traceBody } from '../trace/traces.js';
 import type { ScopePlan } from './plan-state.js';
 
-/** A middleware that locks does so around the handlers that a dispatch runs at once. */
+/**
+ * Returns the middleware's step that locks or unlocks. Undefined if there is none, or if the region has no write that
+ * is reached through a dispatch.
+ */
 export function findMiddlewareRelease({ code, steps }: ScopePlan): TraceStep | undefined {
   const isDispatch = (level: Level): boolean => {
     const callee = code.resolved(level)?.callee;

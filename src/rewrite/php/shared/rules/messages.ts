@@ -1,4 +1,8 @@
-/** Rules for what a stored message holds (entities, secrets, an `eventId`), and for who consumes it. */
+/**
+ * Rules for a message that is to be stored. They add questions and notes: whether it holds a Doctrine entity, whether
+ * it has secrets that would lie in the outbox in plain text, whether its own `eventId` identifies it, and whether
+ * another application consumes it.
+ */
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import { isInService } from '../../../../workspace/services.js';
@@ -50,6 +54,7 @@ function noteFields(plan: Plan, message: string): void {
   if (unseen.size > 0) verdict.notes.add(describeUnseenFields(`${[...unseen].slice(0, 5).join(', ')} in ${subject}`));
 }
 
+/** Types that cannot hide fields of their own: scalars, dates and UUIDs. */
 const PLAIN_TYPE = /^(?:[?|\\]*(?:int|float|bool|string|null|DateTime\w*|U[ul]id\w*)\b)+$/i;
 
 /** Names the secrets among the array keys that a call of a client sends, in its arguments or through variables. */
@@ -63,6 +68,7 @@ export function noteCallSecrets({ verdict }: Plan, call: Located): void {
       if (variable !== undefined && text.match(/\$\w+/g)?.includes(variable) === true && !isIdName(variable.slice(1)))
         texts.add(sourceOf(call.file, each));
     }
+  // The keys in `'key' => …` and `$body['key'] = …`.
   const keys = [...texts].flatMap((text) => text.match(/(?<=['"])[\w-]+(?=['"](?:\s*=>|\]\s*=[^=]))/g) ?? []);
   verdict.notes.add(() => describeSecrets(`the message of ${describe(call)}`, keys));
 }
@@ -84,7 +90,7 @@ export function findEventIdOwner(code: PhpCode, message: string): PhpClass | und
   });
 }
 
-/** A message's own `eventId` is taken for its identity. It might be the id of a concert. */
+/** Asks whether a message's own `eventId` identifies it, as the run time assumes. It might be the id of a concert. */
 export function checkEventId({ code, verdict }: Plan, message: string): void {
   const owner = findEventIdOwner(code, message);
   if (owner === undefined) return;
@@ -99,7 +105,10 @@ export function checkEventId({ code, verdict }: Plan, message: string): void {
   });
 }
 
-/** Messenger cannot decode an envelope with a stamp whose class it lacks, and drops it. */
+/**
+ * Asks about a message that this service does not consume. Its consumer needs the class `EventIdStamp`: Messenger
+ * cannot decode an envelope with a stamp whose class it lacks, and drops it.
+ */
 export function checkConsumer({ code, verdict }: Plan, message: string): void {
   const { project, context } = code;
   const names = [...project.lineage(message), ...project.descendants(message).map(({ name }) => name)].map(shortName);

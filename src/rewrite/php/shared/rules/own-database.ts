@@ -1,4 +1,7 @@
-/** Messages for a `doctrine://` transport on the connection of the writes. They need a transaction, and no outbox. */
+/**
+ * Recognizes the messages for a `doctrine://` transport on the connection of the writes. Sending one is an insert into
+ * the same database, so it needs only a transaction, and no outbox. This file also has the notes that say so.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';
 import { sourceOf } from '../../../../frontends/php/syntax.js';
@@ -19,6 +22,7 @@ export const OWN_DATABASE = `Before this goes live, run 'bin/console messenger:s
 
 export const QUIET_OWN_DATABASE = `A message for 'doctrine://' goes into a table of the same database and now commits with the write, so it needs no relay and no further stage. ${KEEP_DSN}`;
 
+/** Whether a finding's message goes to such a transport, and its handler has not been rewritten yet. */
 export function needsOnlyTransaction({ publish, stage }: Finding): boolean {
   return publish.transport === 'same-database' && publish.bus === 'messenger' && stage === 'legacy';
 }
@@ -31,7 +35,10 @@ export function hasDeferredDispatch({ steps }: ScopePlan): boolean {
     .some(({ file, frame }) => sourceOf(file, frame.fn).includes('DispatchAfterCurrentBusStamp'));
 }
 
-/** Whether such messages go straight to their transport. Only `transactional()` takes a deferred one without storing it. */
+/**
+ * Whether such messages go straight to their transport, without being stored. In a scope that also stores others, one
+ * with a `DispatchAfterCurrentBusStamp` is stored too: only `transactional()` passes it on.
+ */
 export function sendsInTransaction(plan: ScopePlan): boolean {
   return !plan.isSubscriber && (plan.findings.every(needsOnlyTransaction) || !hasDeferredDispatch(plan));
 }

@@ -1,7 +1,7 @@
 /**
- * Where a scope commits before its end, and whether it keeps its work after an error. `commitSoFar()` commits early,
- * `afterCommit()` moves a statement after the last commit, and `keep: true` commits despite an error. A block is a list
- * of statements, such as the body of an `if`.
+ * Describes where a one-transaction scope departs from all-or-nothing, and tells which writes are still uncommitted at
+ * a step. `commitSoFar()` commits early, `afterCommit()` moves a statement after the last commit, and `keep: true`
+ * commits despite an error. A block is a list of statements, such as the body of an `if`.
  */
 import type { PhpNode } from '../../../../frontends/php/syntax.js';
 import { isBlock, isJump } from '../source/flow.js';
@@ -53,7 +53,9 @@ export function isCommittedBetween(points: readonly CommitPoint[], first: TraceS
     const repeatsInPart = loopsAround(first).some(
       (loop) => isInside(second, loop) && contains(part, rootOf(loop).node),
     );
+    // Both steps can run on the same side of the commit.
     if (contains(part, from) && contains(part, to) && (first.index < second.index || repeatsInPart)) return false;
+    // A `break` or `continue` may skip a commit that comes after its statement.
     return side === 'before' || !findOwn([block], isJump).some((jump) => jump.start > from.end && contains(part, jump));
   });
 }

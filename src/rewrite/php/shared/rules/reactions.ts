@@ -1,4 +1,8 @@
-/** Finds the code that answers an error with effects of its own, so that it may undo or repeat the failed work. */
+/**
+ * Finds a reaction: a `catch` or `finally` that answers an error with effects of its own, such as
+ *   try { $bus->dispatch($placed); } catch (\Throwable) { $em->remove($order); $em->flush(); }
+ * It may undo or repeat the work, so a rewrite must not hide the error from it or send the event all the same.
+ */
 import { childrenOfType, fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { ancestorsOf, contains, findOwn, isLoop, type Located } from '../source/nodes.js';
 import type { PhpCode } from '../trace/code.js';
@@ -9,12 +13,17 @@ import { traceBody } from '../trace/traces.js';
 import { callsOf, methodAround } from './callers.js';
 import { SEND_ERRORS } from './sends.js';
 
-/** Returns a `catch` that reacts to a failed send, in the handler or below it. `calls` lead from the handler to the send. */
+/**
+ * Returns a `catch` that reacts to a failed send, in the handler or below it. `calls` lead from the handler to the
+ * send.
+ */
 export function findSendReaction(code: PhpCode, calls: readonly Located[]): Located | undefined {
   return findAround({ code, types: SEND_ERRORS, seen: 'error-stops' }, calls.toReversed());
 }
 
-/** Returns a `catch` or `finally` that reacts to a failed send whose error leaves its function, also in a known caller. */
+/**
+ * Returns a `catch` or `finally` that reacts to a failed send whose error leaves its function, also in a known caller.
+ */
 export function findThrownSendReaction(code: PhpCode, dispatch: Located): Located | undefined {
   return findAround({ code, types: SEND_ERRORS, seen: new Set() }, [dispatch]);
 }
@@ -32,7 +41,10 @@ interface Search {
   readonly seen: Set<PhpNode> | 'error-stops';
 }
 
-/** `places` are the calls that the error passes, innermost first. */
+/**
+ * Follows an error outwards through the `try` statements around `places`, and then through the callers. Returns the
+ * first clause that reacts. `places` are the calls that the error passes, innermost first.
+ */
 function findAround({ code, types: given, seen }: Search, places: readonly Located[]): Located | undefined {
   let types = given;
   for (const { file, node } of places)
@@ -42,8 +54,8 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
           contains(fieldOf(statement, 'body') ?? statement, node) &&
           caughtTypes({ file, node: clause }).some((type) => types.test(type)),
       );
-      const last = childrenOfType(statement, 'finally_clause').filter((clause) => !contains(clause, node));
-      const clauses = seen === 'error-stops' ? catches : [...catches, ...last];
+      const finallies = childrenOfType(statement, 'finally_clause').filter((clause) => !contains(clause, node));
+      const clauses = seen === 'error-stops' ? catches : [...catches, ...finallies];
       const found = clauses.find((clause) => reacts(code, { file, node: clause }));
       if (found !== undefined) return { file, node: found };
       // The error ends here if a `catch` takes everything, and none passes it on by a `throw` or a returned value.
@@ -51,9 +63,9 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
         caughtTypes({ file, node: clause }).some((type) => /^(?:Throwable|Exception)$/.test(type));
       const throws = (clause: PhpNode): boolean =>
         findOwn([clause], ({ type }) => type === 'throw_expression').length > 0;
-      const answers = (clause: PhpNode): boolean =>
+      const returnsValue = (clause: PhpNode): boolean =>
         findOwn([clause], ({ type, children }) => type === 'return_statement' && children.length > 0).length > 0;
-      if (catches.some(takesAll) && !catches.some(throws) && !catches.some(answers)) return undefined;
+      if (catches.some(takesAll) && !catches.some(throws) && !catches.some(returnsValue)) return undefined;
       // It may throw another class.
       if (catches.some(throws)) types = /^/;
     }
@@ -71,6 +83,7 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
   return undefined;
 }
 
+/** Whether a `catch` or `finally` does more than log and clean up. */
 function reacts(code: PhpCode, clause: Located): boolean {
   const steps = traceBody(code, clause);
   if (clause.node.type === 'finally_clause') return steps.some((step) => isWrite(step) || step.kind === 'publish');

@@ -1,4 +1,7 @@
-/** What the generated code of a service can do. That of an earlier release lacks some of it until `update` has run. */
+/**
+ * Tells which features the run time, outboxify's generated PHP in the service, has. A rewrite must not call a method
+ * that is missing there. The code of an earlier release lacks some until `outboxify update` has run.
+ */
 import { supports } from '../../../../scaffold/api-level.js';
 import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
 import { readClass } from '../../../../scaffold/common/php-layout.js';
@@ -6,12 +9,17 @@ import { composerVersion } from '../../../../workspace/composer.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import type { Plan } from './plan-state.js';
 
-/** Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will. */
+/**
+ * Whether scopes have `keep`, `commitSoFar`, `transactional` and `publishWith`. Code that is yet to be generated will.
+ */
 export function hasCurrentScopes({ code: { context } }: Plan): boolean {
   return supports(context.workspace, context.service, 'commitSoFar');
 }
 
-/** The interface does not require every method, so a team's own implementation may lack one. */
+/**
+ * Returns a file whose class implements `OutboxInterface` without a method. The interface does not require every
+ * method, so a team's own implementation may lack one.
+ */
 function findImplementationWithout({ code: { project, context } }: Plan, method: string): string | undefined {
   return project.filesMentioning('OutboxInterface').find((file) => {
     const text = context.workspace.read(file) ?? '';
@@ -24,7 +32,9 @@ export function hasAfterCommit(plan: Plan): boolean {
   return findImplementationWithout(plan, 'afterCommit') === undefined && supports(workspace, service, 'phpAfterCommit');
 }
 
-/** A quiet scope works below DBAL, through the middleware classes of DBAL 3.3. */
+/**
+ * Whether the service can run a quiet scope, which needs the driver middleware of DBAL 3.3. An unknown version passes.
+ */
 export function canHoldCommits({ workspace, service }: CodemodContext): boolean {
   const [major = Infinity, minor = Infinity] = composerVersion(workspace, service.root, 'doctrine/dbal') ?? [];
   return major > 3 || (major === 3 && minor >= 3);
@@ -35,7 +45,10 @@ export function sendsStoredMessages({ workspace, service }: CodemodContext): boo
   return !hasSymfonyCode(workspace, service, 'outbox') || readClass(workspace, service, 'Relay/Relay.php') !== null;
 }
 
-/** Refuses generated code whose quiet scope is missing, or lacks a feature. PHP throws over an option that it does not know. */
+/**
+ * Refuses generated code whose quiet scope is missing, or lacks a feature. PHP throws over an option that it does not
+ * know.
+ */
 export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcome'): void {
   const { workspace, service } = plan.code.context;
   const lacking = findImplementationWithout(plan, 'quiet');

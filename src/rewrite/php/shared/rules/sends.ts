@@ -9,7 +9,10 @@ import type { ScopePlan } from './plan-state.js';
 export const SEND_ERRORS =
   /^(?:Throwable|Exception|RuntimeException|ExceptionInterface|\w*(?:Transport|Messenger|AMQP|Redis)\w*)$/i;
 
-/** Messenger serializes such a message when the handler has ended. A scope does so at the dispatch. */
+/**
+ * Refuses code that changes a message after dispatching it with `DispatchAfterCurrentBusStamp`. Messenger serializes
+ * such a message when the handler has ended, but a scope does so at the dispatch and would miss the change.
+ */
 export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void {
   if (!sourceOf(step.file, step.frame.fn).includes('DispatchAfterCurrentBusStamp')) return;
   for (const { file, node, frame } of levelsOf(step)) {
@@ -17,6 +20,7 @@ export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void 
     if (argument === undefined) continue;
     const message = sourceOf(file, withoutEnvelope({ file, node: argument }));
     if (!message.startsWith('$')) continue;
+    // An assignment to a property of the message, or a call on it whose result is unused, such as a setter.
     const changes = (each: PhpNode): boolean =>
       each.start >= node.end &&
       sourceOf(file, fieldOf(each, 'object')) === message &&
@@ -32,7 +36,10 @@ export function checkLaterChange({ verdict }: ScopePlan, step: TraceStep): void 
   }
 }
 
-/** The envelope that a dispatch returns in a scope has not been to the broker. */
+/**
+ * Refuses code that may read the broker's id from the result of a dispatch. The envelope that a dispatch returns in a
+ * scope has not been to the broker.
+ */
 export function checkResult({ verdict }: ScopePlan, step: TraceStep): void {
   for (const level of levelsOf(step).toReversed()) {
     const use = useOf(level);
@@ -53,6 +60,7 @@ export function useOf({ node }: Located): 'discarded' | 'returned' | 'read' {
   return type === 'return_statement' || type === 'arrow_function' ? 'returned' : 'read';
 }
 
+/** The functions that keep a callback for later. */
 const RUNS_LATER = /^(?:addListener|register_shutdown_function|setCallback|defer|then|on[A-Z]\w*)$/;
 
 /** Refuses a publish in a callback that runs after the scope has ended. */

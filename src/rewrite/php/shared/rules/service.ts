@@ -1,3 +1,7 @@
+/**
+ * Checks that a service is ready for a rewritten class to use its outbox or inbox: it has a supported database,
+ * Doctrine ORM and the generated PHP, and each of its Symfony kernels can inject that.
+ */
 import { supports } from '../../../../scaffold/api-level.js';
 import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
 import { isInFolder } from '../../../../workspace/paths.js';
@@ -6,7 +10,7 @@ import { checkKernelWiring } from './kernels.js';
 import { describeSubject, type Plan } from './plan-state.js';
 import { checkTenantTables } from './tenants.js';
 
-/** Refuses a service that lacks the generated class, or cannot have it. */
+/** Refuses with the first thing that the service lacks. `isReadCommitted`: the rewrite sets an isolation level. */
 export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadCommitted = false): void {
   const { workspace, service } = plan.code.context;
   const { verdict } = plan;
@@ -37,7 +41,7 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
   checkTenantTables(plan, role);
 }
 
-/** Another application that loads the class would not find this one's generated code. */
+/** Whether only this service loads the class. Another application would not find this one's generated code. */
 function isOwnCode({ code, subject: { file } }: Plan): boolean {
   const { workspace, service } = code.context;
   const users = findOuterUsers(workspace, file);

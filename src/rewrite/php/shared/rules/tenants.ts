@@ -8,6 +8,9 @@ import { oncePerService } from '../trace/code.js';
 import { isWrite, mayPrecede, type TraceStep } from '../trace/steps.js';
 import type { Plan, ScopePlan } from './plan-state.js';
 
+/**
+ * Returns a file with a connection, driver or middleware that sets `dbname` from a variable: one database per tenant.
+ */
 const findDatabaseSwitch = oncePerService(({ project }) =>
   project
     .sourcesMentioning('dbname')
@@ -28,8 +31,10 @@ export function checkTenantTables({ code, verdict }: Plan, role: 'outbox' | 'inb
   verdict.decide({ id: questionId('database', file.path), ...tenantsQuestion(file.path) });
 }
 
+/** SQL that changes a setting of the session, such as `SET search_path …`, `RESET ROLE` or `SELECT set_config(…)`. */
 const SETTING =
   /^(?:sprintf\(\s*)?['"]\s*(?:(?:RE)?SET\s+(?:LOCAL\s|SESSION\s|ROLE\b|ALL\b|SCHEMA\b|search_path\b|\w+\.\w)|SELECT\s+set_config\()/i;
+/** A setting that ends with its transaction: `SET LOCAL …` or `set_config(…, true)`. */
 const LOCAL = /\bSET\s+LOCAL\s|,\s*true\s*\)/i;
 
 function sqlOf({ file, node }: TraceStep): string {
@@ -41,7 +46,10 @@ export function isSetting(step: TraceStep): boolean {
   return SETTING.test(sqlOf(step));
 }
 
-/** PostgreSQL undoes a SET or RESET with a rollback, and keeps a SET LOCAL beyond a savepoint. */
+/**
+ * Refuses a setting whose effect a new transaction would change. PostgreSQL undoes a SET or RESET with a rollback, and
+ * keeps a SET LOCAL beyond a savepoint.
+ */
 export function checkSettings({ code, steps, verdict }: ScopePlan): void {
   if (code.isOnMysql) return;
   const settings = steps.filter(isSetting);

@@ -10,9 +10,11 @@ export interface ClassIndex {
 }
 
 const KEYWORD = /\b(?:class|interface|trait|enum|extends|implements|use)\b/gi;
+/** A declaration with its name, such as `class Order`. */
 const DECLARED = /(?:class|interface|trait|enum)\s+([\p{L}\p{N}_]+)/uy;
-/** Names, with the commas and comments between them. */
+/** What follows `extends` or `implements`: names, with the commas and comments between them. */
 const NAMES = /(?:[\w\x80-\uffff\\,\s]+|\/\*[^]*?\*\/|(?:\/\/|#).*)*/y;
+/** What follows `use`. It may also have the braces of a group. */
 const IMPORT = /(?:[\w\x80-\uffff\\,\s{}]+|\/\*[^]*?\*\/|(?:\/\/|#).*)*/y;
 const SHORT_NAME = /[\w\x80-\uffff]+/g;
 
@@ -21,6 +23,7 @@ export function indexClasses(paths: readonly string[], read: (path: string) => s
   const inheriting = new Map<string, string[]>();
   for (const path of paths) {
     const text = read(path) ?? '';
+    // Before the file's first declaration, a `use` is an import. After it, it may be that of a trait.
     let mayBeInClass = false;
     for (const { 0: keyword, index } of text.matchAll(KEYWORD)) {
       const kind = keyword.toLowerCase();

@@ -1,6 +1,7 @@
 /**
- * Moves a region into a closure, `function () use ($order) { … }`: checks that it can move, works out which variables
- * cross its border, and writes the edits. A region is consecutive statements of one block.
+ * Moves a region, which is consecutive statements of one block, into a closure: `function () use ($order) { … }`. A PHP
+ * closure sees only the variables that its `use` lists, and gets copies unless they have a `&`. This file checks that
+ * the statements can move, works out how each variable goes in and comes out, and writes the edits.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { groupBy } from '../../../../core/group.js';
@@ -29,6 +30,7 @@ export function checkMovable({ file, fn, statements, returns }: Region, verdict:
     node.type === 'function_call_expression' && names.test(nameOf(file, node));
   const isInterpolatedName = (node: PhpNode): boolean =>
     /^(?:encapsed_string|heredoc_body)$/.test(node.parent?.type ?? '') && /^\$\{\w+[[}]/.test(sourceOf(file, node));
+  // Code that reaches variables or statements in a way that cannot be followed, such as `$$name` or `extract()`.
   const isOpaque = (node: PhpNode): boolean =>
     /^(?:(?:include|require)(?:_once)?_expression|goto_statement)$/.test(node.type) ||
     (node.type === 'dynamic_variable_name' && !isInterpolatedName(node)) ||
@@ -49,7 +51,9 @@ export function checkMovable({ file, fn, statements, returns }: Region, verdict:
     refuse(fn, 'returns a reference, which would not survive the closure.');
 }
 
-/** Decides how each variable of a region crosses into its closure. With `mayReturn`, one may come back as its result. */
+/**
+ * Decides how each variable of a region crosses into its closure. With `mayReturn`, one may come back as its result.
+ */
 export function planCaptures(
   region: Region,
   { takesReference, mayReturn }: { readonly takesReference: TakesReference; readonly mayReturn: boolean },
@@ -74,15 +78,18 @@ export function planCaptures(
   return { uses, result: result?.name ?? null };
 }
 
+/** How one variable passes into and out of the closure. */
 interface Crossing {
   readonly name: string;
   /** How the closure gets the value from before it. A variable that may be undefined can only be bound by reference. */
   readonly input: 'none' | 'value' | 'reference';
   /** Whether other code may see what the closure does to it. */
   readonly isOutput: boolean;
+  /** Whether the closure can return it, as in `$order = $outbox->dualPublish(…)`, and so needs no reference. */
   readonly canBeResult: boolean;
 }
 
+/** Works out a variable's crossing from its mentions before, inside and after the region. */
 function crossingOf(region: Region, variable: Variable, verdict: Verdict): Crossing {
   const { file, fn, statements } = region;
   const { name, mentions } = variable;
@@ -94,6 +101,7 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
   const isAliased = variable.isAliasedOutside(region);
   // The region may use the value that the variable had before it.
   const needsOldValue = inside.some(({ access, node }) => access !== 'assign' && !variable.isSetAt(node, region));
+  // It may have such a value: it is a parameter, or is mentioned earlier or in a loop around the region.
   const mayExist =
     variable.declaration !== undefined ||
     mentions.some(({ node }) => node.start < region.start || (loop !== undefined && contains(loop, node)));
@@ -137,6 +145,7 @@ export interface Wrapper {
   readonly close: string;
 }
 
+/** Returns text such as `function () use ($order): void {`. An empty `returnType` is left out. */
 export function closureHead(uses: readonly string[], returnType: string): string {
   const use = uses.length === 0 ? '' : ` use (${uses.join(', ')})`;
   const type = returnType === '' ? '' : `: ${returnType}`;
@@ -154,6 +163,7 @@ export function wrapRegion(region: Region, { uses, result }: Captures, wrappers:
   // The function's return type says nothing about a variable that the closure hands back.
   const valueType = result === null ? declared : '';
   const head = closureHead(uses, isValued ? valueType : 'void');
+  // What precedes the call of a wrapper: `$result = `, `return `, or nothing.
   const lead = (depth: number): string => {
     if (!isValued) return '';
     return depth === 0 && result !== null && returned === null ? `${result} = ` : 'return ';
@@ -197,7 +207,10 @@ function findLastAssignment({ file, statements }: Region, result: string | null)
   return range;
 }
 
-/** Puts lines around a region and indents it: one level for each opening line. `last` ends the innermost block. */
+/**
+ * Puts lines around a region, and indents it by one level for each `opening` line. `last` goes at the end of the
+ * innermost block, `closing[n]` closes `opening[n]`, and `following` comes after all of them.
+ */
 export function surround(
   region: Region,
   opening: readonly string[],

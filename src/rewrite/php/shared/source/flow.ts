@@ -9,6 +9,7 @@ export function isBlock({ type }: PhpNode): boolean {
   return BLOCKS.test(type);
 }
 
+/** Returns the statements of a block, without the value of a `case`. */
 export function statementsOf(block: PhpNode): readonly PhpNode[] {
   return block.children.filter(({ field }) => field !== 'value');
 }
@@ -49,6 +50,7 @@ export const leavesFunction: (statement: PhpNode) => boolean = oncePerObject((st
   return isTotal && bodies.every(leavesFunction);
 });
 
+/** Returns a test for whether a `break` or `continue` leaves only a loop or `switch` inside the block. */
 function staysIn(block: PhpNode): (jump: PhpNode) => boolean {
   return (jump) =>
     jump.children.length === 0 &&
@@ -69,15 +71,19 @@ export function isExclusive(first: PhpNode, second: PhpNode): boolean {
   return first !== second && exclusionsOf(first)(second);
 }
 
-/** Many pairs of steps part at the same two calls. */
+/** Memoized, because many pairs of steps lead to the same two nodes. */
 const exclusionsOf = oncePerObject((first: PhpNode) => oncePerObject((second: PhpNode) => excludes(first, second)));
 
+/**
+ * Decides by the nodes' nearest common ancestor: they are in different arms of it, or a block around `first` always
+ * returns or throws.
+ */
 function excludes(first: PhpNode, second: PhpNode): boolean {
-  const around = new Set([second, ...ancestorsOf(second)]);
-  const own = [first, ...ancestorsOf(first)];
-  const common = own.find((node) => around.has(node));
+  const secondPath = new Set([second, ...ancestorsOf(second)]);
+  const firstPath = [first, ...ancestorsOf(first)];
+  const common = firstPath.find((node) => secondPath.has(node));
   if (common === undefined || common === first || common === second) return false;
-  const below = own.slice(0, own.indexOf(common));
+  const below = firstPath.slice(0, firstPath.indexOf(common));
   const arm = below.at(-1);
   if (common.type === 'match_block') return true;
   if (common.type === 'if_statement' || common.type === 'conditional_expression') return arm?.field !== 'condition';

@@ -54,7 +54,9 @@ export function withComments(file: PhpFile, range: Range): Range {
 
 export const LITERALS = /^(?:string|encapsed_string|heredoc|nowdoc|shell_command_expression)$/;
 
-/** Returns the start of each line after the first of a range that may be indented: not blank, and not inside a string. */
+/**
+ * Returns the start of each line after the first of a range that may be indented: not blank, and not inside a string.
+ */
 export function indentableLines(file: PhpFile, { start, end }: Range): readonly number[] {
   const literals = findAll(
     [file.root],

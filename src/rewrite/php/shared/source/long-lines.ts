@@ -13,7 +13,10 @@ const LIMIT = 120;
 
 const LISTS = /^(?:arguments|formal_parameters|array_creation_expression|anonymous_function_use_clause)$/;
 
-/** A line that was too long before stays. Only PHP 8 takes a comma after the last item of every list. */
+/**
+ * Breaks one list at a time, until no new line is too long or none can be broken. A line that was too long before
+ * stays. Only PHP 8 takes a comma after the last item of every list.
+ */
 export function breakLongLines(change: Change, { isPhp8 }: { readonly isPhp8: boolean }): Change {
   if (change.after === null || !isPhp(change.file)) return change;
   const before = change.before ?? '';

@@ -16,7 +16,7 @@ export interface Dependency {
   readonly isReadonly: boolean;
 }
 
-/** Returns the index of the parameter before which a required one has to go. */
+/** Returns the number of parameters up to the last required one, which is where a new required one has to go. */
 export function requiredCount(constructor: PhpNode): number {
   return (
     parametersOf(constructor).findLastIndex(

@@ -23,7 +23,7 @@ export interface Located {
   readonly node: PhpNode;
 }
 
-/** A function of a node, worked out once and kept as long as its tree is. `make` must not return undefined. */
+/** Memoizes a function by its node, for as long as the tree lives. `make` must not return undefined. */
 export function oncePerNode<V>(make: (place: Located) => V): (place: Located) => V {
   const known = new WeakMap<PhpNode, V>();
   return (place) => {
@@ -129,6 +129,7 @@ export const argumentValues = oncePerObject((call: PhpNode): readonly PhpNode[] 
   argumentsOf(call).flatMap(({ children }) => children.slice(-1)),
 );
 
+/** Returns an expression without the parentheses around it. */
 export function unwrap(node: PhpNode): PhpNode {
   const [inner] = node.children;
   return node.type === 'parenthesized_expression' && inner !== undefined ? unwrap(inner) : node;

@@ -152,6 +152,7 @@ const toClass = oncePerNode(({ file, node }): PhpClass => {
   return { file, node, name: [namespace, nameOf(file, node)].filter(Boolean).join('\\') };
 });
 
+/** Returns the full names after a class's `extends` (`base_clause`) or `implements` (`class_interface_clause`). */
 export function namesIn({ file, node }: Located, clause: 'base_clause' | 'class_interface_clause'): readonly string[] {
   return childrenOfType(node, clause).flatMap(({ children }) => children.map((each) => classNameOf(file, each)));
 }

@@ -21,8 +21,8 @@ export interface Region extends Range {
 }
 
 /**
- * Returns the smallest region that holds all anchors. One with a `return` grows until the function ends with it, and one with a
- * `break` until it holds the loop.
+ * Returns the smallest region that holds all anchors. One with a `return` grows until the function ends with it, and
+ * one with a `break` until it holds the loop.
  */
 export function findRegion(file: PhpFile, anchors: readonly Range[], first: PhpNode): Region | null {
   const range = {
@@ -51,6 +51,7 @@ export function toRegion(file: PhpFile, fn: PhpNode, statements: readonly PhpNod
   // A `return` would leave only the closure, so the function must end with the region. It must also not be confused
   // with a `continue`, which becomes a `return` too.
   if (returns && (continues.length > 0 || !(leavesFunction(last) || isTail(last, fn)))) return null;
+  // A `continue` can become a `return` only if the region ends the body of its loop.
   const endsRound = (jump: PhpNode): boolean => {
     const loop = jumpTarget(file, jump);
     return (

@@ -19,6 +19,7 @@ const CLASS_PLACES = /^(?:named_type|base_clause|class_interface_clause|object_c
 export function renameClasses(file: string, text: string, renames: Renames): string {
   const plain = isPhp(file) ? withoutGroupImports(text, renames) : text;
   const renamed = plain.replace(
+    // A qualified name. In a string, its backslashes may be doubled.
     /\b\w+(?:(\\{1,2})\w+)+/g,
     (name, separator: string) => renames.get(name.replaceAll(separator, '\\'))?.replaceAll('\\', separator) ?? name,
   );

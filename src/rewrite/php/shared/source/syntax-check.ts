@@ -6,7 +6,9 @@ import type { Change } from '../../../../workspace/sink.js';
 import { isPhp } from '../../../engine/languages.js';
 import { parseFile } from './project.js';
 
-/** Looks for a syntax error that the changes bring. `isLinted`: PHP itself has accepted each file. */
+/**
+ * Returns the first syntax error that the changes introduce, or null. `isLinted`: PHP itself has accepted each file.
+ */
 export function checkSyntax(changes: readonly Change[]): {
   readonly problem: Reason | null;
   readonly isLinted: boolean;

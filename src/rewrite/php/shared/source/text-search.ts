@@ -1,4 +1,8 @@
-/** Each plan searches all files for a few class names. A small Bloom filter for each file rules most of them out. */
+/**
+ * A fast search for the files that contain a string. Each plan searches all files for a few class names, so every file
+ * gets a small Bloom filter of its three-character sequences that begin with a capital letter. Only a file whose filter
+ * has all the bits of the string is searched.
+ */
 
 /** The size of a filter, in units of 32 bits. */
 const WORDS = 32;

@@ -1,4 +1,7 @@
-/** Finds where a PHP function reads, assigns or aliases each of its variables, and where one is certain to be set. */
+/**
+ * Finds where a PHP function reads, assigns or aliases each of its variables, and where one is certain to be set. That
+ * decides how a variable is captured when statements move into a closure: not at all, by value, or by reference.
+ */
 import { childOfType, childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import { branchesOf, isBlock, isJump, leavesFunction, outcomesOf, statementsOf } from './flow.js';
@@ -16,8 +19,11 @@ import {
 } from './nodes.js';
 
 /**
- * What one mention does to a variable. `assign` replaces its value, `change` may alter it, `alias` ties it to a reference that
- * lives on, and `rebind` cuts it from the reference that it had.
+ * What one mention does to a variable.
+ * - `assign` replaces its value: `$a = 1`.
+ * - `change` may alter it: `$a[] = 1`, `sort($a)`.
+ * - `alias` ties it to a reference that lives on: `$b = &$a`.
+ * - `rebind` cuts it from the reference that it had: `$a = &$b`, `unset($a)`.
  */
 export type Access = 'read' | 'assign' | 'change' | 'alias' | 'rebind';
 
@@ -74,6 +80,7 @@ function variableName(file: PhpFile, node: PhpNode): string | null {
   return sourceOf(file, node);
 }
 
+/** Classifies a mention. An assignment to an element, `$a['x'] = 1`, only changes `$a`. */
 function accessOf(file: PhpFile, variable: PhpNode, takesReference: TakesReference): Access {
   let node = variable;
   while (node.parent?.type === 'subscript_expression' && node.parent.children[0] === node) node = node.parent;
@@ -149,7 +156,9 @@ export class Variable {
     return Boolean(isReference) || this.mentions.some((each) => isTie(each) && !contains(range, each.node));
   }
 
-  /** Whether it is certain to have been assigned when a node runs. With `since`, only assignments in that range count. */
+  /**
+   * Whether it is certain to have been assigned when a node runs. With `since`, only assignments in that range count.
+   */
   isSetAt(node: PhpNode, since?: Range): boolean {
     if (this.mentions.some((each) => each.node.parent?.type === 'unset_statement' && each.access === 'rebind'))
       return false;
@@ -189,6 +198,7 @@ function runBefore(node: PhpNode): readonly PhpNode[] {
   return earlier;
 }
 
+/** Whether a node is evaluated whenever `root` is: no `?:`, `match`, `??=`, binary operator or `?->` can skip it. */
 function isUnconditional(node: PhpNode, root: PhpNode): boolean {
   if (node === root) return true;
   return [node, ...ancestorsOf(node, root)].every(({ parent, field }) => {

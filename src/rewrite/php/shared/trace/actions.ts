@@ -1,7 +1,9 @@
 /**
- * What each call, throw and assignment does by itself. That is the same in every trace, so it is worked out once. A
- * trace lists the steps, such as flushes and publishes, that some statements run. A scope is the outbox's call around
- * them, such as `$outbox->dualPublish(function () { … })`; a quiet one is called on `$outbox->quiet(…)`.
+ * Classifies each call, throw and assignment of a function for the tracer: `$em->flush()` is a flush,
+ * `$http->request(…)` is an external call, and `$this->save()` is a call to follow. Such a node with its effects is an
+ * action. It is the same in every trace, so it is worked out once, and the tracer turns it into steps.
+ * A scope is the outbox's call around some statements, such as `$outbox->dualPublish(…, function () { … })`. A quiet
+ * one is called on `$outbox->quiet(…)`.
  */
 import { findBundleWrite, QUERY_SETTER } from '../../../../adapters/symfony-bundles.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
@@ -26,7 +28,10 @@ import { dropsLock, isDrop, lockUseOf } from './locks.js';
 import { outsideEffectOf } from './outside-effects.js';
 import type { TraceFrame, StepKind } from './steps.js';
 
-/** A step, or something whose steps depend on the trace. */
+/**
+ * The kind of a step, or an instruction to the tracer: follow a `call` or a `dispatch`, check whether an assignment
+ * changes an entity or drops a lock, or add a flush and follow its listeners.
+ */
 export type Effect = StepKind | 'call' | 'dispatch' | 'assign' | 'assign-or-unlock' | 'flush-and-listeners';
 
 /** A node that adds steps to a trace, with what surrounds it among the statements that run. */
@@ -40,6 +45,7 @@ export interface Action {
   readonly isInLoop: boolean;
 }
 
+/** Doctrine's methods that control a transaction or the entity manager, with their kinds of step. */
 const CONTROL: readonly (readonly [RegExp, StepKind])[] = [
   [/^beginTransaction$/i, 'begin'],
   [/^commit$/i, 'commit'],
@@ -76,7 +82,7 @@ export function actionsIn(
     return { node, effects, runners, guard: around.find(isGuard), isInLoop: around.some(isLoop) };
   };
   return getOrMake(actions, statements, () =>
-    findAll(statements, isEvent, ({ type }) => type === 'declaration_list')
+    findAll(statements, mayBeAction, ({ type }) => type === 'declaration_list')
       .toSorted((a, b) => a.end - b.end || b.start - a.start)
       .flatMap(toAction),
   );
@@ -86,7 +92,7 @@ const isGuard = ofType('try_statement', 'catch_clause', 'finally_clause');
 const isThrowOrExit = ofType('throw_expression', 'exit_statement');
 
 /** Whether a node may add a step. A drop is `unset($x)` or `$x = null`, and a bare name may be `die;`. */
-function isEvent(node: PhpNode): boolean {
+function mayBeAction(node: PhpNode): boolean {
   return (
     isCall(node) ||
     isDrop(node) ||
@@ -103,6 +109,7 @@ export function isQuietScope({ file, node }: Located): boolean {
   return object !== undefined && isCall(object) && nameOf(file, object) === 'quiet';
 }
 
+/** Whether a call runs its closure in one transaction, which commits or rolls back as a whole. */
 function runsTransaction(code: PhpCode, call: Located): boolean {
   if (isQuietScope(call)) return false;
   const name = nameOf(call.file, call.node);
@@ -125,6 +132,7 @@ function effectsOf(code: PhpCode, place: Located): readonly Effect[] {
   return use === 'lock' ? [use, ...effects] : [...effects, use];
 }
 
+/** Classifies a call. The first test that matches decides, and an empty list means that no rule cares about it. */
 function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): readonly Effect[] {
   const name = nameOf(call.file, call.node);
   const functions = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
@@ -154,7 +162,10 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   return mayThrow(call, resolved) ? [...read, 'library'] : read;
 }
 
-/** The hooks that a bundle runs after its flush may do anything. */
+/**
+ * Returns the effects of a known bundle's write, or null for any other call. The hooks that a bundle runs after its
+ * flush may do anything.
+ */
 function effectsOfBundle({ file, node }: Located, resolved: ResolvedCall | undefined): readonly Effect[] | null {
   // Of the services that are called like a function, only a bundle's are known to write.
   const invokesService = node.type === 'function_call_expression' && sourceOf(file, node).startsWith('($this->');
@@ -172,10 +183,15 @@ function changesEntity(call: Located, resolved: ResolvedCall | undefined): boole
   if (QUERY_SETTER.test(name)) return false;
   // A setter counts unless it is a package's. Of those, only a state machine and a collection change an entity.
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\Workflow\\')) return name === 'apply';
-  const isOpen = resolved?.callee.kind !== 'external' || resolved.callee.module.includes('Collection');
-  return isOpen && /^(?:set|add|remove|mark)(?:[A-Z]|$)/.test(name) && fieldOf(call.node, 'object') !== undefined;
+  const mayBeOnEntity = resolved?.callee.kind !== 'external' || resolved.callee.module.includes('Collection');
+  return (
+    mayBeOnEntity && /^(?:set|add|remove|mark)(?:[A-Z]|$)/.test(name) && fieldOf(call.node, 'object') !== undefined
+  );
 }
 
+/**
+ * Whether a call is on Doctrine: by its resolved class, or else by a receiver's name such as `$em` or `$connection`.
+ */
 function isOfDoctrine({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
   if (resolved?.callee.kind === 'external' && resolved.callee.module.includes('\\'))
     return /^(?:Doctrine\\(?:ORM\\(?!Persistent)|DBAL\\(?!Result)|Persistence\\)|Symfony\\Bridge\\Doctrine\\)/.test(

@@ -1,5 +1,6 @@
 /**
- * Which functions of the project a call, a dispatch or a flush runs. A `Level` is a node in one run (frame) of a
+ * Tells the tracer which functions of the project a call, a dispatch or a flush runs. The analysis lists the callees
+ * for all callers together, and this file narrows them to the current one. A `Level` is a node in one run (frame) of a
  * function, and `frame.self` is the class of `$this` there.
  */
 import type { FunctionRef, ResolvedCall } from '../../../../core/finding.js';
@@ -13,6 +14,7 @@ import { messageClass } from './message-class.js';
 import { levelsOf, type Level } from './steps.js';
 import { parameterOf } from './types.js';
 
+/** Whether a call or a property access is on `$this`, `self`, `static` or `parent`. */
 export const isOnThis = oncePerNode(({ file, node }) =>
   /^(?:\$this|self|static|parent)$/.test(sourceOf(file, fieldOf(node, 'object') ?? fieldOf(node, 'scope'))),
 );
@@ -37,7 +39,9 @@ export function locateAll(code: PhpCode, caller: Level, functions: readonly Func
   return [...new Map(possibleCallees(code, caller, found).map((each) => [each.node, each])).values()];
 }
 
-/** A base class's call of an abstract method resolves to every subclass. Only relatives of this frame's class can run. */
+/**
+ * A base class's call of an abstract method resolves to every subclass. Only relatives of this frame's class can run.
+ */
 function possibleCallees({ project }: PhpCode, caller: Level, callees: readonly Located[]): readonly Located[] {
   const { self } = caller.frame;
   if (callees.length <= 1 || self === null || !isOnThis(caller)) return callees;
@@ -49,7 +53,10 @@ function possibleCallees({ project }: PhpCode, caller: Level, callees: readonly 
   return related.length > 0 ? related : callees;
 }
 
-/** Whether a callee is a closure that is traced where it is written. */
+/**
+ * Whether a callee is a closure that the trace has passed already. Its steps are listed where it is written, so it must
+ * not be entered again where it is called.
+ */
 export function isHandedDown(closure: Located, caller: Level): boolean {
   if (!isClosure(closure.node)) return false;
   const callee = fieldOf(caller.node, 'function');
@@ -62,7 +69,10 @@ export function isHandedDown(closure: Located, caller: Level): boolean {
   );
 }
 
-/** The analysis lists what a bus of the project delivers for any caller. This caller's message narrows that. */
+/**
+ * Returns the listeners that a dispatch runs. The analysis lists those of every message that passes through this call,
+ * and the class of this caller's message narrows that.
+ */
 export function listenersOf(code: PhpCode, level: Level, resolved: ResolvedCall | undefined): readonly FunctionRef[] {
   const deliveries = resolved?.deliveries ?? [];
   const hasSeveralDestinations = new Set(deliveries.map(({ destination }) => destination)).size > 1;

@@ -15,7 +15,7 @@ import { PhpProject } from '../source/project.js';
 
 const spanKey = ({ file, start, end }: Span): string => `${file}:${start}:${end}`;
 
-/** What all previews of one scan share. */
+/** Indexes of the analysis, built once and shared by all rewrites that are planned on it. */
 const sharedBy = oncePerObject((analysis: Analysis) => {
   const { findings } = analysis.result;
   const publishes = findings.filter(isStorable).map(({ publish }) => publish);
@@ -52,6 +52,10 @@ export class PhpCode {
     return this.context.service.database === 'mysql' || this.context.service.database === 'mariadb';
   }
 
+  /**
+   * Returns what the analysis knows of a call, such as its callee and effects. Undefined if it has not recorded the
+   * call.
+   */
   resolved(call: Located): ResolvedCall | undefined {
     return sharedBy(this.context.analysis).calls(call.file.path).get(`${call.node.start}:${call.node.end}`);
   }
@@ -76,7 +80,7 @@ export class PhpCode {
   }
 }
 
-/** A function of a service's code and configuration, worked out once for all plans on one analysis and workspace. */
+/** Memoizes a function of a service's code and configuration, for all plans on one analysis and workspace. */
 export function oncePerService<V>(make: (code: PhpCode) => V): (code: PhpCode) => V {
   const known = oncePerObject((_: PhpProject) => new WeakMap<Workspace, V>());
   return (code) => getOrMake(known(code.project), code.context.workspace, () => make(code));

@@ -1,8 +1,14 @@
-/** Doctrine loads an entity's collection when it is first used, so counting one can be a query. */
+/**
+ * Recognizes a query that does not look like one. Doctrine loads an entity's collection when it is first used, so
+ * `count($album->stamps)` can read the database.
+ */
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { argumentValues, nameOf, type Located } from '../source/nodes.js';
 import { oncePerService, type PhpCode } from './code.js';
 
+/**
+ * Lists the properties with a `OneToMany` or `ManyToMany` mapping: each one's lower-case name and its target entity.
+ */
 const findCollections = oncePerService(({ project }) =>
   ['OneToMany', 'ManyToMany']
     .flatMap((mapping) => project.sourcesMentioning(mapping))
@@ -13,7 +19,10 @@ const findCollections = oncePerService(({ project }) =>
     })),
 );
 
-/** Of `count($album->stamps)` or `$album->getStamps()->isEmpty()`, returns the classes that the collection may hold. */
+/**
+ * Of `count($album->stamps)` or `$album->getStamps()->isEmpty()`, returns the classes that the collection may hold.
+ * Empty for any other call.
+ */
 export function findCountedEntities(code: PhpCode, { file, node }: Located): readonly string[] {
   if (!/^(?:count|isEmpty)$/.test(nameOf(file, node))) return [];
   const counted = sourceOf(file, fieldOf(node, 'object') ?? argumentValues(node)[0]);

@@ -14,6 +14,7 @@ const answers = new WeakMap<PhpNode, boolean>();
 
 function isMapped({ context: { workspace }, project }: PhpCode, { file, node, name }: PhpClass): boolean {
   const head = file.text.slice(0, fieldOf(node, 'name')?.start ?? node.start);
+  // `#[ORM\Entity]` or `@ORM\Entity` before the class's name, also after a comma in a list of attributes.
   if (/(?:#\[|@|,)\s*(?:[\w\\]*\\)?(?:Entity|MappedSuperclass)\b/.test(head)) return true;
   return project.mappingFiles.some((path) => {
     if (!path.includes(`${shortName(name)}.`)) return false;

@@ -26,6 +26,7 @@ export function mayBeManaged(code: PhpCode, object: Located): boolean {
 
 const answers = new WeakMap<PhpNode, boolean>();
 
+/** Whether an object's class is an entity or a parent of one. An unknown class counts too. */
 function isOfEntity(code: PhpCode, { file, node }: Located): boolean {
   const isThis = sourceOf(file, node) === '$this';
   const values = node.type === 'variable_name' && !isThis ? assignedValues({ file, node }) : [];

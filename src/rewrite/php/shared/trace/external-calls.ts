@@ -1,6 +1,7 @@
 /**
- * Judges a call whose code is not in the project: whether it may leave the process, write or throw. The evidence is
- * the class of its receiver and the name of its method.
+ * Judges a call whose code is not in the project: whether it may leave the process, write or throw. These are
+ * heuristics, since packages are not analysed. The evidence is the class of the receiver and the name of the method:
+ * `$httpClient->request(…)` leaves the process, and `$serializer->serialize(…)` does not.
  */
 import { MAILER, type ResolvedCall } from '../../../../core/finding.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
@@ -99,7 +100,10 @@ function isOnEnum(code: PhpCode, call: Located): boolean {
   return owner?.node.type === 'enum_declaration';
 }
 
-/** Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable may hold its start. */
+/**
+ * Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable may hold its
+ * start.
+ */
 function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
   const seen = new Set<PhpNode>();
   const isValue = (written: PhpNode | undefined): boolean => {
@@ -124,7 +128,10 @@ export function mayWriteUnseen(code: PhpCode, call: Located): boolean {
   return !CLIENTS.test(type) && !CACHES.test(type);
 }
 
-/** Returns the class of a package that a call is on, unless the class or the method's name shows that it leaves the process. */
+/**
+ * Returns the class of a package that a call is on, unless the class or the method's name shows that it leaves the
+ * process.
+ */
 export function findUnknownLibrary(code: PhpCode, call: Located): string | null {
   if (!isCall(call.node) || SENDS.test(nameOf(call.file, call.node))) return null;
   const type = receiverClass(code, call, code.resolved(call));
@@ -133,7 +140,10 @@ export function findUnknownLibrary(code: PhpCode, call: Located): string | null 
   return type;
 }
 
-/** A project's class for the interface of a package's client may only be a test double, while production has the real one. */
+/**
+ * A project's class for the interface of a package's client may only be a test double, while production has the real
+ * one.
+ */
 export function mayBeOfPackage(code: PhpCode, call: Located): boolean {
   const type = receiverClass(code, call, undefined);
   return (

@@ -1,6 +1,7 @@
 /**
- * Follows boolean arguments into a callee, so that a trace skips the branches which they rule out. A frame is one run
- * of a function, and its `flags` are the parameters that are known to be true or false in it.
+ * Follows boolean arguments into a callee, so that a trace skips the branches which they rule out. After
+ * `save($order, flush: false)`, the flush in `if ($flush) { $em->flush(); }` does not count. A frame is one run of a
+ * function, and its `flags` are the parameters that are known to be true or false in it.
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -36,6 +37,7 @@ type Passed = readonly [name: string, given: boolean | string];
 /** By call, and then by callee. */
 const passed = new WeakMap<PhpNode, Map<PhpNode, readonly Passed[]>>();
 
+/** Returns the parameters that get a boolean literal or a variable, from an argument or from their default. */
 function readPassed(callee: Located, call: Located): readonly Passed[] {
   const given = argumentsOf(call.node);
   // Only a direct call passes these arguments: a bus passes its own.

@@ -1,4 +1,8 @@
-/** Finds code that takes or releases a lock which no transaction holds, such as `$lock->release()` or `flock()`. */
+/**
+ * Finds code that takes or releases a lock outside the database's transaction, such as `$lock->release()` or `flock()`.
+ * A scope must not delay a commit past such a release, or the next holder would miss the write. Locks come from many
+ * libraries, so they are recognized by the words in names.
+ */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
@@ -15,6 +19,7 @@ export type LockUse = 'lock' | 'unlock';
 const LOCK_WORDS = /\b(?:(?:un|red)?lock(?:s|er|ed|ing|file)?|mutex(?:es)?|semaphores?|synchroni[sz]ed)\b/;
 const TAKES = /^(?:try )?(?:acquire|lock|obtain|take|enter)\b/;
 const RELEASES = /^(?:force )?(?:release|unlock|free|leave|exit|give|drop|delete|remove|clear|close)\b/;
+/** SQL for the advisory locks of PostgreSQL and MySQL, which belong to the session and not to a transaction. */
 const ADVISORY_RELEASE = /\b(?:pg_advisory_unlock\w*|RELEASE_(?:ALL_)?LOCKS?)\s*\(/i;
 const ADVISORY_TAKE = /\b(?:pg_(?:try_)?advisory_lock\w*|GET_LOCK)\s*\(/i;
 
@@ -33,7 +38,7 @@ const REMOVALS: readonly { readonly names: RegExp; readonly isMethod: boolean; r
   },
 ];
 
-/** `$this->orderLock` is `this order lock`. */
+/** Splits code into lower-case words: `$this->orderLock` becomes `this order lock`. */
 function wordsOf(text: string): string {
   return text
     .replace(/(?<=[a-z\d])(?=[A-Z])/g, ' ')
@@ -46,7 +51,7 @@ function namesLock(text: string): boolean {
   return LOCK_WORDS.test(wordsOf(text));
 }
 
-/** Returns whether a call takes or releases a lock, or null. */
+/** Returns whether a call takes or releases a lock, or null if it does neither. */
 export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall | undefined): LockUse | null {
   if (call.node.type === 'object_creation_expression') return createsLockGuard(code, call) ? 'lock' : null;
   if (call.node.type === 'function_call_expression') return useOfFunction(call);
@@ -66,6 +71,7 @@ export function lockUseOf(code: PhpCode, call: Located, resolved: ResolvedCall |
   return own === null && removesLock(call) ? 'unlock' : null;
 }
 
+/** Returns the class of the project's method that a call runs, or null. */
 function ownerOf({ project }: PhpCode, resolved: ResolvedCall | undefined): string | null {
   const [first] = resolved?.callee.kind === 'project' ? resolved.callee.functions : [];
   const method = first === undefined ? null : project.functionAt(first.span);

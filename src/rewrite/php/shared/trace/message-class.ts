@@ -1,6 +1,7 @@
 /**
- * Infers which message a call such as `$bus->dispatch($message)` sends. A `Level` is a node in one run (frame) of a
- * function.
+ * Infers the class of the message that a call such as `$bus->dispatch($message)` sends. If `$message` is a parameter,
+ * the class comes from the caller, so one helper can send a different class in each of its runs. A `Level` is a node in
+ * one run (frame) of a function.
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -19,7 +20,10 @@ interface Source {
 /** By call, and then by the argument's position. */
 const sources = new WeakMap<PhpNode, (readonly Source[])[]>();
 
-/** Returns the class of a call's argument, following a parameter up to the callers in this trace. */
+/**
+ * Returns the class of a call's argument, following a parameter up to the callers in this trace. Returns null if the
+ * class is not known, or may be one of several.
+ */
 export function messageClass(code: PhpCode, level: Level, index: number): string | null {
   const { frame, file, node } = level;
   const known = getOrMake(sources, node, (): (readonly Source[])[] => []);

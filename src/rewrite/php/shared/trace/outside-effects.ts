@@ -1,4 +1,8 @@
-/** What the clients of well-known packages do outside the process. */
+/**
+ * Classifies what a call of a well-known package does outside the process: `$mailer->send(…)` notifies someone, and
+ * `$cache->get(…)` only reads. The rules use that to decide whether the call can stay in a transaction or wait for its
+ * commit. Any call that the table below lacks is `unknown`.
+ */
 import { sourceOf } from '../../../../frontends/php/syntax.js';
 import { argumentValues, isCall, nameOf, type Located } from '../source/nodes.js';
 import type { PhpCode } from './code.js';
@@ -9,6 +13,7 @@ export type OutsideEffect =
   | 'none'
   | 'search'
   | 'http-get'
+  /** A look at the response of an earlier request. */
   | 'http-response'
   | 'cache-read'
   | 'cache-clear'

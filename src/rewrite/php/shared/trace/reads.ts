@@ -1,6 +1,7 @@
 /**
- * Which rows the reads of a trace depend on, as far as their text tells. A trace lists the steps, such as reads and
- * flushes, that a handler runs. `frame.caller` is null for a step in the handler itself.
+ * Guesses from its text which table a query reads, and how much of it: `find($id)` gets one row, `findOneBy(…)`
+ * searches, and `count(…)` depends on a whole set. The rules use that to find reads that would miss the uncommitted
+ * rows of concurrent requests. `frame.caller` is null for a read in the handler itself.
  */
 import { oncePerText } from '../../../../core/memo.js';
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
@@ -14,6 +15,7 @@ import type { TraceStep } from './steps.js';
 import { classOf } from './types.js';
 
 const AGGREGATE = /['"\s>](?:COUNT|SUM|MAX|MIN|AVG|EXISTS) ?\((?!\$)/i;
+/** A condition on the id, such as `id = ?`, `id IN` or `'id' =>`. */
 const BY_ID = /(?<![$>])\bid['"`]?\s*(?:=\s*[?:\d$'"{]|=>|IN\b)/i;
 
 /** Returns whether a read gets a known row, searches for rows, or depends on all the rows that match. */
@@ -25,6 +27,7 @@ export function reachOf(read: TraceStep): 'row' | 'search' | 'set' {
   return isById ? 'row' : 'search';
 }
 
+/** Normalizes a word to the key by which tables are compared, so that `OrderRepository` matches `Order`. */
 const keyOf = oncePerText((word) => toTableKey(shortName(word).replace(/^Doctrine|Repository(?:Interface)?$/g, '')));
 
 /** Returns each word of a read that may name its table, as a table's key. */
@@ -38,7 +41,10 @@ export function tablesReadBy(code: PhpCode, read: TraceStep): ReadonlySet<string
   return new Set([read.frame.self ?? '', owner, ...(text.match(/\w+/g) ?? [])].map(keyOf));
 }
 
-/** The SQL or the query builder may be in a variable, or anywhere in a method that the handler calls. */
+/**
+ * Returns the source text to search for a query's tables and conditions. The SQL or the query builder may be in a
+ * variable, or anywhere in a method that the handler calls.
+ */
 function textOf(read: TraceStep): string {
   const { file, node, frame } = read;
   if (frame.caller !== null) return sourceOf(file, frame.fn);

@@ -51,6 +51,7 @@ export function hasOuterTransaction(
       publish.path.every(({ bus }) => bus !== 'messenger') &&
       writes.some(({ order }) => order === 'pending') &&
       writes.every(({ order }) => order !== 'committed');
+    // Whether a write's transaction, at `site`, was opened before the handler started and not on the way to the write.
     const isOuter = (write: Write, site: TransactionSite | null): boolean => {
       if (site === null || isInBody(site)) return false;
       const isOnTheWay = [...write.path, write].some(({ span }) => isSameSpan(span, site.span));
@@ -70,7 +71,10 @@ function placesOf(steps: readonly TraceStep[]): readonly Span[] {
   return [...levels.values()].map(spanOf);
 }
 
-/** Returns one region for each group of writes and publishes that belong together; null if there is none for some. */
+/**
+ * Returns one region for each group of writes and publishes that belong together, or null if some group cannot be
+ * wrapped.
+ */
 export function findRegions(code: PhpCode, handler: Located, findings: readonly Finding[]): readonly Region[] | null {
   const survey = traceBody(code, handler);
   // `doctrine_transaction` holds the whole handler, so only the dispatch needs a scope.
@@ -95,7 +99,10 @@ function inOrder(a: PhpNode, b: PhpNode): readonly [PhpNode, PhpNode] {
   return a.start <= b.start ? [a, b] : [b, a];
 }
 
-/** A finding shows one way to its publish. The handler may call the same helper in other places too. */
+/**
+ * Returns all calls in the handler that lead to a finding's publish. The finding shows only one, and the handler may
+ * call the same helper in other places too.
+ */
 export function publishAnchors(
   code: PhpCode,
   handler: Located,
@@ -121,7 +128,10 @@ export function publishAnchors(
   return [...new Set([shown, ...twins])];
 }
 
-/** A scope goes around the handler's own transaction, so that its messages are sent right after the commit. */
+/**
+ * Adds to the anchors the calls that begin and end the handler's own transactions around them. The scope then goes
+ * around those transactions, so that its messages are sent right after the commit.
+ */
 export function withOwnTransactions(
   handler: Located,
   anchors: readonly PhpNode[],

@@ -1,7 +1,8 @@
 /**
- * Which rows the flushes and statements of a trace add or lock, as far as their text tells. A trace lists the steps
- * that a handler runs, and a `Level` is a node in one run (frame) of a function. A key is the source text of what
- * selects a row, such as `$id`.
+ * Works out from the source text which rows the flushes and statements of a trace insert or lock. The concurrency rules
+ * compare these to find deadlocks: `UPDATE … WHERE id = $from` and then `… id = $to` lock two rows of one table.
+ * A key is the source text of what selects a row, such as `$from`. A `Level` is a node in one run (frame) of a
+ * function.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -21,6 +22,7 @@ export interface RowChange {
   readonly source: Level;
   /** The statement or flush that writes it. */
   readonly step: TraceStep;
+  /** `update` stands for anything that locks existing rows, also a delete or a locking read. */
   readonly kind: 'insert' | 'update';
   readonly table: string;
   /** The expressions that choose its rows, in terms of the handler's variables. */
@@ -56,6 +58,10 @@ export function findRowChanges(
     .toSorted((a, b) => a.step.index - b.step.index);
 }
 
+/**
+ * Returns the row change that the flush `step` makes of a change to an entity. Returns null if it is never flushed,
+ * locks or inserts nothing, or is not of a known entity.
+ */
 function readEntityChange(code: PhpCode, change: TraceStep, step: TraceStep | undefined): RowChange | null {
   const property = assignedProperty(change.node);
   const operation = property === undefined ? nameOf(change.file, change.node) : 'assignment';
@@ -111,6 +117,7 @@ function firstWriteIn(text: string): Omit<SqlWrite, 'index'> | null {
   return { kind: /^insert/i.test(method) && !isUpsert(text) ? 'insert' : 'update', table };
 }
 
+/** Returns the row change of an SQL statement, or null if its text shows no write. */
 function readStatement(step: TraceStep): RowChange | null {
   const { file, frame } = step;
   const constant = (whole: string, name: string): string =>
@@ -180,7 +187,9 @@ function normalize(name: string): string {
 
 const MAXIMUM_DEPTH = 6;
 
-/** Returns an expression and what it stands for: a variable's only value, a parameter's argument, the object of `$this`. */
+/**
+ * Returns an expression and what it stands for: a variable's only value, a parameter's argument, the object of `$this`.
+ */
 function originsOf(level: Level, depth = 0): readonly Level[] {
   const { file, node, frame } = level;
   if (node.type !== 'variable_name' || depth > MAXIMUM_DEPTH) return [level];

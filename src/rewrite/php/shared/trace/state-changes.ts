@@ -1,4 +1,7 @@
-/** Finds code that changes an object, so that its order with other code matters. */
+/**
+ * Finds code that may change an object in memory, such as `$order->status = 'paid'` or `$this->items->add($item)`. A
+ * statement cannot move after the commit if it makes such a change or would be overtaken by one.
+ */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { bodyOf, enclosingFunction, findAll, isCall, nameOf, type Located } from '../source/nodes.js';
 import type { PhpCode } from './code.js';
@@ -46,6 +49,7 @@ export function mayChangeState(code: PhpCode, place: Located, seen = new Set<Php
   return !/^\(?new /.test(sourceOf(file, node)) && isShared(node);
 }
 
+/** Whether a call or a property access is on an object that its own function has created or is constructing. */
 function isOnNewObject({ file, node }: Located): boolean {
   const object = fieldOf(node, 'object');
   if (object === undefined) return false;

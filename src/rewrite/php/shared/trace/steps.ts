@@ -1,7 +1,9 @@
 /**
- * The steps of a trace, and what rules ask about them: their order, and the loops and catches around them. A trace
- * lists what a region runs, and a region is the statements that a rewrite wraps in a transaction. "Today" means in the
- * code before the rewrite.
+ * The data that the tracer produces, and the questions that rules ask about it: the order of steps, and the loops and
+ * catches around them. A trace lists the steps (queries, publishes and other calls) that a region runs, and a region is
+ * the statements that a rewrite wraps.
+ * If the region calls `$this->save()`, and that calls `$em->flush()`, the flush is a step with two levels: the call of
+ * `save`, which is its root, and the flush itself. "Today" means in the code before the rewrite.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -67,6 +69,7 @@ export type StepKind =
   | 'rollback'
   /** A call that looks at, configures or closes the connection's transaction. */
   | 'connection'
+  /** `$em->clear()`. */
   | 'clear';
 
 /** Something in a region, or below it, that a transaction around the region can change. */
@@ -82,7 +85,9 @@ export function isWrite({ kind }: TraceStep): boolean {
   return kind === 'flush' || kind === 'statement';
 }
 
-/** Returns a function that picks the steps of some kinds, once for each trace: rules that compare pairs ask again and again. */
+/**
+ * Returns a filter for the steps of some kinds. It is memoized per trace, because rules call it for each pair of steps.
+ */
 export function picking(...kinds: readonly StepKind[]): (steps: readonly TraceStep[]) => readonly TraceStep[] {
   return oncePerObject((steps) => steps.filter(({ kind }) => kinds.includes(kind)));
 }
@@ -109,7 +114,10 @@ export function viaText(step: TraceStep): string {
   return `, reached through ${describe(rootOf(step))},`;
 }
 
-/** Returns a function that finds the nodes of one sort around a step that are in the region or below it, innermost first. */
+/**
+ * Returns a function that finds the nodes of one sort around a step that are in the region or below it, innermost
+ * first.
+ */
 function surroundedBy(test: (node: PhpNode) => boolean): (step: Level) => readonly Level[] {
   const ofNode = oncePerObject((node: PhpNode) => ancestorsOf(node).filter(test));
   const ofFrame = oncePerObject(({ caller }: TraceFrame) => (caller === null ? [] : find(caller)));
@@ -127,6 +135,7 @@ const clausesAround = surroundedBy(ofType('catch_clause', 'finally_clause'));
 
 const outermostLoop = oncePerObject((step: Level) => loopsAround(step).at(-1) ?? null);
 
+/** Whether a step runs inside a node of some frame, directly or through calls. */
 export function isInside(step: Level, { frame, node }: Level): boolean {
   for (let level: Level | null = step; level !== null; level = level.frame.caller)
     if (level.frame === frame) return contains(node, level.node);
@@ -141,6 +150,7 @@ export function mayPrecede(first: TraceStep, second: TraceStep): boolean {
   if (first.index > second.index) return false;
   let own: Level = first;
   let other: Level = second;
+  // Climb to the frame in which the two call stacks part, and compare their nodes there.
   while (own.frame !== other.frame) {
     if (own.frame.caller !== null && own.frame.depth >= other.frame.depth) own = own.frame.caller;
     else if (other.frame.caller !== null) other = other.frame.caller;
@@ -155,6 +165,7 @@ export function unitOf(step: TraceStep): Level {
   return step.transactions[0] ?? step;
 }
 
+/** Whether two steps commit together today. */
 export function isSameUnit(first: TraceStep, second: TraceStep): boolean {
   const [one, other] = [unitOf(first), unitOf(second)];
   return one.node === other.node && one.frame === other.frame;

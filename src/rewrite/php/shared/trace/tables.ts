@@ -1,4 +1,8 @@
-/** What the migrations, SQL files and mappings of a service say about its tables. */
+/**
+ * What the migrations, SQL files and mappings of a service say about its tables, as far as the concurrency rules need
+ * it. A unique key makes concurrent inserts wait for each other, and a default of `now()` gives all rows of one
+ * PostgreSQL transaction the same time.
+ */
 import { oncePerText } from '../../../../core/memo.js';
 import { declaredIn } from '../../../../tables/models/read.js';
 import { isInFolder } from '../../../../workspace/paths.js';
@@ -7,6 +11,7 @@ import { tableKeysIn } from '../../../engine/table-keys.js';
 import { oncePerService, type PhpCode } from './code.js';
 import type { RowChange } from './row-changes.js';
 
+/** Returns a function that looks up a table's columns and keys in the service's SQL files and migrations. */
 const findTables = oncePerService(({ context }) =>
   tableKeysIn(
     context,
@@ -16,6 +21,7 @@ const findTables = oncePerService(({ context }) =>
   ),
 );
 
+/** Returns a test for whether an entity's file declares a unique index other than its primary key. */
 const mapsUniqueKey = oncePerService(({ context: { workspace } }) =>
   oncePerText((file) =>
     declaredIn(workspace, file, workspace.read(file) ?? '').some(({ indexes }) =>

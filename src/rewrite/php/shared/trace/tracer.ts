@@ -52,7 +52,10 @@ interface Site extends Omit<Action, 'node' | 'effects'> {
   readonly level: Level;
 }
 
-/** What the rules can tell apart about a call. Listeners that fire each other are reached in too many ways to follow each. */
+/**
+ * The calling context of a function, reduced to what the rules can tell apart. A function is traced at most twice in
+ * each, because listeners that fire each other are reached in too many ways to follow all.
+ */
 interface Situation {
   readonly self: string | null;
   readonly flags: string;
@@ -67,6 +70,7 @@ interface Situation {
 interface Runs {
   readonly situation: Situation;
   count: number;
+  /** The steps that stand for a further run: a `flush` if it wrote, and a `change` if it left one unflushed. */
   left: readonly StepKind[];
 }
 
@@ -85,10 +89,12 @@ function isSame(a: Situation, b: Situation): boolean {
 class Tracer {
   readonly steps: TraceStep[] = [];
   cost = 0;
+  /** The calls that opened the transactions which are open now, outermost first. */
   private transactions: readonly Level[] = [];
   private frames = 0;
   /** By function: its runs below the current action of the region. */
   private readonly traced = new Map<PhpNode, Runs[]>();
+  /** The functions that are running. A recursive call is not followed. */
   private readonly stack: PhpNode[] = [];
   private writes = 0;
   /** The last change to an entity, unless a flush has followed it. */
@@ -123,7 +129,10 @@ class Tracer {
     if (ends) this.transactions = this.transactions.slice(0, -1);
   }
 
-  /** A rollback in another block is a way out, and the transaction goes on after that block. */
+  /**
+   * Whether a rollback is in the same block as its `beginTransaction`. One in another block is an early exit, and the
+   * transaction goes on after that block.
+   */
   private isBesideBegin({ frame, node }: Level): boolean {
     const begin = this.transactions.at(-1);
     return begin?.frame === frame && begin.node.parent?.parent === node.parent?.parent;
@@ -145,7 +154,10 @@ class Tracer {
     else if (dropsLock) this.add('unlock', site);
   }
 
-  /** What a constructor sets, also through other methods, belongs to a new object. */
+  /**
+   * Whether an assignment or a call changes a managed entity. What a constructor sets, also through other methods,
+   * belongs to a new object.
+   */
   private isOnEntity(level: Level): boolean {
     const object = fieldOf(level.node, 'object');
     if (object === undefined || !mayBeManaged(this.code, { file: level.file, node: object })) return false;
@@ -156,7 +168,10 @@ class Tracer {
     );
   }
 
-  /** `postFlush` listeners run after a plain flush has committed, and before a scope does. */
+  /**
+   * Adds a flush, and traces the `postFlush` listeners. They run after a plain flush has committed, and before a scope
+   * does.
+   */
   private flush(site: Site): void {
     this.add('flush', site);
     const listeners = flushListeners(this.code, 'postFlush');
@@ -164,6 +179,7 @@ class Tracer {
     if (listeners.length > 0 && !levelsOf(site.level).some(isListener)) this.enterAll(listeners, site, []);
   }
 
+  /** Traces the listeners that a dispatch runs at once, and adds a publish if its message may go to a broker. */
   private dispatch(site: Site): void {
     const { level } = site;
     const resolved = this.code.resolved(level);
@@ -186,6 +202,7 @@ class Tracer {
       if (!this.stack.includes(callee.node) && !isHandedDown(callee, site.level)) this.enter(callee, site, opened);
   }
 
+  /** Traces a callee. `opened` are the transactions that the call itself opens around it. */
   private enter(callee: Located, site: Site, opened: readonly Level[]): void {
     const { file, node: fn } = callee;
     const { level: caller } = site;

@@ -1,7 +1,7 @@
 /**
- * Shares traces between the plans of one analysis, and bounds how much tracing a plan may rest on. A trace lists the
- * steps, such as flushes and publishes, that some statements (a region) run. A survey is the trace of a function's
- * whole body. A plan is the attempt to rewrite one handler, and has its own `PhpCode`.
+ * The entry points for tracing, with a cache and a budget. A trace lists the steps, such as flushes and publishes, that
+ * some statements (a region) run. A survey is the trace of a function's whole body, and is cached across plans. A plan
+ * is the attempt to rewrite one handler. It has its own `PhpCode`, and is refused when its traces cost too much.
  */
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
@@ -15,8 +15,9 @@ import { MAXIMUM_COST, refuseAsTooLarge, trace, type Trace } from './tracer.js';
 /** The shared surveys have about this many steps at most, which bounds their memory. */
 const KEPT_STEPS = 10_000;
 
-/** The survey that was used last comes last. */
+/** The least-recently-used cache of a service's surveys. The one that was used last comes last. */
 const sharedBy = oncePerService(() => ({ surveys: new Map<PhpNode, Trace>(), steps: 0 }));
+/** The surveys that one plan has used, and what its traces have cost. */
 const usedBy = oncePerObject((_: PhpCode) => ({ surveys: new Map<PhpNode, readonly TraceStep[]>(), cost: 0 }));
 
 /** Returns what happens while a region runs. */
@@ -31,7 +32,9 @@ export function traceBody(code: PhpCode, fn: Located): readonly TraceStep[] {
   return getOrMake(usedBy(code).surveys, fn.node, () => charge(code, fn, sharedSurvey(code, fn)));
 }
 
-/** Like `traceBody`. If the function is too large, its statements from the one at `offset` on stand for it in this plan. */
+/**
+ * Like `traceBody`. If the function is too large, its statements from the one at `offset` on stand for it in this plan.
+ */
 export function surveyFrom(code: PhpCode, fn: Located, offset: number): readonly TraceStep[] {
   try {
     return traceBody(code, fn);
@@ -44,7 +47,10 @@ export function surveyFrom(code: PhpCode, fn: Located, offset: number): readonly
   }
 }
 
-/** A shared trace costs as much as a new one, so that a verdict does not depend on what was planned before. */
+/**
+ * Adds a trace's cost to the plan's total, and refuses above the limit. A cached trace costs as much as a new one, so
+ * that a verdict does not depend on what was planned before.
+ */
 function charge(code: PhpCode, fn: Located, { steps, cost }: Trace): readonly TraceStep[] {
   if ((usedBy(code).cost += cost) > MAXIMUM_COST) refuseAsTooLarge(fn);
   return steps;

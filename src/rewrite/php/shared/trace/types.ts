@@ -73,7 +73,10 @@ const assignmentsIn = oncePerNode(({ file, node }) =>
   ),
 );
 
-/** Returns the message in `new Envelope($message)`, `Envelope::wrap($message)` or `$envelope->with(…)`, else the expression. */
+/**
+ * Returns the message in `new Envelope($message)`, `Envelope::wrap($message)` or `$envelope->with(…)`, else the
+ * expression.
+ */
 export function withoutEnvelope({ file, node: written }: Located): PhpNode {
   const node = unwrap(written);
   const isMade = createdClass({ file, node }) === ENVELOPE || /^[\w\\]*Envelope::wrap\(/.test(sourceOf(file, node));

@@ -1,4 +1,8 @@
-/** Detects Symfony's ways to override autowiring: an attribute, a named alias, `bind` and a service's `arguments`. */
+/**
+ * Detects Symfony's ways to override autowiring: an attribute such as `#[Autowire]`, a named alias, `bind` and a
+ * service's `arguments`. A parameter `Connection $reports` may then get another connection than the default one, so its
+ * type alone does not tell which service it is.
+ */
 import { fieldOf } from '../../../../frontends/php/syntax.js';
 import { nameOf, type Located } from '../source/nodes.js';
 import { classAround, declaredClass } from '../source/project.js';

@@ -1,6 +1,7 @@
 /**
- * The rule for a loop that commits in each round, such as `foreach ($rows as $row) { …; $em->flush(); }`. A batch is
- * what one such commit saves. A commit point is a statement after which the scope calls `commitSoFar()`.
+ * The rule for a loop that commits in each iteration, such as `foreach ($rows as $row) { …; $em->flush(); }`. One
+ * transaction around it would roll back all rows if one fails. The scope can call `commitSoFar()` after each batch
+ * instead, which is what one such flush saves. A commit point is the statement that this call follows.
  */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { PHP_EACH_BATCH, PHP_ONE_TRANSACTION, batchText } from '../../../engine/questions/errors.js';
@@ -11,7 +12,7 @@ import { contains, describe, findOwn, isCall, isLoop, nameOf, ownPropertyName, t
 import { isInside, isWrite, mayPrecede, rootOf, loopsAround, type Level, type TraceStep } from '../trace/steps.js';
 import { parameterOf } from '../trace/types.js';
 
-/** A loop that commits round by round goes on doing so if each batch has its own messages. Otherwise its owner decides. */
+/** Keeps a loop's commits if each batch has its own messages. Otherwise it asks the user whether to keep them. */
 export function checkBatches(plan: ScopePlan): void {
   const loops = findBatchLoops(plan);
   const points = loops.map((loop) => findCommitPoints(plan, loop));
@@ -45,6 +46,10 @@ export function checkBatches(plan: ScopePlan): void {
   plan.partial?.points.push(...ends.filter((end) => !isCovered(end)));
 }
 
+/**
+ * Returns the loops in which a write commits in each iteration. A loop over the parts of one object counts only if it
+ * calls `clear()`, as a bulk job does.
+ */
 function findBatchLoops({ steps }: ScopePlan): readonly Level[] {
   const loops = steps
     .filter(isWrite)
@@ -73,16 +78,20 @@ function hasOwnMessages({ steps, region }: ScopePlan, loops: readonly Level[]): 
     inside.some(({ kind, index }) => kind === 'change' && index > last.index) ||
     loops.some(({ node }) => findOwn([node], ({ type }) => type === 'return_statement').length > 0);
   if (isEarly && leavesChange) return false;
-  const fitsOutside = (step: TraceStep): boolean => {
+  const isAllowedOutside = (step: TraceStep): boolean => {
     if (isPublish(step)) return shapes.has(shapeOf(step));
     return !isWrite(step) || !mayPrecede(step, last);
   };
   return (
-    loops.every((loop) => inside.some((step) => isPublish(step) && isInside(step, loop))) && outside.every(fitsOutside)
+    loops.every((loop) => inside.some((step) => isPublish(step) && isInside(step, loop))) &&
+    outside.every(isAllowedOutside)
   );
 }
 
-/** Returns the ends of the batches of a loop of the handler itself; none if a commit there would tie no message to its write. */
+/**
+ * Returns the ends of the batches of a loop of the handler itself; none if a commit there would tie no message to its
+ * write.
+ */
 function findCommitPoints(plan: ScopePlan, loop: Level): readonly CommitPoint[] {
   // The scope cannot commit early, runs inside a flush, or the loop is in a callee.
   if (plan.partial === undefined || plan.isInFlush === true || loop.frame.caller !== null) return [];
@@ -94,7 +103,10 @@ function findCommitPoints(plan: ScopePlan, loop: Level): readonly CommitPoint[] 
   return ends.map((statement) => ({ statement, side: 'after' }));
 }
 
-/** Returns the last statement that writes or publishes, in the smallest block that holds a write and the publishes after it. */
+/**
+ * Returns the last statement that writes or publishes, in the smallest block that holds a write and the publishes after
+ * it.
+ */
 function findEndOfBatch(
   plan: ScopePlan,
   round: readonly TraceStep[],
@@ -120,7 +132,9 @@ function findEndOfBatch(
 
 const QUERY_METHODS = /^(?:find|fetch|iterate|execute|toIterable|get(?:\w*Result|Iterator|Records))/;
 
-/** Whether a loop goes over what belongs to one object or one call, such as the lines of an order, and not over a query. */
+/**
+ * Whether a loop goes over what belongs to one object or one call, such as the lines of an order, and not over a query.
+ */
 function isOverParts({ file, node }: Located): boolean {
   let subject: PhpNode | undefined = node.type === 'foreach_statement' ? node.children[0] : undefined;
   // A property of a service holds its collaborators, not rows.

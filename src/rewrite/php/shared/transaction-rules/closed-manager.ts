@@ -1,3 +1,9 @@
+/**
+ * The rule for code that goes on using Doctrine after a scope has failed:
+ *   try { $this->place($order); } catch (\Exception) { $em->persist($failure); $em->flush(); }
+ * A scope that rolls back after a flush closes the entity manager, which would otherwise treat the rolled-back changes
+ * as saved. The `flush` above works today, and would then throw.
+ */
 import { oncePerObject } from '../../../../core/memo.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { childOfType, childrenOfType, fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
@@ -27,9 +33,8 @@ import { traceBody } from '../trace/traces.js';
 import { assumeKeep } from './throws.js';
 
 /**
- * A scope that fails after a flush closes the entity manager, which still takes the rolled-back changes for saved. Asks
- * if code goes on after such a failure. With `partial.keeps` the scope commits despite an error, so only one that
- * aborts the transaction counts.
+ * Asks if code may use the entity manager after such a failure. With `partial.keeps` the scope commits despite an
+ * error, so only one that aborts the transaction counts.
  */
 export function checkClosedManager(plan: ScopePlan): void {
   const { code, region, steps, partial } = plan;
@@ -40,7 +45,7 @@ export function checkClosedManager(plan: ScopePlan): void {
   if (first === undefined || !steps.some(mayFail)) return;
   const findCause = (clause: Located): TraceStep | undefined =>
     steps.find((step) => mayReach(code, step, clause) && mayFail(step));
-  const clause = findSurvivor({ code, findCause, seen: new Set() }, { file: region.file, node: first });
+  const clause = findContinuingClause({ code, findCause, seen: new Set() }, { file: region.file, node: first });
   const cause = clause && findCause(clause);
   if (clause === undefined || cause === undefined) return;
   const canKeep =
@@ -66,7 +71,10 @@ function abortsTransaction({ code }: ScopePlan, { kind, transactions }: TraceSte
 
 const flushesAndPublishes = picking('flush', 'publish');
 
-/** A flush that fails closes the entity manager today, too. */
+/**
+ * Whether a step can throw after an uncommitted flush or publish, and so newly close the entity manager. A flush that
+ * fails does not count: that closes it today, too.
+ */
 function mayFailAfterFlush({ code, steps, partial }: ScopePlan, step: TraceStep): boolean {
   // A middleware of the project may throw during the dispatch.
   const isChecked =
@@ -89,7 +97,10 @@ const caughtClasses = oncePerNode(({ file, node }) =>
   (fieldOf(node, 'type')?.children ?? []).map((type) => classNameOf(file, type.children[0] ?? type)),
 );
 
-/** A `catch` of the project's own exceptions takes only what a `throw` of the project makes. */
+/**
+ * Whether the error of a step may reach a clause. A `catch` of the project's own exception classes takes only what a
+ * `throw` of the project makes.
+ */
 function mayReach({ project }: PhpCode, step: TraceStep, clause: Located): boolean {
   const caught = caughtClasses(clause);
   if (caught.length === 0 || caught.some((name) => project.findClass(name) === null)) return true;
@@ -121,8 +132,11 @@ interface Search {
   readonly seen: Set<PhpNode>;
 }
 
-/** Returns a `catch` or `finally` around a place, or around a call that leads there, after which the entity manager may be used. */
-function findSurvivor(search: Search, place: Located): Located | undefined {
+/**
+ * Returns a `catch` or `finally` around a place, or around a call that leads there, after which the entity manager may
+ * be used.
+ */
+function findContinuingClause(search: Search, place: Located): Located | undefined {
   const { code, findCause, seen } = search;
   const { file } = place;
   const method = methodAround(place);
@@ -147,7 +161,7 @@ function findSurvivor(search: Search, place: Located): Located | undefined {
   for (const call of callsOf(code, method)) {
     const site = code.project.locate(call.span);
     if (site === null || code.isGenerated(site.file.path)) continue;
-    const found = findSurvivor(search, site);
+    const found = findContinuingClause(search, site);
     if (found !== undefined) return found;
   }
   return undefined;

@@ -1,6 +1,7 @@
 /**
- * Finds the statements that can move into `afterCommit()`: those that send a notification or clear a cache. A deferral
- * is such a statement with its traced steps. The effect `notice` is a notification.
+ * Finds the statements that can move out of a transaction, into `$outbox->afterCommit(fn () => $mailer->send($mail))`.
+ * Only those that send a notification (the effect `notice`) or clear a cache can, and only if nothing that stays behind
+ * depends on them. A deferral is such a statement with its traced steps.
  */
 import { childrenOfType, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { methodAround } from '../rules/callers.js';
@@ -16,7 +17,10 @@ import { outsideEffectOf } from '../trace/outside-effects.js';
 import { mayChangeState } from '../trace/state-changes.js';
 import { isWrite, mayPrecede, rootOf, swallowersOf, type TraceStep } from '../trace/steps.js';
 
-/** Returns the statements around these calls that can wait. A call that is not given stays, and so does all that precedes it. */
+/**
+ * Returns the statements around these external calls that can wait for the commit. An external call that is not among
+ * `calls` stays in its place, and so do those before it.
+ */
 export function findDeferrals(plan: ScopePlan, calls: readonly TraceStep[]): readonly Deferral[] {
   // The scope can only commit as a whole, or runs inside a flush.
   if (plan.partial === undefined || plan.isInFlush === true) return [];
@@ -63,6 +67,7 @@ function findAround(plan: ScopePlan, call: TraceStep): Deferral | undefined {
 const isMovable = ofType('expression_statement', 'if_statement', 'try_statement', 'foreach_statement');
 const leavesOrPrints = ofType('return_statement', 'yield_expression', 'echo_statement');
 
+/** Returns a statement as a deferral, or null if running it after the commit could change what the code does. */
 function toDeferral(plan: ScopePlan, statement: PhpNode): Deferral | null {
   const { code, region } = plan;
   const steps = plan.steps.filter((step) => contains(statement, rootOf(step).node));

@@ -1,6 +1,7 @@
 /**
- * The rule for an outside call after a write, such as an HTTP request. It stays inside the transaction, follows an
- * early commit, or waits for the final one.
+ * The rule for an outside call after a write, as in `$em->flush(); $http->request(…);`. In one transaction, the write
+ * would no longer be committed during the call. The call can stay inside the transaction, follow an early commit
+ * (`commitSoFar()`), or wait for the final one (`afterCommit()`). The user decides, unless the call only reads.
  */
 import { createHash } from 'node:crypto';
 import { groupBy } from '../../../../core/group.js';
@@ -21,26 +22,29 @@ const AS_TODAY = {
   reason: 'The call then finds the earlier writes committed, as it does today, and no rollback can undo them.',
 };
 
-/** Asks about the calls that may leave the process: once for each place that allows a commit, and once for all others. */
+/**
+ * Asks about the calls that may leave the process: once for each place that allows a commit, and once for all others.
+ */
 export function checkExternalCalls(plan: ScopePlan): void {
   const calls = plan.steps.filter(
     (each) => (each.kind === 'external' || each.kind === 'lock') && catchAround(each) === undefined,
   );
   const groups = groupBy(calls, (step) => callName(rootOf(step)));
   // The calls after an uncommitted write before which no commit can go.
-  const rest = new Map<string, readonly TraceStep[]>();
+  const withoutCommitPoint = new Map<string, readonly TraceStep[]>();
   for (const [name, group] of groups) {
     const late = group.filter((step) => followsOpenWrite(plan, step));
     if (late.length === 0) continue;
     const points = findCommitPoints(plan, late);
-    if (points.length === 0 && answerTo(plan, 'external', name) !== PHP_INSIDE.value) rest.set(name, late);
+    if (points.length === 0 && answerTo(plan, 'external', name) !== PHP_INSIDE.value)
+      withoutCommitPoint.set(name, late);
     else if (decideAlone(plan, name, late, points.length > 0) === PHP_COMMIT_BEFORE.value)
       plan.partial?.points.push(...points);
   }
   // The id tells which calls an answer was given for. An answer for all of them covers each.
-  const isAnswered = answerTo(plan, 'external', joinNames([...rest.keys()])) === PHP_INSIDE.value;
+  const isAnswered = answerTo(plan, 'external', joinNames([...withoutCommitPoint.keys()])) === PHP_INSIDE.value;
   // Those that are left for the one common question.
-  const open = isAnswered ? rest : placeEach(plan, rest);
+  const open = isAnswered ? withoutCommitPoint : placeEach(plan, withoutCommitPoint);
   if (open.size > 0) plan.verdict.decide(toQuestion(plan, joinNames([...open.keys()]), [...open.values()]));
   const early = calls.filter((step) => step.transactions.length === 0 && !followsOpenWrite(plan, step));
   if (early.length > 0)
@@ -69,6 +73,7 @@ function placeEach(plan: ScopePlan, calls: CallsByName): CallsByName {
   return open;
 }
 
+/** Returns the choice for the calls of one name. Harmless reads stay inside by default, and others are asked about. */
 function decideAlone(plan: ScopePlan, name: string, calls: readonly TraceStep[], canCommit: boolean): string {
   const otherChoices = canCommit ? [PHP_COMMIT_BEFORE] : [];
   const question = toQuestion(plan, name, [calls], ...otherChoices);
@@ -80,6 +85,7 @@ function decideAlone(plan: ScopePlan, name: string, calls: readonly TraceStep[],
   return plan.verdict.assume(question, PHP_INSIDE.value, note);
 }
 
+/** Returns one name for a question about several calls: the first, with a hash of the others. */
 function joinNames([first = '', ...more]: readonly string[]): string {
   const hash = createHash('sha256').update(more.join()).digest('hex').slice(0, 6);
   return more.length === 0 ? first : `${first.replace(/-$/, '')}-${hash}`;
@@ -101,7 +107,10 @@ function toQuestion(
 
 const writesAndPublishes = picking('flush', 'statement', 'publish');
 
-/** Returns the commits that leave nothing uncommitted during these calls; none unless writes and then publishes follow each. */
+/**
+ * Returns the commits that leave nothing uncommitted during these calls; none unless writes and then publishes follow
+ * each.
+ */
 function findCommitPoints(plan: ScopePlan, calls: readonly TraceStep[]): readonly CommitPoint[] {
   const { steps, partial } = plan;
   // The scope cannot commit early, or runs inside a flush.
@@ -136,7 +145,9 @@ function listOf(steps: readonly TraceStep[]): string {
   return all.length > LISTED ? `${listed} and ${all.length - LISTED} more` : listed;
 }
 
-/** `$this->dispatcher->dispatch(new Saved($order))` is `dispatcher.dispatch-Saved`. */
+/**
+ * Names a call for a question's id: `$this->dispatcher->dispatch(new Saved($order))` is `dispatcher.dispatch-Saved`.
+ */
 function callName({ file, node }: Located): string {
   const text = sourceOf(file, node);
   const message = /^[^(]*\(\s*new\s+(?:[\w\\]*\\)?(\w+)/.exec(text)?.[1] ?? '';

@@ -1,4 +1,8 @@
-/** The rule for a lock around a write: `$lock->acquire(); $em->flush(); $lock->release();`. */
+/**
+ * The rule for a lock around a write: `$lock->acquire(); $em->flush(); $lock->release();`. In one transaction, the
+ * write would commit only after the release, and the next holder of the lock would not see it. A lock is also released
+ * when its object is destroyed, so the second half of this file follows the variable that holds it.
+ */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { findMiddlewareRelease } from '../rules/lock-middleware.js';
@@ -54,7 +58,9 @@ function receiverOf({ file, node }: Located): string {
 const FLAG = /^(?:true|\d+|'\w*'|"\w*"|(?:time|getmypid|uniqid)\(\)|\$(?:token|owner))$/i;
 const SETS_FLAG = /->set\((?:true|\d+|'\w*'|time\(\))\)/i;
 
-/** A flag that is set before a write and removed after it is a lock, whatever its name. */
+/**
+ * Whether a step deletes a cache key that was set as a flag before a write. Such a key is a lock, whatever its name.
+ */
 function removesMarker({ code, region }: ScopePlan, step: TraceStep): boolean {
   if (!/^(?:del|delete|deleteItem|unlink|decr)$/i.test(nameOf(step.file, step.node)) || !isStore(step)) return false;
   // The steps of the whole function, since the flag may be set before the scope.
@@ -76,7 +82,10 @@ function isBetween({ index }: TraceStep, first: TraceStep, last: TraceStep): boo
   return first.index < index && index < last.index;
 }
 
-/** A callback's steps are listed where it is written, so a function that calls one may write at any point. */
+/**
+ * Whether a function calls a callback. Its steps are listed where it is written, so the function may write at any
+ * point.
+ */
 function runsCallback({ file, node }: Located): boolean {
   const isDynamic = (each: PhpNode): boolean =>
     isCall(each) && /^(?:[$(]|call_user_func|__invoke$)/.test(nameOf(file, each));
@@ -117,7 +126,10 @@ function endsBeforeCommit({ steps, region }: ScopePlan, lock: TraceStep): boolea
   const isReleased = (write: TraceStep): boolean =>
     steps.some(
       (step) =>
-        step.kind === 'unlock' && step.frame === lock.frame && isBetween(step, lock, write) && isAlways(step, lock),
+        step.kind === 'unlock' &&
+        step.frame === lock.frame &&
+        isBetween(step, lock, write) &&
+        alwaysReleases(step, lock),
     );
   const isHeld = (write: TraceStep): boolean =>
     (write.index > lock.index && isInside(write, owner) && !isReleased(write)) ||
@@ -128,7 +140,7 @@ function endsBeforeCommit({ steps, region }: ScopePlan, lock: TraceStep): boolea
 }
 
 /** Whether a release is in no branch that the lock is not in. */
-function isAlways(release: TraceStep, lock: TraceStep): boolean {
+function alwaysReleases(release: TraceStep, lock: TraceStep): boolean {
   return !ancestorsOf(release.node).some(
     (node) =>
       /^(?:if_statement|switch_statement|catch_clause)$/.test(node.parent?.type ?? '') && !contains(node, lock.node),
@@ -144,7 +156,10 @@ function heldValue({ file, node }: TraceStep): PhpNode {
 /** A lock that outlives its variable: a property holds it, or it is created without `autoRelease`. */
 const LASTING_LOCK = /^\$this->\w+(?:\[.*\])?$|create(?:Lock|Semaphore)\(.*(?:,|autoRelease:)\s*false\s*\)$/s;
 
-/** Returns the local variable that keeps a value longest, following returns and arguments; null if none ends with a function. */
+/**
+ * Returns the local variable that keeps a value longest, following returns and arguments; null if none ends with a
+ * function.
+ */
 function findHolder(level: Level, value: PhpNode): Level | null {
   const { file, frame } = level;
   const isReturned = (node: PhpNode): boolean => node.parent?.type === 'return_statement';

@@ -1,12 +1,23 @@
+/**
+ * Finds a transaction of the user's code that some path leaves open:
+ *   $db->beginTransaction(); if ($isEmpty) { return; } $db->commit();
+ * A scope around that code could not commit its own transaction.
+ */
 import { childOfType, fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { branchesOf, isBlock, statementsOf } from '../source/flow.js';
 import { ancestorsOf, contains, findOwn } from '../source/nodes.js';
 import { levelsOf, type TraceStep } from '../trace/steps.js';
 
-/** How a statement leaves a transaction that is open before it, if nothing fails. */
+/**
+ * What a statement does to an open transaction if nothing fails: it ends it, leaves it open for the next statement, or
+ * may return with it still open.
+ */
 type Outcome = 'ended' | 'open' | 'returned-open';
 
-/** Returns a `beginTransaction` that some branch of its function neither commits nor rolls back. A scope would throw there. */
+/**
+ * Returns a `beginTransaction` that some branch of its function neither commits nor rolls back. A scope would throw
+ * there.
+ */
 export function findLeftOpen(steps: readonly TraceStep[]): TraceStep | undefined {
   const ends = steps.filter(({ kind }) => kind === 'commit' || kind === 'rollback').flatMap(levelsOf);
   return steps.find(({ kind, frame, node }) => {
@@ -32,6 +43,7 @@ function outcomeOfAll(statements: readonly PhpNode[], ends: readonly PhpNode[]):
   return statements.map((each) => outcomeOf(each, ends)).find((outcome) => outcome !== 'open') ?? 'open';
 }
 
+/** `ends` are the calls that commit or roll back. A `throw` counts as an end too. */
 function outcomeOf(statement: PhpNode, ends: readonly PhpNode[]): Outcome {
   if (isBlock(statement)) return outcomeOfAll(statementsOf(statement), ends);
   const body = fieldOf(statement, 'body');

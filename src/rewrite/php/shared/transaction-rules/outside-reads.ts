@@ -1,4 +1,8 @@
-/** Finds the reads outside the database that get the same answer inside the transaction. */
+/**
+ * Finds the reads outside the database that get the same answer while a write is uncommitted, such as
+ * `$cache->get($key)` or a search. They can stay inside a transaction without a question. An HTTP GET counts only if it
+ * cannot be asking another service about the written row.
+ */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { ScopePlan } from '../rules/plan-state.js';
 import { useOf } from '../rules/sends.js';
@@ -24,7 +28,7 @@ export function isHarmlessRead(plan: ScopePlan, step: TraceStep): boolean {
   );
 }
 
-/** A GET of which at most the status is used is made for an effect. */
+/** Whether the body of a response may be used. A GET of which at most the status is used is made for its effect. */
 function usesBody(request: TraceStep): boolean {
   const text = sourceOf(request.file, request.frame.fn);
   const readsOnlyStatus = text.includes('getStatusCode') && !/->(?:toArray|getContent|getBody)\(/.test(text);
@@ -41,14 +45,15 @@ const SCALAR_TYPE = /^\??(?:string|int|float|bool)$/;
 /** Whether a request is given anything that may name the written row, which another service cannot see yet. */
 function mayAskForWrite({ steps, region: { file, fn } }: ScopePlan, request: TraceStep): boolean {
   const writes = writesAmong(steps).filter((write) => mayPrecede(write, request));
-  const written = writes.reduce((end, write) => Math.max(end, rootOf(write).node.end), 0);
+  const lastWriteEnd = writes.reduce((end, write) => Math.max(end, rootOf(write).node.end), 0);
   const { node: call } = rootOf(request);
-  if (call.start < written || steps.some((step) => step.kind === 'read' && mayPrecede(step, request))) return true;
+  if (call.start < lastWriteEnd || steps.some((step) => step.kind === 'read' && mayPrecede(step, request))) return true;
   const isValue = (node: PhpNode): boolean =>
     (node.type === 'variable_name' && sourceOf(file, node) !== '$this') || node.type === 'member_access_expression';
   const earlier = new Set(
-    findAll(bodyOf(fn), (node) => node.end <= written && isValue(node)).map((node) => sourceOf(file, node)),
+    findAll(bodyOf(fn), (node) => node.end <= lastWriteEnd && isValue(node)).map((node) => sourceOf(file, node)),
   );
+  // Follows the request's variables back through their assignments. The loop also visits the values that it adds.
   const sources = new Set([call]);
   for (const source of sources)
     for (const node of findAll([source], isValue)) {

@@ -1,4 +1,8 @@
-/** Applies the rules of one transaction to a scope, and renders its call. */
+/**
+ * The entry point of the transaction rules. For a scope that holds all its writes in one transaction, it builds the
+ * plan of a region (the statements to wrap), applies every rule to it, and renders the scope's call:
+ *   $this->outbox->dualPublish([Placed::class], function () { … }, keep: true);
+ */
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
 import { findStoredCalls, rewritePortCall } from '../capture/ports.js';

@@ -1,4 +1,8 @@
-/** Rules for the dispatches in one transaction. Their messages are sent only after its commit. */
+/**
+ * Rules for the dispatches in one transaction. Their messages are sent only after its commit, so a failed send no
+ * longer reaches the `catch` in `try { $bus->dispatch($placed); } catch (TransportException) { … }`, and a message that
+ * is dispatched after a failure is rolled back.
+ */
 import { childrenOfType, fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { PHP_GO_ON, mixedSendsText, skippedReactionText } from '../../../engine/questions/sends.js';
 import { isToOwnDatabase } from '../rules/own-database.js';
@@ -8,7 +12,9 @@ import { describe, ancestorsOf } from '../source/nodes.js';
 import { swallowersOf, type TraceStep, rethrows, triesAround, type Level } from '../trace/steps.js';
 import { failureAround, outlivesFailure } from './throws.js';
 
-/** Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown. */
+/**
+ * Checks what changes when the sends wait for the commit. Returns whether their errors have to be logged, not thrown.
+ */
 export function checkSends(plan: ScopePlan): boolean {
   const all = plan.steps.filter(({ kind }) => kind === 'publish');
   const publishes = all.filter((step) => !isToOwnDatabase(plan, step));
@@ -34,7 +40,7 @@ export function checkSends(plan: ScopePlan): boolean {
   return true;
 }
 
-/** A message that announces a failure would be dropped with the rollback. */
+/** Refuses a publish in a `finally`, or in a `catch` that throws. Its message would be dropped with the rollback. */
 function checkFailurePath(plan: ScopePlan, step: TraceStep): void {
   const { verdict, partial } = plan;
   const clause = failureAround(step);
@@ -51,7 +57,7 @@ function checkFailurePath(plan: ScopePlan, step: TraceStep): void {
     );
 }
 
-/** Returns whether a `catch` in the region takes a failed send today. */
+/** Returns whether a `catch` in the region takes a failed send today. Asks if a `catch` does more than log it. */
 function checkCatch(plan: ScopePlan, step: TraceStep): boolean {
   const [clause] = swallowersOf(step, SEND_ERRORS);
   const swallowing = clause === undefined ? [] : [clause];

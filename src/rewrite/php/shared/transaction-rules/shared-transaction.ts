@@ -1,4 +1,8 @@
-/** What changes under concurrent requests when flushes and statements that committed one by one share a transaction. */
+/**
+ * Finds what changes under concurrent requests when flushes and statements that committed one by one share a
+ * transaction. Rows stay locked for longer, so two requests can deadlock. A count can miss the uncommitted rows of
+ * others. MySQL answers later reads from an old snapshot, and PostgreSQL's `now()` stands still.
+ */
 import { sourceOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import {
@@ -69,7 +73,7 @@ function checkVisibility(plan: ScopePlan, changes: readonly RowChange[]): void {
   }
 }
 
-/** A region may begin at its first flush, which also writes what the function has changed before it. */
+/** Returns the unflushed changes from before the region, which its first flush writes too. */
 function findPendingChanges({ code, region: { file, fn, start } }: ScopePlan): readonly TraceStep[] {
   const earlier = traceBody(code, { file, node: fn }).filter((step) => rootOf(step).node.end <= start);
   return earlier
@@ -97,6 +101,10 @@ function findPair(
   return null;
 }
 
+/**
+ * Describes updates of different rows of one table, which two requests may lock in opposite order. Null if there are
+ * none.
+ */
 function findOpposedUpdates(changes: readonly RowChange[], points: readonly CommitPoint[]): string | null {
   const updates = changes.filter(({ kind }) => kind === 'update');
   const pair = findPair(updates, points, (one, other) => one.table === other.table && locksOtherRow(one, other));
@@ -104,6 +112,10 @@ function findOpposedUpdates(changes: readonly RowChange[], points: readonly Comm
   return describeOpposedUpdates(...pair);
 }
 
+/**
+ * Describes inserts into one table with a unique key, which two requests may make in opposite order. Null if there are
+ * none.
+ */
 function findOpposedInserts(
   code: PhpCode,
   changes: readonly RowChange[],
@@ -123,7 +135,10 @@ function locksOtherRow({ step, keys }: RowChange, other: RowChange): boolean {
   return !isWithin(keys(), other.keys()) && !isWithin(other.keys(), keys());
 }
 
-/** InnoDB checks a foreign key with a shared lock on the parent, which the update then has to make exclusive. */
+/**
+ * Describes an insert that is followed by an update of a row that it may refer to, or returns null. InnoDB checks a
+ * foreign key with a shared lock on the parent, which the update then has to make exclusive.
+ */
 function findChildBeforeParent(changes: readonly RowChange[], points: readonly CommitPoint[]): string | null {
   // A parent that is updated earlier is locked already, and one in the child's own transaction deadlocks today.
   const isLockedBy = ({ step }: RowChange, { table }: RowChange): boolean =>
@@ -153,7 +168,10 @@ function findChildBeforeParent(changes: readonly RowChange[], points: readonly C
   return describeChildBeforeParent(...pair);
 }
 
-/** Doctrine inserts each mapped column, so a default applies only to one that the insert leaves out. */
+/**
+ * Whether an insert gets the database's current time. Doctrine inserts each mapped column, so a default applies only to
+ * one that the insert leaves out.
+ */
 function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {
   const isOmitted = /\binsertable\W+false/.test(text);
   if (SQL_TIME.test(text) && (entity === null || isOmitted)) return true;
@@ -163,7 +181,10 @@ function takesTime(code: PhpCode, { entity, table, text }: RowChange): boolean {
   return columns.some((column) => !named.includes(column));
 }
 
-/** At REPEATABLE READ, the default of MySQL, every read sees the database as the first one did. */
+/**
+ * Returns whether the transaction needs READ COMMITTED. At REPEATABLE READ, the default of MySQL, every read sees the
+ * database as the first one did.
+ */
 function checkSnapshot(plan: ScopePlan): boolean {
   const reads = plan.steps.filter(({ kind }) => kind === 'read');
   const openings = plan.steps.flatMap(({ transactions }) => transactions);

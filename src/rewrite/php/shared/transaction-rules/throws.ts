@@ -1,6 +1,7 @@
 /**
- * The rule for an error after a write that is committed today. The scope rolls it back, or gets `keep: true`. That
- * option, `partial.keeps` here, commits the work despite the error. Without `partial`, the scope can only roll back.
+ * The rule for an error after a write that is committed today: `$em->flush(); if ($isLate) { throw new TooLate(); }`.
+ * In one transaction, that error would roll the write back. The scope can get `keep: true` instead (`partial.keeps`
+ * here), which commits the work despite the error. A plan without `partial` can only roll back.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { PHP_KEEP, PHP_ROLL_BACK, phpThrowText } from '../../../engine/questions/errors.js';
@@ -38,12 +39,13 @@ export function checkThrows(plan: ScopePlan): void {
   // The publishes that tell of a failure, in a `finally` or in a `catch` that throws.
   const announcing = steps.filter((step) => step.kind === 'publish' && failureAround(step) !== undefined);
   const undoes = (step: TraceStep): boolean => step.kind === 'throw' && undoesWork(plan, step);
-  const recording = steps.find(recordsFailure);
-  const first = recording ?? steps.find(undoes) ?? announcing[0];
+  const writeInFinally = steps.find(recordsFailure);
+  const first = writeInFinally ?? steps.find(undoes) ?? announcing[0];
   if (first === undefined) return;
+  // `keep` needs no question if it saves the messages about a failure, or if errors can only follow all the work.
   const isAnnounced = announcing.length > 0 && announcing.every((step) => outlivesFailure(plan, step));
   const isLate =
-    recording === undefined &&
+    writeInFinally === undefined &&
     announcing.length === 0 &&
     steps.every((step) => !undoes(step) || followsAllWork(plan, step));
   if (partial !== undefined && (isAnnounced || (isLate && answerTo(plan, 'throw') === undefined)))
@@ -53,13 +55,13 @@ export function checkThrows(plan: ScopePlan): void {
   const text = phpThrowText({
     statement: describe(first),
     via: viaText(first),
-    recordsNothing: recording === undefined,
+    recordsNothing: writeInFinally === undefined,
   });
   if (partial === undefined) ask(plan, ['throw'], { text, choices: [PHP_ROLL_BACK] });
   else partial.keeps = assumeKeep(plan, { id: idOf(plan, 'throw'), text, choices: [PHP_ROLL_BACK, PHP_KEEP] }, first);
 }
 
-/** Returns true unless the owner has chosen the rollback. */
+/** Returns whether the scope gets `keep: true`, which it does unless the user has chosen the rollback. */
 export function assumeKeep({ verdict }: ScopePlan, question: Decision, cause: TraceStep): boolean {
   const note = `The scope has 'keep: true' because of ${describe(cause)}. ${PHP_KEEP.text} A rollback is the stricter choice.`;
   return verdict.assume(question, PHP_KEEP.value, note) === PHP_KEEP.value;
@@ -90,7 +92,10 @@ export function failureAround(step: TraceStep): Level | undefined {
   return throws ? clause : finallyAround(step);
 }
 
-/** Whether `keep` commits a message about a failure: no other transaction is around it, and the failure has not aborted the scope's. */
+/**
+ * Whether `keep` commits a message about a failure: no other transaction is around it, and the failure has not aborted
+ * the scope's.
+ */
 export function outlivesFailure(plan: ScopePlan, publish: TraceStep): boolean {
   const { code, steps, isJoined } = plan;
   const hasOuter = findOuterTransactions(plan).length > 0;
@@ -104,7 +109,9 @@ export function outlivesFailure(plan: ScopePlan, publish: TraceStep): boolean {
   return !isJoined && !hasOuter && publish.transactions.length === 0 && (code.isOnMysql || !steps.some(mayAbort));
 }
 
-/** Whether a write in a `finally` is committed today while an error passes through, and that error leaves the region. */
+/**
+ * Whether a write in a `finally` is committed today while an error passes through, and that error leaves the region.
+ */
 function recordsFailure(step: TraceStep): boolean {
   if (!isWrite(step)) return false;
   const clause = finallyAround(step);
@@ -132,8 +139,9 @@ function undoesWork({ steps, partial }: ScopePlan, step: TraceStep): boolean {
   const short = (type ?? '').replace(/^.*\\|\W/g, '');
   if (swallowersOf(step, new RegExp(`^(?:Throwable|Exception|${short})$`)).length > 0) return false;
   // A `catch` passes on a failure that would roll back anyway. Only what it has recorded itself is at stake.
-  const handler = catchAround(step);
-  const earlier = handler === undefined ? steps : steps.filter((each) => isInside(each, handler));
+  const clause = catchAround(step);
+  const earlier = clause === undefined ? steps : steps.filter((each) => isInside(each, clause));
+  // A fault or a failed conversion in a callee that writes nothing is no outcome that anyone relies on.
   const isHelper = ({ frame }: Level): boolean =>
     (CONVERSIONS.test(nameOf(frame.file, frame.fn)) || FAULTS.test(type ?? '')) && !writingFrames(steps).has(frame);
   const followsPublish =

@@ -1,3 +1,8 @@
+/**
+ * Runs the rules for putting one transaction around statements that commit one by one today. The larger rules have
+ * files of their own. This one has the small ones: `beginTransaction` and `commit` must pair up, nothing may `exit`
+ * before the commit, and each SQL statement must work inside a transaction.
+ */
 import { fieldOf } from '../../../../frontends/php/syntax.js';
 import { needsOwnTransaction } from '../rules/connection.js';
 import { checkCaughtFlushes } from '../rules/flushes.js';
@@ -69,7 +74,10 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
     );
 }
 
-/** `catch (…) { if ($connection->isTransactionActive()) … }` still means the code's own, if nothing can fail after its commit. */
+/**
+ * Whether a step is the harmless check in `catch (…) { if ($connection->isTransactionActive()) … }`. It still refers to
+ * the code's own transaction if the `try` ends with the commit, so that nothing can fail after that.
+ */
 function guardsOwnRollback(steps: readonly TraceStep[], step: TraceStep): boolean {
   const clause = catchAround(step);
   if (clause?.node.parent == null) return false;
@@ -90,6 +98,7 @@ function guardsOwnRollback(steps: readonly TraceStep[], step: TraceStep): boolea
   );
 }
 
+/** Refuses an `exit` after a write or a publish. */
 function checkExits({ steps, verdict }: ScopePlan): void {
   const exit = steps.find(
     (step) =>
@@ -107,6 +116,7 @@ function checkExits({ steps, verdict }: ScopePlan): void {
 const DATABASE_ERRORS =
   /^(?:Throwable|Exception|DBAL\w*|\w*(?:Violation|Driver|Server|Deadlock|LockWaitTimeout|Retryable|PDO|Table\w+|Doctrine\w*|Database)Exception)$/i;
 
+/** Refuses SQL that cannot run in a transaction, and on PostgreSQL a statement whose error is caught. */
 function checkStatements({ code, steps, verdict }: ScopePlan): void {
   for (const step of steps.filter(({ kind }) => kind === 'statement')) {
     if (needsOwnTransaction(step))
