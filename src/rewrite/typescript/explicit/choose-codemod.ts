@@ -11,7 +11,10 @@ import { joinAmbient } from './join-ambient.js';
 import { joinCallback } from './join-callback.js';
 import { joinQueryRunner } from './join-query-runner.js';
 
-/** The explicit form needs a route that the source fixes. */
+/**
+ * Refuses a publish that the explicit form cannot give a route: one that is only guessed from names, passes an
+ * in-process bus, or uses a bus that no codemod knows.
+ */
 export function guardRoute({ handler, publish, stage, confidence }: Finding): void {
   const at = `(${publish.file}:${publish.line})`;
   if (confidence === 'low')

@@ -1,7 +1,9 @@
 /**
- * Rewrites `await save(order); await emit({ … })` so that one new transaction saves the order and stores the event, and
- * the publish follows its commit. The region is the statements that the transaction holds. `publishesFirst`: the code
- * publishes before it writes, so the events are built where the publishes were, and these move after the commit.
+ * Rewrites a handler that has no transaction, `await orders.save(order); await emit({ … })`, to the explicit form:
+ *   const placed = await dataSource.transaction(async (manager) => { …save…; await store(manager, placed, …); … });
+ *   await emit(placed);
+ * The region is the statements that the new transaction holds. `publishesFirst`: the code publishes before it writes,
+ * so the events are built where the publishes were, and the publishes move after the commit.
  */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
@@ -54,7 +56,10 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   return finishHandler(code, events, [...opened.followUps, ...rollbackNotes(nodes, queries), ...order]);
 }
 
-/** Opens the project's ambient transaction where all queries go through it; else a new one, whose manager is handed down. */
+/**
+ * Opens the project's ambient transaction where all queries go through it; else a new one, whose manager is handed
+ * down.
+ */
 function open(code: HandlerCode, nodes: readonly ts.Node[], queries: readonly QueryStep[]): Opened {
   const host = ambientHost(queries, code.context);
   if (host === null) {
@@ -86,6 +91,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
   // A node's text with the edits so far, indented for its new place.
   const moved = (node: ts.Node, to: string): string =>
     reindent(edits.rendered(file, rangeOf(node)), indentAt(text, node.getStart()), to);
+  // `const placed = integrationEvent(…)`. For a publish under an `if`, the event is null unless the condition holds.
   const build = ({ site: { message, condition }, variable }: PlannedEvent): string => {
     const made = `integrationEvent(${moved(message.node, publishesFirst ? indent : inner)})`;
     if (condition === null) return `const ${variable} = ${made}${style.semicolon}`;
@@ -101,6 +107,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
     return `${inner}if (${event.variable}) {${style.eol}${storeLines(style, inner + style.indent, { ...event, manager })}${style.eol}${inner}}`;
   };
   const builds = events.map(build);
+  // The end of the callback: it builds the events, stores them, and returns what later code needs.
   const tail = [
     ...(publishesFirst ? [] : events.map((event) => inner + takeDirectives(code, event, inner) + build(event))),
     ...events.map(store),
@@ -114,6 +121,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
     edits.drop(file, rangeOf(condition));
     edits.replace(file, rangeOf(condition), event.variable);
   }
+  // What follows the transaction.
   const behind = [
     ...(publishesFirst ? code.publishes.map(({ statement }) => moved(statement, indent)) : []),
     ...saved.map((name) => `return ${name}${style.semicolon}`),

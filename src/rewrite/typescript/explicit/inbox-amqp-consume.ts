@@ -13,7 +13,7 @@ import { mentionsHandle } from './calls.js';
 import { planSubscriber } from './inbox/inbox.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
 
-/** Puts the callback of amqplib's `consume` behind the inbox. */
+/** Adds the inbox check to the callback of amqplib's `consume`. */
 export const inboxAmqpConsume = {
   id: 'inbox-amqp-consume',
   title: "Ask the inbox first, in the transaction of a 'consume' callback",
@@ -38,7 +38,10 @@ function readDelivery(code: SubscriberCode): Delivery {
   return { ...readBody(code, raw.text, at), handles, followUps: noAckNote(code, consume) };
 }
 
-/** The body of the message: what `JSON.parse(msg.content.toString())` gives. */
+/**
+ * Finds the one `JSON.parse(msg.content.toString())` of the callback, and its variable. If it has none, a name is
+ * chosen.
+ */
 function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery, 'message' | 'declaration' | 'inline'> {
   const found = code.calls
     .map(({ node }) => node)
@@ -75,7 +78,10 @@ function findAssignedTarget(node: ts.Node): ts.Node | null {
   return null;
 }
 
-/** With `noAck` the broker forgets a message when it hands it out: the inbox keeps out copies, and can not bring one back. */
+/**
+ * Returns a warning if the consumer has `noAck: true`. The broker then forgets a message when it delivers it, and an
+ * inbox cannot bring a lost one back.
+ */
 function noAckNote(code: SubscriberCode, consume: ts.CallExpression | null): readonly GivenNote[] {
   const options = consume?.arguments[2];
   if (options === undefined || !/\bnoAck\s*:\s*true\b/.test(options.getText())) return [];

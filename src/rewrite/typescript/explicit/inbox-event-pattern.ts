@@ -1,3 +1,9 @@
+/**
+ * The explicit form's inbox codemod for a method of @nestjs/microservices:
+ *   @EventPattern('order.placed') async onPlaced(@Payload() event: OrderPlaced) { … }
+ * This file only says how such a method gets its message (its delivery). inbox/inbox.ts adds the check that skips a
+ * duplicate.
+ */
 import type { SubscriberCodemod } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { noAckNote } from '../shared/subscriber-rules/automatic-ack.js';
@@ -6,14 +12,17 @@ import { planSubscriber } from './inbox/inbox.js';
 import { readNestDelivery } from './inbox/payload.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
 
-/** Puts a subscriber of Nest's transports behind the inbox. */
+/** Adds the inbox check to a method with `@EventPattern`. */
 export const inboxEventPattern = {
   id: 'inbox-event-pattern',
   title: "Ask the inbox first, in the transaction of an '@EventPattern' method",
   plan: (subscriber, context) => guarded(() => planSubscriber(subscriber, context, readDelivery)),
 } as const satisfies SubscriberCodemod;
 
-/** Nest ignores what an event's method returns; code of the project that calls the method may not. */
+/**
+ * Refuses a method that declares a result, since a duplicate has none. Nest ignores it, but code of the project that
+ * calls the method may not.
+ */
 function readDelivery(code: SubscriberCode): Delivery {
   const { fn, context } = code;
   if (fn.type !== undefined && !/^Promise<(?:void|any|unknown|undefined)>$/.test(fn.type.getText()))

@@ -1,3 +1,9 @@
+/**
+ * The explicit form's inbox codemod for a method of @golevelup/nestjs-rabbitmq:
+ *   @RabbitSubscribe({ queue: 'billing' }) async onPlaced(event: OrderPlaced) { … }
+ * This file only says how such a method gets its message (its delivery). inbox/inbox.ts adds the check that skips a
+ * duplicate.
+ */
 import type { ts } from '../../../core/typescript.js';
 import type { SubscriberCodemod } from '../../engine/codemod.js';
 import { guarded, refuse } from '../../engine/refusal.js';
@@ -7,14 +13,17 @@ import { readNestDelivery } from './inbox/payload.js';
 import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
 import { returnsIn } from './statements.js';
 
-/** Puts a subscriber of @golevelup/nestjs-rabbitmq behind the inbox. */
+/** Adds the inbox check to a method with `@RabbitSubscribe`. */
 export const inboxRabbitSubscribe = {
   id: 'inbox-rabbit-subscribe',
   title: "Ask the inbox first, in the transaction of a '@RabbitSubscribe' method",
   plan: (subscriber, context) => guarded(() => planSubscriber(subscriber, context, readDelivery)),
 } as const satisfies SubscriberCodemod;
 
-/** A `Nack` that is returned tells the broker to reject the message. */
+/**
+ * Refuses a method that may return a `Nack`, which tells the broker to reject the message. The rewrite drops the value
+ * that the work returns.
+ */
 function readDelivery(code: SubscriberCode): Delivery {
   const { type } = code.fn;
   const mayReject = ({ expression }: ts.ReturnStatement): boolean =>

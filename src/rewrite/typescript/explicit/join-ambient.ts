@@ -42,7 +42,10 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   return finishHandler(code, events, followUps);
 }
 
-/** Guards: there is a hook behind the commit, and the publishes can do without anybody who waits for them or catches. */
+/**
+ * Refuses unless the publishes can move into `runOnTransactionCommit`. The library must have that hook, and nothing
+ * awaits it or catches its errors.
+ */
 function guardHook(code: HandlerCode): void {
   const named = describe(code.fn.name ?? code.fn);
   const ambient = ambientDecorator(code);

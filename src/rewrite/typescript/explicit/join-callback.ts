@@ -71,6 +71,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const manager = isAmbient ? ambientManager(code, transaction, joined) : managerParameter(transaction);
   judgeJoinedTransaction(code, joined, isAmbient ? null : manager);
   const result = readResult(code, transaction);
+  // A publish in the callback moves after the transaction. Otherwise it stays, and only its message moves inside.
   const isInCallback = publishesBefore(code, callback.end);
   if (isInCallback) guardLeave(code, body);
   else {
@@ -82,6 +83,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { text, style } = code.edits.open(code.file);
   const indent = indentAt(text, statement.getStart());
   const inner = indentAt(text, (body.statements[0] ?? body).getStart());
+  // The lines to add at the end of the callback, and after the transaction.
   const before: string[] = [];
   const behind: string[] = [];
   for (const event of events) {
@@ -106,6 +108,9 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   return finishHandler(code, events, []);
 }
 
+/**
+ * Finds the `transaction(…)` call around the writes. Refuses one that is opened elsewhere, or has an early `return`.
+ */
 function readTransaction({ name, file, fn, writes }: HandlerCode): CallbackTransaction {
   const site = writes[0].write.transaction;
   const call = site?.span.file === file ? findCall(fn.getSourceFile(), site.span) : null;
@@ -132,11 +137,13 @@ function readTransaction({ name, file, fn, writes }: HandlerCode): CallbackTrans
 
 /** How the callback returns its own value beside the events. */
 interface Result {
+  /** The variables that hold the value. */
   readonly names: readonly string[];
   /** What takes the place of its `return`: a statement that gives the value a name, or only does what that did. */
   readonly lines: readonly string[];
 }
 
+/** Works out the names under which the callback's value can be returned, and refuses if there are none. */
 function readResult({ fn }: HandlerCode, transaction: CallbackTransaction): Result {
   const { statement, callback, body } = transaction;
   const value = returnsIn(body)[0]?.expression;
@@ -177,7 +184,10 @@ function readResult({ fn }: HandlerCode, transaction: CallbackTransaction): Resu
   return { names: given.filter((name) => wanted.includes(name)), lines: [] };
 }
 
-/** An async callback waits for a promise that it returns; inside an object nobody would. */
+/**
+ * Refuses a returned value that may be a promise. An async callback waits for one that it returns, but not for one
+ * inside the object that it will now return.
+ */
 function guardSettled(value: ts.Expression): void {
   if (ts.isCallExpression(value) && !/^(?:create|merge|map|filter|find|slice|concat|flatMap)$/.test(methodOf(value)))
     refuse(
@@ -186,6 +196,7 @@ function guardSettled(value: ts.Expression): void {
     );
 }
 
+/** Returns the text of a returned value, with an `await` if it may be a promise. */
 function awaitedText(result: ts.Expression): string {
   const inner = unwrap(result);
   if (isInvocation(inner)) return `await ${result.getText()}`;
@@ -200,7 +211,7 @@ function shorthandNames(node: ts.Node): readonly string[] | undefined {
   return node.getText().match(/[\w$]+/g) ?? [];
 }
 
-/** The message must mean the same at the end of the callback as behind the transaction. */
+/** Refuses a message that would mean something else at the end of the callback, where one of its names is shadowed. */
 function guardVisible(code: HandlerCode, { callback, body }: CallbackTransaction, { names }: Result): void {
   const inside = [
     ...callback.parameters.flatMap(({ name }) => bindingNames(name)),
@@ -216,7 +227,10 @@ function guardVisible(code: HandlerCode, { callback, body }: CallbackTransaction
     );
 }
 
-/** Ends the callback with some statements and a `return` of the events and the kept names, which the statement takes apart. */
+/**
+ * Ends the callback with the lines in `before` and `return { order, orderPlaced }`, and makes the transaction's
+ * statement destructure that. `kept` are the names of the callback's own value that later code needs.
+ */
 function returnEvents(
   { edits, file }: HandlerCode,
   { statement, call, body }: CallbackTransaction,

@@ -1,7 +1,8 @@
 /**
- * Rewrites a handler that begins and commits its transaction on a TypeORM query runner. `isBefore`: its publishes
- * precede the commit today. If they end up after the `try` around the commit, the events are declared with `let` before
- * that `try`.
+ * Rewrites a handler that begins and commits its transaction on a TypeORM query runner:
+ *   await runner.startTransaction(); try { …; await runner.commitTransaction(); } catch { … } finally { … }
+ * The events are built and stored before the commit, and published after it. `isBefore`: the publishes precede the
+ * commit today. If they end up after the `try`, the events are declared with `let` before it.
  */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
@@ -33,7 +34,7 @@ export const joinQueryRunner = {
   plan: (findings, context) => guarded(() => plan(findings, context)),
 } as const satisfies HandlerCodemod;
 
-/** `await runner.startTransaction(); try { … await runner.commitTransaction(); } catch { … } finally { … }` */
+/** Checks the transaction and its publishes, and then writes the edits. */
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const code = readHandler(findings, context);
   guardNotAmbient(code);
@@ -49,32 +50,32 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   judgeJoinedTransaction(code, joined, runner);
   const isBefore = publishesBefore(code, statement.pos);
   // The `try` that the publishes follow, or are to follow.
-  const left = isBefore || code.publishes.some(({ call }) => !isInside(call, list)) ? around : null;
-  const returned = left !== null && isBefore ? findPlainReturn(commit) : null;
-  if (left !== null) guardEndOfTry(code, commit, left, { isBefore, returned });
+  const leftTry = isBefore || code.publishes.some(({ call }) => !isInside(call, list)) ? around : null;
+  const returned = leftTry !== null && isBefore ? findPlainReturn(commit) : null;
+  if (leftTry !== null) guardEndOfTry(code, commit, leftTry, { isBefore, returned });
   if (isBefore) guardLeave(code, list);
   else {
-    const end = left ?? statement;
+    const end = leftTry ?? statement;
     guardStaysBehind(code, isStatementList(end.parent) ? end.parent : list, [end], 'unknown-call');
     judgeMovedMessages(code, joined, messagesOf(code));
   }
   const events = planEvents(code);
   const { edits, file } = code;
   const { text, style } = edits.open(file);
-  const how = { manager: `${runner}.manager`, keyword: left === null ? 'const ' : '' };
-  const anchor = left ?? statement;
+  const how = { manager: `${runner}.manager`, keyword: leftTry === null ? 'const ' : '' };
+  const anchor = leftTry ?? statement;
   const [inner, outer] = [indentAt(text, statement.getStart()), indentAt(text, anchor.getStart())];
-  if (left !== null)
+  if (leftTry !== null)
     edits.insert(
       file,
-      left.getStart(),
+      leftTry.getStart(),
       events.map(({ variable }) => `let ${variable}${style.semicolon}${style.eol}${outer}`).join(''),
     );
   if (isBefore) {
     const publishes = events.map((event) => `${style.eol}${outer}${publishText(code, event, outer)}`);
     for (const event of events) storeInPlace(code, event, how);
     const last = returned === null ? '' : `${style.eol}${outer}${moveReturn(code, returned, anchor)}`;
-    edits.insert(file, anchor.end, (left === null ? '' : style.eol) + publishes.join('') + last);
+    edits.insert(file, anchor.end, (leftTry === null ? '' : style.eol) + publishes.join('') + last);
   } else {
     const lines = events.map(
       (event) =>
@@ -94,7 +95,9 @@ function findPlainReturn({ list }: RunnerStatement): ts.ReturnStatement | null {
   return isPlain ? last : null;
 }
 
-/** Keeps the value of a `return` in a variable that is declared before the `try`. Returns the statement that returns it. */
+/**
+ * Keeps the value of a `return` in a variable that is declared before the `try`. Returns the statement that returns it.
+ */
 function moveReturn({ edits, file, fn }: HandlerCode, returned: ts.ReturnStatement, around: ts.Node): string {
   const { text, style } = edits.open(file);
   const name = freeName(['result', 'committed'], takenNames(fn));
@@ -106,7 +109,10 @@ function moveReturn({ edits, file, fn }: HandlerCode, returned: ts.ReturnStateme
   return `return ${name}${style.semicolon}`;
 }
 
-/** Guards: only a commit leads behind the `try`, and nothing on the way there can leave or change a message. */
+/**
+ * Checks a `try` that the publishes follow: only a commit may lead past it, and nothing between that commit and the
+ * publishes may fail or change a message.
+ */
 function guardEndOfTry(
   code: HandlerCode,
   commit: RunnerStatement,

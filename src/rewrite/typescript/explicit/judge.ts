@@ -52,7 +52,7 @@ export interface Subject {
 
 const USE_CAPTURED = "Use '--form captured'.";
 
-/** The refusal that stands for a question, by the first part of its id. */
+/** The refusal code that replaces a rule's question, by the first part of the question's id. */
 const REFUSAL_OF_QUESTION: Readonly<Record<string, RefusalCode>> = {
   cache: 'external-await',
   database: 'several-data-sources',
@@ -65,7 +65,7 @@ const REFUSAL_OF_QUESTION: Readonly<Record<string, RefusalCode>> = {
   unawaited: 'write-not-awaited',
 };
 
-/** Traces some nodes of a function: the subject itself, or a callback in it. */
+/** Traces some nodes of the subject or of a callback in it, and returns the state that the shared rules work on. */
 export function traceNodes(subject: Subject, statements: readonly ts.Node[], fn = subject.fn): PlanState {
   const { kind, file, name, findings } = subject;
   const code = new Code(subject.context);
@@ -90,7 +90,10 @@ export function traceNodes(subject: Subject, statements: readonly ts.Node[], fn 
   return { code, subject: { file, name, span: rangeOf(host) }, findings, host, kind, span, steps, verdict, edits };
 }
 
-/** Whether a query needs no check of its connection: it has that of the call which opened it, or the one that Nest injects by type. */
+/**
+ * Whether a query needs no check of its connection: it uses that of the call which opened its transaction, or the one
+ * that Nest injects by type.
+ */
 function hasKnownConnection({ enlistment, root }: QueryStep): boolean {
   const field = fieldOf(root);
   const isByType =
@@ -117,7 +120,10 @@ export function enforce({ reasons, questions }: Verdict, ignored: readonly strin
   );
 }
 
-/** Judges the nodes that a new transaction will hold, without the statements in them that are `removed`. Returns their queries. */
+/**
+ * Applies the rules to the nodes that a new transaction will hold, without the statements that the rewrite deletes
+ * (`removed`). Returns their queries.
+ */
 export function judgeNewTransaction(
   subject: Subject,
   nodes: readonly ts.Node[],
@@ -149,7 +155,7 @@ export function judgeNewTransaction(
   return steps.filter(isQuery);
 }
 
-/** Returns what the owner has to know of a new transaction in which more than its one write can fail. */
+/** Returns a note for the user if a new transaction can fail after its first write, which is then rolled back. */
 export function rollbackNotes(nodes: readonly ts.Node[], queries: readonly QueryStep[]): readonly string[] {
   const start = queries[0] === undefined ? 0 : (levelsOf(queries[0]).at(-1)?.node.end ?? 0);
   const isLaterCall = (node: ts.Node): boolean => ts.isCallExpression(node) && node.pos >= start && !isLogging(node);
@@ -158,7 +164,10 @@ export function rollbackNotes(nodes: readonly ts.Node[], queries: readonly Query
   return ['An error between the first write and the commit now rolls all of these writes back.'];
 }
 
-/** The transaction is open from its first statement, has no savepoints, and reaches a query only through plain calls. */
+/**
+ * Refuses a step that this form cannot hold. Its transaction is open from the first statement, has no savepoints, and
+ * passes its manager to a query only through plain, awaited calls.
+ */
 function guardPlainStep(code: Code, step: TraceStep): void {
   const named = describe(step.node);
   if (isPublish(step)) refuse('publish-in-span', `${named} would publish before the commit. ${USE_CAPTURED}`);
@@ -180,7 +189,10 @@ function guardPlainStep(code: Code, step: TraceStep): void {
   }
 }
 
-/** This form runs in the transaction that TypeORM gives it, so also beside an ambient one, and on SQLite. */
+/**
+ * Applies the rules for the service as a whole. This form uses TypeORM's own transaction, so it ignores the refusals
+ * about an ambient transaction and about SQLite.
+ */
 function judgeService(state: PlanState, ignored: readonly RefusalCode[]): void {
   const verdict = new Verdict({}, { takesDefaults: false });
   const isServer = (state.code.context.service.database ?? 'sqlite') !== 'sqlite';
@@ -189,8 +201,8 @@ function judgeService(state: PlanState, ignored: readonly RefusalCode[]): void {
 }
 
 /**
- * Judges the steps of a transaction that exists. It stays as it is, so its writes only have to take part. `handle` names its
- * manager or query runner, and is null for an ambient one.
+ * Judges the steps of a transaction that exists. It stays as it is, so its writes only have to take part. `handle`
+ * names its manager or query runner, and is null for an ambient one.
  */
 export function judgeJoinedTransaction(subject: Subject, steps: readonly TraceStep[], handle: string | null): void {
   const queries = steps.filter(isQuery);
@@ -208,7 +220,10 @@ export function judgeJoinedTransaction(subject: Subject, steps: readonly TraceSt
   judgeService({ ...whole, steps: whole.steps.filter((step) => isQuery(step) && step.orm.id === 'typeorm') }, ['hook']);
 }
 
-/** Follows the handle from call to call, down to the query. */
+/**
+ * Refuses a query that may not use the transaction. It follows the handle from argument to parameter, down to the
+ * query.
+ */
 function guardTakesPart(step: QueryStep, handle: string): void {
   let handles = [handle];
   const isGiven = (node: ts.Node | undefined): boolean =>
@@ -229,7 +244,10 @@ function guardTakesPart(step: QueryStep, handle: string): void {
   }
 }
 
-/** Judges the messages that move from behind a commit into its transaction, after the steps of `joined`. */
+/**
+ * Applies the rules to message expressions that move from after a commit into its transaction, whose steps are
+ * `joined`.
+ */
 export function judgeMovedMessages(subject: Subject, joined: readonly TraceStep[], messages: readonly ts.Node[]): void {
   const moved = traceNodes(subject, messages);
   const query = moved.steps.find(isQuery);

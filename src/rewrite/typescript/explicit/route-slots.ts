@@ -1,6 +1,7 @@
 /**
- * Git reports a conflict when two branches add a line at the same place. So routes.ts starts with a comment for each
- * event, its slot, and a rewrite adds its route below that comment.
+ * Reserves a line for each event in `routes.ts`, the file that tells the relay where each message type goes. Git
+ * reports a conflict when two branches add a line at the same place. So the file starts with a comment for each event,
+ * its slot, and a rewrite adds its route below that comment.
  */
 import { findEventName, isForOutbox, type Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
@@ -17,7 +18,7 @@ const HEAD = [
   '// prettier-ignore',
 ];
 
-/** Returns an empty routes.ts with a comment for each event of these findings. One event needs none. */
+/** Returns the text of an empty routes.ts with a slot for each event of these findings. A single event needs none. */
 export function withRouteSlots(text: string, findings: readonly Finding[]): string {
   const explicit = findings.filter((each) => each.stage === 'legacy' && isForOutbox(each) && hasExplicitCodemod(each));
   const byEvent = groupBy(explicit, ({ publish, handler }) => {
@@ -36,12 +37,15 @@ export function withRouteSlots(text: string, findings: readonly Finding[]): stri
   return text.replace(EMPTY, () => lines.join(eol));
 }
 
-/** A line break in a name would end the comment. */
+/** Whether a name is printable ASCII. A line break in it would end the comment. */
 function isPlain(name: string): boolean {
   return /^[\x20-\x7e]+$/.test(name);
 }
 
-/** Returns the end of the comment for a type, or else for its handler, in the text of the `routes` object. */
+/**
+ * Returns the end of the comment for a type, or else for its handler, in the text of the `routes` object. Returns null
+ * if there is no such slot.
+ */
 export function findRouteSlot(
   text: string,
   { type, handler }: { readonly type: string; readonly handler: string },

@@ -1,7 +1,8 @@
 /**
- * Adds entries to a service's `routes.ts`, which tells the relay where each message type goes. A slot is a comment in
- * that file that reserves a line for an event, so that branches merge. An `unresolved` route is a placeholder that the
- * user fills in.
+ * Adds entries to a service's `routes.ts`, which tells the relay where each message type goes:
+ *   export const routes = { 'order.placed': { transport: 'amqp', queue: 'orders' } };
+ * A slot is a comment in that file that reserves a line for an event, so that branches merge. An `unresolved` route is
+ * a placeholder that the user fills in.
  */
 import { groupBy } from '../../../core/group.js';
 import { ts } from '../../../core/typescript.js';
@@ -59,6 +60,7 @@ export function addRoutes(edits: EditSet, file: string, routes: readonly NewRout
         literal.getStart() + end,
         group.map((route) => `${style.eol}${style.indent}${entryOf(route)},`).join(''),
       );
+  // The routes without a slot go to the end of the object.
   const entry = slots.get(null)?.map(entryOf).join(`,${style.eol}${style.indent}`);
   if (entry === undefined) return added;
   if (last === undefined) {
@@ -81,7 +83,7 @@ export function isUnresolved(fields: RouteFields): boolean {
   return fields[0]?.[1] === 'unresolved';
 }
 
-/** A route that the user resolved by hand stays; so does a known one when this publish can't tell. */
+/** Refuses if an existing route differs from the new one. An unresolved route, old or new, conflicts with nothing. */
 function guardSame(file: string, type: string, existing: ts.ObjectLiteralElementLike, fields: RouteFields): void {
   const value = ts.isPropertyAssignment(existing) ? unwrap(existing.initializer) : null;
   if (isUnresolved(fields) || value === null || !ts.isObjectLiteralExpression(value)) return;

@@ -1,4 +1,7 @@
-/** The shapes of statements that handlers and subscribers share. */
+/**
+ * Recognizes the statements that the explicit form's handler and inbox codemods both need: those that only log or read,
+ * `return` statements, and TypeORM's two kinds of transaction, a callback and a query runner.
+ */
 import { ts } from '../../../core/typescript.js';
 import {
   findIn,
@@ -55,15 +58,17 @@ export function guardMovable(fn: FunctionNode, list: StatementList, [first, ...r
   enforce(verdict);
 }
 
-/** `[const x = |return ][await] manager.transaction(async (manager) => { … })` */
+/** A statement of the shape `[const x = |return ][await] manager.transaction(async (manager) => { … })`. */
 export interface CallbackTransaction {
   readonly call: ts.CallExpression;
   readonly callback: FunctionNode;
   readonly body: ts.Block;
   readonly statement: ts.Statement;
+  /** The block that the statement is in. */
   readonly list: StatementList;
 }
 
+/** Reads a `transaction(…)` call, and refuses any other shape than the above. */
 export function readCallbackTransaction(call: ts.CallExpression): CallbackTransaction {
   const named = describe(call.expression);
   const callback = call.arguments.at(-1);
@@ -87,6 +92,7 @@ export function readCallbackTransaction(call: ts.CallExpression): CallbackTransa
   return { call, callback, body: callback.body, statement, list: statement.parent };
 }
 
+/** Returns the name of the callback's manager parameter. Refuses if it has none. */
 export function managerParameter({ call, callback }: CallbackTransaction): string {
   const name = callback.parameters[0]?.name;
   if (name === undefined || !ts.isIdentifier(name))
@@ -97,7 +103,10 @@ export function managerParameter({ call, callback }: CallbackTransaction): strin
   return name.text;
 }
 
-/** Returns the declaration that holds the value of a transaction, if there is one. The rewrite changes the type of that value. */
+/**
+ * Returns the declaration that holds the value of a transaction, if there is one. The rewrite changes the type of that
+ * value.
+ */
 export function resultDeclaration({ statement }: CallbackTransaction): ts.VariableDeclaration | undefined {
   const declaration = ts.isVariableStatement(statement) ? statement.declarationList.declarations[0] : undefined;
   if (declaration?.type !== undefined)
@@ -108,13 +117,14 @@ export function resultDeclaration({ statement }: CallbackTransaction): ts.Variab
   return declaration;
 }
 
-/** `await runner.commitTransaction();` */
+/** A statement such as `await runner.commitTransaction();`. `runner` is the name of the variable. */
 export interface RunnerStatement {
   readonly runner: string;
   readonly statement: ts.Statement;
   readonly list: StatementList;
 }
 
+/** Returns the function's one call of a query runner's `method`. Refuses if there are none or several. */
 export function readRunnerStatement(fn: FunctionNode, method: string): RunnerStatement {
   const calls: ts.CallExpression[] = [];
   walk(fn, (node) => {

@@ -18,8 +18,7 @@ import { methodOf } from '../shared/trace/external-calls.js';
 import { describe, isBeforeThrow, isPublish, type TraceStep } from '../shared/trace/trace.js';
 import { useOf } from '../shared/trace/uses.js';
 
-const ACK_METHOD =
-  /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
+const ACK_METHOD = /^(?:ack(?:nowledge)?(?:Message|Msg)?|commit\w*|resolveOffset|completeMessage|deleteMessage|send)$/;
 
 /** Whether a step tells the broker what became of the message. */
 export function isAnswer(step: TraceStep): boolean {

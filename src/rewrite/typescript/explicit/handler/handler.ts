@@ -1,6 +1,7 @@
 /**
- * The steps that all handler codemods of the explicit form share: reading the handler, planning its events and routes,
- * and adding the imports and notes.
+ * The steps that all handler codemods of the explicit form share. Each calls `readHandler` to find the writes and
+ * publishes, `planEvents` to name the events and add their routes, and after its own edits `finishHandler`, which adds
+ * the imports and notes. A `guard…` function throws a refusal if the code does not fit.
  */
 import type { Finding, Write } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
@@ -114,7 +115,7 @@ export function messagesOf({ publishes }: HandlerCode): readonly ts.Expression[]
   return publishes.flatMap(({ message, condition }) => (condition === null ? message.node : [message.node, condition]));
 }
 
-/** Where the handler publishes, or calls what does. */
+/** Returns the offset at which the handler publishes, or calls the helper that does. */
 export function callSite({ publish }: Finding): number {
   return (publish.path[0] ?? publish).span.start;
 }
@@ -132,7 +133,7 @@ function onlyPublish(group: readonly Finding[]): Finding {
   return one;
 }
 
-/** Guards: the relay has one connection for the routes of this form. */
+/** Refuses a service with several RabbitMQ connections. The relay has only one for the routes of this form. */
 function guardOneConnection(findings: HandlerFindings, context: CodemodContext): void {
   if (findings.every(({ publish }) => publish.route.transport !== 'amqp')) return;
   const [one, other] = findConnections(new Code(context), 'amqp');
@@ -143,6 +144,9 @@ function guardOneConnection(findings: HandlerFindings, context: CodemodContext):
     );
 }
 
+/**
+ * Refuses JavaScript, a write through an ORM that this form does not know, and a service without a TypeScript outbox.
+ */
 function guardCodemod(findings: HandlerFindings, { workspace, service, advise }: CodemodContext): void {
   const [{ handler }] = findings;
   if (isJavaScript(handler.file))
@@ -160,6 +164,7 @@ function guardCodemod(findings: HandlerFindings, { workspace, service, advise }:
     );
 }
 
+/** Returns the handler's call that leads to each write, in source order. */
 function handlerWrites(findings: HandlerFindings, fn: FunctionNode): readonly HandlerWrite[] {
   const [{ handler }] = findings;
   return findings
@@ -181,8 +186,11 @@ function handlerWrites(findings: HandlerFindings, fn: FunctionNode): readonly Ha
 export interface PlannedEvent {
   readonly site: PublishSite;
   readonly name: EventName;
+  /** The variable that will hold the event. */
   readonly variable: string;
+  /** The entity that the event is about. */
   readonly aggregate: Aggregate;
+  /** How a successful send is recorded on the event's row. */
   readonly note: SendNote;
   /** True if the rewrite adds a route for it that the user has to fill in. */
   readonly needsRoute: boolean;
@@ -217,7 +225,7 @@ function routesFile({ service }: CodemodContext): string {
   return `${service.outbox}/routes.ts`;
 }
 
-/** `save` gives back the entity; a function of the project does when it is declared to return it. */
+/** Whether a call returns the written entity: `save` does, and so does a function that is declared to. */
 function returnsEntity({ write, call }: HandlerWrite, context: CodemodContext): boolean {
   if (write.path.length === 0) return write.operation === 'save';
   const types = calleeFunctions(new Code(context), call).map((fn) =>

@@ -1,4 +1,9 @@
-/** The edits that make, store and send an event in a transaction that exists. */
+/**
+ * The edits that build, store and send an event in a transaction that exists already. `await emit('placed', { id })`
+ * becomes these lines in the transaction, and `await emit('placed', placed)` after its commit:
+ *   const placed = integrationEvent({ id });
+ *   await store(manager, placed, { type: 'placed', … });
+ */
 import { applyEdits, type Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
 import { type StatementList, findIn, isInside, lineOf } from '../../../../editing/ast.js';
@@ -29,8 +34,9 @@ export function eventLines(
 }
 
 /**
- * Removes the directives about a message from a publish that stays. Returns them as the lines before the message's new
- * statement. One for the compiler that stands before the whole publish is about the message if that computes something.
+ * Moves the directives about a message, such as a comment that silences the linter or the compiler, along with that
+ * message. It removes them from the publish, and returns them as lines to put before the message's new statement. A
+ * compiler directive above the whole publish moves too, if the message has a call or a property access on that line.
  */
 export function takeDirectives({ edits, file }: HandlerCode, { site }: PlannedEvent, indent: string): string {
   const { text, style } = edits.open(file);
@@ -55,7 +61,7 @@ export function storeInPlace(
   code.edits.replace(code.file, place, eventLines(code, event, { ...how, indent }) + rest);
 }
 
-/** The publish statement as it will be: it sends the event. */
+/** Returns the text of the publish statement with the event's variable in place of its message, for use elsewhere. */
 export function publishText({ edits, file }: HandlerCode, event: PlannedEvent, indent: string): string {
   const { text } = edits.open(file);
   const { start, end } = rangeOf(event.site.statement);
@@ -63,7 +69,7 @@ export function publishText({ edits, file }: HandlerCode, event: PlannedEvent, i
   return reindent(applyEdits(text.slice(start, end), moved), indentAt(text, start), indent);
 }
 
-/** Makes a publish send the event, where it stands. */
+/** Edits a publish in its place, so that it sends the event's variable. */
 export function sendEvent({ edits, file }: HandlerCode, event: PlannedEvent): void {
   for (const edit of publishEdits(event)) edits.replace(file, edit, edit.text);
 }
@@ -72,7 +78,10 @@ function publishEdits({ site, variable, note }: PlannedEvent): readonly Edit[] {
   return [{ ...rangeOf(site.message.node), text: variable }, ...(note.edit === null ? [] : [note.edit])];
 }
 
-/** Guards for publishes that leave the statements of a transaction: all but their messages has to mean the same outside. */
+/**
+ * Refuses publishes that cannot move out of a transaction's statements. Their messages stay inside, and all else in
+ * them has to mean the same outside.
+ */
 export function guardLeave(code: HandlerCode, list: StatementList): void {
   const declared = list.statements.flatMap(declaredNames);
   for (const site of code.publishes) {

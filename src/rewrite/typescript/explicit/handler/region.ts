@@ -21,11 +21,14 @@ export interface Region {
   readonly last: ts.Statement;
   /** The publishes come first and have to move behind. */
   readonly publishesFirst: boolean;
-  /** The expressions from behind that move in: the messages and their conditions. */
+  /** The expressions after the region that move into it: the messages and the conditions of their publishes. */
   readonly moved: readonly ts.Expression[];
 }
 
-/** Returns the statements from the first write to the last one that does anything before the publish, or the `try` around it. */
+/**
+ * Returns the statements from the first write to the last one that has an effect before the publish, or before the
+ * `try` around it. Refuses if no transaction can hold all writes and end before the publishes.
+ */
 export function findRegion(code: HandlerCode): Region {
   const { fn, writes, publishes } = code;
   const nodes = [...writes.map(({ call }) => call), ...publishes.map(({ statement }) => statement)];
@@ -34,11 +37,11 @@ export function findRegion(code: HandlerCode): Region {
   const list = ts.findAncestor(publishes[0].anchor.parent, holdsAll);
   if (list === undefined) refuse('conditional-publish', `Write and publish of '${code.name}' have no block in common.`);
   for (const site of publishes) guardPublishPlace(code, site, list);
-  const written = writes.map(({ call }) => statementIndex(list, call));
-  const published = publishes.map(({ statement }) => statementIndex(list, statement));
-  const [start, lastWrite] = [Math.min(...written), Math.max(...written)];
-  const publishesFirst = Math.max(...published) < start;
-  if (!publishesFirst && Math.min(...published) <= lastWrite) {
+  const writeIndexes = writes.map(({ call }) => statementIndex(list, call));
+  const publishIndexes = publishes.map(({ statement }) => statementIndex(list, statement));
+  const [start, lastWrite] = [Math.min(...writeIndexes), Math.max(...writeIndexes)];
+  const publishesFirst = Math.max(...publishIndexes) < start;
+  if (!publishesFirst && Math.min(...publishIndexes) <= lastWrite) {
     const writesInCatch = writes.some(({ call }) => ts.findAncestor(call, ts.isCatchClause));
     refuse(
       writesInCatch ? 'no-sound-place' : 'several-publishes',
@@ -46,14 +49,16 @@ export function findRegion(code: HandlerCode): Region {
     );
   }
   // The last statement before the publishes that has to run before the events are built.
-  const needed = list.statements.slice(0, Math.min(...published)).findLastIndex((each) => !canStayBehind(code, each));
+  const needed = list.statements
+    .slice(0, Math.min(...publishIndexes))
+    .findLastIndex((each) => !canStayBehind(code, each));
   const statements = list.statements.slice(start, Math.max(lastWrite, needed) + 1);
   const [first, last] = [statements[0], statements.at(-1)] as [ts.Statement, ts.Statement];
   guardMovable(fn, list, statements);
   const isJump = (node: ts.Node): boolean =>
     ts.isReturnStatement(node) || ts.isThrowStatement(node) || ts.isBreakOrContinueStatement(node);
   const [exit] = [
-    ...list.statements.slice(Math.min(...published), start).flatMap((each) => findIn(each, isJump) ?? []),
+    ...list.statements.slice(Math.min(...publishIndexes), start).flatMap((each) => findIn(each, isJump) ?? []),
     // The last write may be returned, behind publishes that come first.
     ...statements.flatMap(returnsIn).filter((each) => !publishesFirst || each !== last),
   ];
@@ -78,7 +83,10 @@ function canStayBehind(code: HandlerCode, statement: ts.Statement): boolean {
   return encodes || (isInert(statement) && !declaredNames(statement).some(isUsed));
 }
 
-/** Between the list and the publish only `try` blocks may stand: everything else makes it conditional or repeats it. */
+/**
+ * Refuses a publish that is conditional or repeated: only plain blocks and `try` blocks may stand between it and
+ * `list`.
+ */
 function guardPublishPlace({ context }: HandlerCode, site: PublishSite, list: StatementList): void {
   const named = describe(site.call);
   for (let node: ts.Node = site.anchor; node.parent !== list; node = node.parent) {
@@ -102,8 +110,8 @@ function guardPublishPlace({ context }: HandlerCode, site: PublishSite, list: St
 }
 
 /**
- * Guards for events that are made at the end of a transaction, whose statements are given, and published where they are today.
- * `reason` is that of a statement between the two that does more than read and log.
+ * Checks the publishes that stay where they are, after the `transaction` statements, while their events are built at
+ * the end of it. A statement in between that does more than read and log is refused, with the code `reason`.
  */
 export function guardStaysBehind(
   code: HandlerCode,
@@ -145,7 +153,7 @@ export function guardStaysBehind(
     );
 }
 
-/** Guards for a publish that moves behind `last`: it is a plain statement of the list, and sends the same there. */
+/** Checks a publish that moves after `last`: it must be a plain statement of the list, and send the same from there. */
 export function guardMovesBehind(code: HandlerCode, site: PublishSite, list: StatementList, last: ts.Node): void {
   const named = describe(site.call);
   if (site.statement.parent !== list) {

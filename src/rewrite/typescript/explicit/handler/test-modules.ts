@@ -1,11 +1,16 @@
+/**
+ * Warns of the Nest tests that a new transaction breaks. A test such as
+ * `Test.createTestingModule({ providers: [OrdersService, …] })` mocks the repositories, and its mocks have no
+ * `transaction` method yet.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingClass, lineOf, walk, type FunctionNode } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { isTestFile, projectOf } from '../../../../editing/project.js';
 
 /**
- * Returns a note for each test that builds the handler's class in a Nest testing module without a database. Such a test
- * has to provide whatever opens the new transaction.
+ * Returns a note for each test that builds the handler's class in a testing module without a database. `opener` is the
+ * expression whose `transaction` the rewrite calls, such as `this.dataSource`.
  */
 export function testModules(
   file: string,
@@ -38,7 +43,7 @@ export function testModules(
     });
 }
 
-/** `providers: [OrdersService]`, `controllers: [OrdersController]` */
+/** Whether a class is listed as in `providers: [OrdersService]` or `controllers: [OrdersController]`. */
 function isListed({ parent }: ts.Identifier): boolean {
   return (
     ts.isArrayLiteralExpression(parent) &&

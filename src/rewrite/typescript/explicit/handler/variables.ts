@@ -9,7 +9,10 @@ import { refuse } from '../../../engine/refusal.js';
 import { describe } from '../../shared/trace/trace.js';
 import type { Region } from './region.js';
 
-/** Returns the variables of the region that are used behind it. Refuses one that cannot be a constant that the callback returns. */
+/**
+ * Returns the variables of the region that later code uses. Refuses one that cannot become a constant which the
+ * callback returns, as in `const { order } = await dataSource.transaction(…)`.
+ */
 export function regionVariables({ list, statements, last, moved }: Region): readonly string[] {
   const declares = (name: string) => (node: ts.Node) =>
     ts.isVariableDeclaration(node) && bindingNames(node.name).includes(name);
@@ -34,7 +37,7 @@ export function regionVariables({ list, statements, last, moved }: Region): read
   });
 }
 
-/** Whether a name is used in a list behind a statement, other than in the nodes that move before it. */
+/** Whether a list uses a name after a statement. Uses in the `moved` nodes do not count, since those move before it. */
 export function isUsedBehind(list: ts.Node, statement: ts.Node, name: string, moved: readonly ts.Node[]): boolean {
   return identifiersIn(list).some(
     (each) => each.text === name && each.pos >= statement.end && !moved.some((node) => isInside(each, node)),

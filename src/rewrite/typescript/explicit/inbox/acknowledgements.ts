@@ -14,6 +14,7 @@ import { usesDatabase } from '../calls.js';
 import { isLogStatement } from '../statements.js';
 import type { Delivery, SubscriberCode } from './subscriber.js';
 
+/** The methods that acknowledge or reject a message, in RabbitMQ and Kafka. */
 const SETTLES = /^(?:n?ack(?:All)?|reject|commitOffsets(?:IfNecessary)?|resolveOffset)$/;
 /** What the work may read of a context or a raw message. */
 const READERS = /^(?:get(?:Pattern|Topic|Partition|Args|ArgByIndex|Subject|Packet)|properties|fields|content)$/;
@@ -46,17 +47,21 @@ export function acknowledges(delivery: Delivery, root: ts.Node): boolean {
   return findIn(root, (node) => isAcknowledgement(delivery, node)) !== undefined;
 }
 
-/** Whether a statement only logs, returns, or acknowledges whatever the work has found. A rejection would ask for a copy that the inbox drops. */
+/**
+ * Whether a statement can stay after the work, where a duplicate runs it too: it only logs, returns, or acknowledges
+ * regardless of the work's result. A rejection cannot, since it would ask for a copy that the inbox drops.
+ */
 export function isTrailing(code: SubscriberCode, delivery: Delivery, statement: ts.Statement): boolean {
-  const isQuiet = (each: ts.Statement | undefined): boolean => each === undefined || isTrailing(code, delivery, each);
+  const isAbsentOrTrailing = (each: ts.Statement | undefined): boolean =>
+    each === undefined || isTrailing(code, delivery, each);
   if (code.calls.some(({ call, node }) => usesDatabase(call) && isInside(node, statement))) return false;
-  if (ts.isBlock(statement)) return statement.statements.every(isQuiet);
+  if (ts.isBlock(statement)) return statement.statements.every(isAbsentOrTrailing);
   if (ts.isIfStatement(statement)) {
     // A variable other than a handle may hold a result of the work, so a duplicate could take another branch.
     const isOfOutcome = (name: ts.Identifier): boolean =>
       !delivery.handles.has(name.text) && findVariable(name, name.text) !== null;
     const isAlike = acknowledges(delivery, statement) && !identifiersIn(statement.expression).some(isOfOutcome);
-    return isAlike && isQuiet(statement.thenStatement) && isQuiet(statement.elseStatement);
+    return isAlike && isAbsentOrTrailing(statement.thenStatement) && isAbsentOrTrailing(statement.elseStatement);
   }
   if (!ts.isExpressionStatement(statement) && !ts.isReturnStatement(statement)) return false;
   if (statement.expression === undefined || isLogStatement(statement)) return true;
@@ -64,8 +69,9 @@ export function isTrailing(code: SubscriberCode, delivery: Delivery, statement: 
 }
 
 /**
- * Guards for the statements that a duplicate skips: they acknowledge only in `removed`, and what runs behind them needs none of
- * their values. `returns`: a duplicate returns there, so that only `finally` blocks are left to run.
+ * Checks the statements that a duplicate skips. They must not acknowledge, except in the nodes that the rewrite deletes
+ * (`removed`), and later code must need none of their values. `returns`: a duplicate returns there, so that only
+ * `finally` blocks are left to run.
  */
 export function guardSkipped(
   { body }: SubscriberCode,

@@ -1,4 +1,7 @@
-/** Prints the `isFirstDelivery` check that lets a duplicate skip a subscriber's work. */
+/**
+ * Prints the `isFirstDelivery` check (the guard), which records a message in the inbox and lets a duplicate skip the
+ * subscriber's work. The text follows the file's own style and line width.
+ */
 import { columns } from '../message/emit.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
@@ -13,7 +16,10 @@ export interface GuardText {
   readonly exit: readonly string[];
 }
 
-/** `if (!(await isFirstDelivery(manager, event, 'payments.PaymentsController.onOrderPlaced'))) return;`, each line indented. */
+/**
+ * Returns `if (!(await isFirstDelivery(manager, event, 'billing.onPlaced'))) return;`, with each line indented. If that
+ * is too wide, the call gets a constant of its own.
+ */
 export function guardText(code: SubscriberCode, delivery: Delivery, { indent, manager, exit }: GuardText): string {
   const { style } = code.edits.open(code.file);
   const args = [manager, delivery.message, quoted(style, code.consumer)];

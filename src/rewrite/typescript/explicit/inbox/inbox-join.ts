@@ -38,9 +38,9 @@ export function joinCallbackTransaction(code: SubscriberCode, delivery: Delivery
   const behind = statementsBehind(code.body, statement);
   const isSkipped = (each: ts.Statement): boolean =>
     !isTrailing(code, delivery, each) || names.some((name) => referencedNames(each).has(name));
-  const run = behind.slice(behind.findIndex(isSkipped), behind.findLastIndex(isSkipped) + 1);
-  for (const each of run) guardOnlyPublishes(code, delivery, each, names.length > 0 && each.parent === list);
-  wrapRun(code, transaction, run);
+  const skipped = behind.slice(behind.findIndex(isSkipped), behind.findLastIndex(isSkipped) + 1);
+  for (const each of skipped) guardOnlyPublishes(code, delivery, each, names.length > 0 && each.parent === list);
+  wrapRun(code, transaction, skipped);
   const { text, style } = code.edits.open(code.file);
   const indent = indentAt(text, (body.statements[0] ?? body).getStart());
   const leave = ts.isExpressionStatement(statement) ? 'return' : 'return null';
@@ -49,7 +49,10 @@ export function joinCallbackTransaction(code: SubscriberCode, delivery: Delivery
   code.edits.insert(code.file, body.getStart() + 1, `${style.eol}${guard}${style.eol}`);
 }
 
-/** Judges the work in the subscriber's own transaction. Outside of it, a duplicate may only read and prepare. */
+/**
+ * Checks the work in the subscriber's own transaction. Outside of it, the code may only read and prepare, since a
+ * duplicate runs that too. `opening` begins the transaction, and `handle` is the name of its manager or query runner.
+ */
 function judgeWork(
   code: SubscriberCode,
   delivery: Delivery,
@@ -130,7 +133,10 @@ function guardOnlyPublishes(
     );
 }
 
-/** `if (orderPaid !== null) { … }` around what a duplicate must not do. */
+/**
+ * Puts `if (result !== null) { … }` around the statements that a duplicate skips. For one, the transaction returns
+ * null.
+ */
 function wrapRun(
   { edits, file, fn }: SubscriberCode,
   transaction: CallbackTransaction,
@@ -149,7 +155,10 @@ function wrapRun(
   edits.insert(file, end, `${style.eol}${indent}}`);
 }
 
-/** Puts the inbox check behind `startTransaction()` of a query runner. A duplicate commits (that counts it) and acknowledges. */
+/**
+ * Puts the inbox check after `startTransaction()` of a query runner. A duplicate commits, so that the inbox counts it,
+ * and then acknowledges and returns.
+ */
 export function joinRunnerTransaction(code: SubscriberCode, delivery: Delivery): void {
   const start = readRunnerStatement(code.fn, 'startTransaction');
   const commit = readRunnerStatement(code.fn, 'commitTransaction');

@@ -17,7 +17,10 @@ import { guardText } from './inbox-guard.js';
 import type { Delivery, SubscriberCode } from './subscriber.js';
 import type { Work } from './work.js';
 
-/** Wraps the work of a subscriber in one new transaction that asks the inbox first. */
+/**
+ * Wraps the work of a subscriber in one new transaction that starts with the inbox check. Returns the notes for the
+ * user.
+ */
 export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work): readonly string[] {
   const { edits, file } = code;
   const { list, statements, first, last } = work;
@@ -59,7 +62,7 @@ export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work): 
   return [...followUps, ...rollbackNotes(statements, queries)];
 }
 
-/** Guards: the message is known where the transaction begins, and is still what came. */
+/** Refuses unless the message's variable has its value before the transaction begins, and is never reassigned. */
 function guardMessage({ body }: SubscriberCode, { message, declaration }: Delivery, { first }: Work): void {
   if (declaration !== null && declaration.pos >= first.pos)
     refuse('subscriber-shape', `${describe(declaration)} reads the message in the middle of the work. Read it before.`);
@@ -78,18 +81,21 @@ function guardMessage({ body }: SubscriberCode, { message, declaration }: Delive
     );
 }
 
-/** An early `return` now leaves only the callback. Returns the acknowledgement before it, which the one behind the transaction repeats. */
+/**
+ * Returns the acknowledgement before an early `return`, which can be deleted. That `return` will leave only the
+ * callback, so the acknowledgement after the transaction runs anyway. Refuses if the two differ.
+ */
 function findRepeated(delivery: Delivery, work: Work, exit: ts.ReturnStatement): readonly ts.Statement[] {
   const behind = work.behind.filter((each) => !isLogStatement(each) && !/^return;?$/.test(each.getText()));
   if (behind.length === 0) return [];
   const before = ts.isBlock(exit.parent) ? exit.parent.statements.filter(({ end }) => end <= exit.pos) : [];
   const own = before.filter((each) => acknowledges(delivery, each));
-  const [one, other] = [own, behind].map((all) =>
+  const [beforeExit, afterWork] = [own, behind].map((all) =>
     all.map((each) => each.getText().replace(/^await\s+|;$/g, '')).join(),
   );
-  if (exit.expression === undefined && one === other) return own;
+  if (exit.expression === undefined && beforeExit === afterWork) return own;
   refuse(
     'exit-in-span',
-    `${describe(exit)} passes over '${other ?? ''}', which would run behind the transaction in any case. Decide before the work, or let every path end with the same acknowledgement.`,
+    `${describe(exit)} passes over '${afterWork ?? ''}', which would run behind the transaction in any case. Decide before the work, or let every path end with the same acknowledgement.`,
   );
 }

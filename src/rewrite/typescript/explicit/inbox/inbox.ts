@@ -78,7 +78,10 @@ function placeInboxCheck(code: SubscriberCode, delivery: Delivery): readonly str
   return [];
 }
 
-/** Guards: what the subscriber publishes is stored in its transaction, so a redelivery need not repeat the publish. */
+/**
+ * Refuses a publish whose event is not stored. If a crash prevented it, the inbox would skip the redelivery that
+ * repeats it today.
+ */
 function guardPublishes({ name, fn, calls, context }: SubscriberCode): void {
   const own = context.analysis.result.findings.filter(({ handler }) => isWithin(handler.span, rangeOf(fn)));
   const stored = own.filter(({ stage }) => stage !== 'legacy').map(callSite);
@@ -99,7 +102,10 @@ function guardPublishes({ name, fn, calls, context }: SubscriberCode): void {
   );
 }
 
-/** This form puts all but the acknowledgement into the work, so it would clear a cache before the commit. Counters do no harm. */
+/**
+ * Refuses a subscriber that changes a field of its service. This form puts all but the acknowledgement into the
+ * transaction, so it would clear a cache before the commit. Counters do no harm.
+ */
 function guardNoState({ fn, context }: SubscriberCode): void {
   const change = changesIn(new Code(context), fn).find(
     ({ node, path }) => path[0] === 'this' && !/metric|\bcount|Count/.test(node.getText()),
@@ -111,7 +117,10 @@ function guardNoState({ fn, context }: SubscriberCode): void {
     );
 }
 
-/** The check is the first statement of the work; `@Transactional()` of typeorm-transactional makes every repository take part. */
+/**
+ * Puts the check before the first statement of the work. `@Transactional()` of typeorm-transactional makes every
+ * repository take part, so no query is edited. Returns the notes for the user.
+ */
 function joinAmbientTransaction(
   code: SubscriberCode,
   delivery: Delivery,

@@ -12,7 +12,10 @@ import { describe } from '../../shared/trace/trace.js';
 import { withDerived } from './acknowledgements.js';
 import type { Delivery, SubscriberCode } from './subscriber.js';
 
-/** Name of the parameter that holds the whole message. Guards: it is an object that still has its `eventId`. */
+/**
+ * Returns the name of the parameter that holds the whole message. Refuses unless it is an object that still has its
+ * `eventId`.
+ */
 function payloadName({ name, fn, body, context }: SubscriberCode, decorator: string): string {
   const isDecorated = fn.parameters.some((each) => decoratorNames(each).length > 0);
   const parameter = fn.parameters.find((each) => !isDecorated || decoratorNames(each).includes(decorator));
@@ -56,7 +59,10 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
   return message;
 }
 
-/** Returns the delivery of a method of Nest. Its other parameters are what it may acknowledge by. */
+/**
+ * Returns how a Nest method gets its message. `decorator` marks that parameter, and all others count as ways to
+ * acknowledge.
+ */
 export function readNestDelivery(code: SubscriberCode, decorator: string, followUps: readonly GivenNote[]): Delivery {
   const { fn } = code;
   if (decoratorNames(fn).some((name) => name === 'MessagePattern' || name === 'RabbitRPC'))

@@ -33,7 +33,7 @@ export interface Delivery {
   readonly message: string;
   /** Statement that declares it; null: it is a parameter. */
   readonly declaration: ts.Statement | null;
-  /** Expression in the work that reads the message, and becomes the variable before it; null: there is a variable. */
+  /** The expression that parses the message, if the code has no variable for it. The rewrite then declares one. */
   readonly inline: ts.Expression | null;
   /** Variables through which the message is acknowledged: the context, the raw message, the channel. */
   readonly handles: ReadonlySet<string>;
@@ -67,7 +67,9 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext)
     );
 }
 
-/** Finds the subscriber's function again. Guards: there is an inbox, there are writes, and a transaction can be awaited. */
+/**
+ * Finds the subscriber's function in the source. Refuses unless it writes and is async, and its service has an inbox.
+ */
 export function readSubscriber(subscriber: Subscriber, context: CodemodContext): SubscriberCode {
   const { file, name, line } = subscriber;
   const at = `${file}:${line}`;

@@ -1,3 +1,7 @@
+/**
+ * Verifies an explicit inbox after the rewrite. `isFirstDelivery(manager, …)` records the message in the transaction of
+ * `manager`, so every later query has to use that manager, or it would commit apart from the record.
+ */
 import type { Analysis } from '../../../../analysis/analysis.js';
 import type { Subscriber } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';

@@ -21,7 +21,10 @@ export interface Work {
   readonly behind: readonly ts.Statement[];
 }
 
-/** Finds the work of a subscriber: all of a block except what prepares it (variables, guards) and what acknowledges behind it. */
+/**
+ * Finds the work of a subscriber: all of a block, except the leading and trailing statements. If that is a single `try`
+ * or `if`, the work may be inside it.
+ */
 export function findWork(code: SubscriberCode, delivery: Delivery, list = code.body): Work {
   const all = [...list.statements];
   const end = all.findLastIndex((each) => !isTrailing(code, delivery, each));
@@ -61,6 +64,7 @@ function innerBlock(delivery: Delivery, statement: ts.Statement): ts.Block | nul
   return null;
 }
 
+/** Returns a call below `root` and outside `except` that uses the database. */
 function databaseCallIn({ calls }: SubscriberCode, root: ts.Node, except?: ts.Node): ts.Node | undefined {
   return calls.find(({ call, node }) => usesDatabase(call) && isInside(node, root) && !isInside(node, except))?.node;
 }

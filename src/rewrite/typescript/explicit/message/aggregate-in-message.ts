@@ -16,8 +16,9 @@ export interface CarriedAggregate {
 }
 
 /**
- * The aggregate whose id is plainly in the message: `orderId` of 'order.cancelled', or of a written `Order`. Null when none is:
- * a field that is only alike, optional or computed is not taken for one.
+ * Returns the aggregate whose id the message has, such as `orderId` for 'order.cancelled' or for a written `Order`.
+ * `targets` are the written entities. Returns null if there is none: a field that is optional, computed or only similar
+ * in name does not count.
  */
 export function carriedAggregate(
   file: string,
@@ -35,7 +36,9 @@ export function carriedAggregate(
   return null;
 }
 
-/** Returns the possible aggregates, best first: the nouns of the event's name, then the written entities, last first. */
+/**
+ * Returns the possible aggregates, best first: the nouns of the event's name, then the written entities, last first.
+ */
 function listCandidates(eventType: string, targets: readonly string[]): readonly string[] {
   return [...nouns(eventType).map((noun) => entityCalled(noun, targets)), ...targets.toReversed()];
 }
@@ -57,7 +60,7 @@ function words(text: string): readonly string[] {
   return (text.match(/[A-Z]+(?![a-z])|[A-Z][a-z0-9]*|[a-z0-9]+/g) ?? []).map((word) => word.toLowerCase());
 }
 
-/** All words but the last, all but the last two … */
+/** Returns the proper prefixes of a list of words, longest first. */
 function prefixes(all: readonly string[]): readonly (readonly string[])[] {
   return all.slice(1).map((_, index) => all.slice(0, all.length - 1 - index));
 }
@@ -93,6 +96,7 @@ function plainFields(file: string, { shape }: Message, context: CodemodContext):
   return fields;
 }
 
+/** Whether a value is a variable or a property without `?.`, also in `String(…)` or with `.toString()`. */
 function isPlain(expression: ts.Expression): boolean {
   const value = unwrap(expression);
   if (ts.isIdentifier(value)) return value.text !== 'undefined';

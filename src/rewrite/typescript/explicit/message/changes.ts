@@ -1,4 +1,8 @@
-/** Which objects code changes, by their paths as they are written: `order.items.*` for `order.items.push(…)`. */
+/**
+ * Finds which objects some code changes, and which objects an expression holds. Together they tell whether a message
+ * changes between being stored and being sent. An object is named by its access path as the source writes it:
+ * `order.items.push(…)` changes `['order', 'items', '*']`. An empty path means that there is nothing to name.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside, unwrap, walk } from '../../../../editing/ast.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
@@ -13,13 +17,14 @@ export interface Change {
   readonly path: readonly string[];
 }
 
+/** Method names that suggest a change to their receiver. */
 const MUTATORS =
   /^(?:push|pop|shift|unshift|splice|sort|reverse|fill|clear|(?:set|add|remove|delete|append|update|apply|mark|reset|increment|decrement)(?:[A-Z].*)?)$/;
 /** Functions that change their first argument. */
 const ASSIGNERS = /^(?:assign(?:In)?|merge(?:With)?|defaults(?:Deep)?|extend|definePropert\w+)$/;
 const MAX_DEPTH = 4;
 
-/** Returns the changes below a node. Those of a function that it calls stand at that call. */
+/** Returns the changes below a node. Those of a function that it calls are reported at that call. */
 export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Change[] {
   const found: Change[] = [];
   walk(root, (node) => {
@@ -45,6 +50,7 @@ function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly
     return [[...receiver, '*']];
   }
   return functions.flatMap((fn) =>
+    // Translates each path of the callee to the caller: `this` to the receiver, and a parameter to its argument.
     changesIn(code, fn, depth + 1).map(({ node, path }) => {
       const [name = '', ...fields] = path;
       const variable = findVariable(node, name);
@@ -64,36 +70,40 @@ export function pathOf(given: ts.Node | undefined): readonly string[] {
   const node = given !== undefined && ts.isExpression(given) ? unwrap(given) : given;
   if (node === undefined) return [];
   if (node.kind === ts.SyntaxKind.ThisKeyword) return ['this'];
-  if (ts.isPropertyAccessExpression(node)) return below(node.expression, node.name.text);
-  if (ts.isElementAccessExpression(node)) return below(node.expression, '*');
+  if (ts.isPropertyAccessExpression(node)) return pathOfField(node.expression, node.name.text);
+  if (ts.isElementAccessExpression(node)) return pathOfField(node.expression, '*');
   if (!ts.isIdentifier(node)) return [];
   const variable = findVariable(node, node.text);
   const origin = variable === null || isInside(node, variable) ? [] : originOf(variable);
   return origin.length > 0 ? origin : [node.text];
 }
 
-function below(object: ts.Node | undefined, field: string): readonly string[] {
+function pathOfField(object: ts.Node | undefined, field: string): readonly string[] {
   const path = pathOf(object);
   if (path.length === 0) return [];
   return [...path, field];
 }
 
-/** What a variable is another name for: its value, an element of a list, or a part of what is taken apart. */
+/**
+ * Returns the path that a variable is an alias for: its value, an element of a list, or a part of a destructured
+ * object.
+ */
 function originOf(variable: ts.VariableDeclaration | ts.ParameterDeclaration | ts.BindingElement): readonly string[] {
   const owner = variable.parent.parent;
-  if (ts.isBindingElement(variable)) return ts.isVariableDeclaration(owner) ? below(owner.initializer, '*') : [];
-  if (ts.isForOfStatement(owner)) return below(owner.expression, '*');
+  if (ts.isBindingElement(variable)) return ts.isVariableDeclaration(owner) ? pathOfField(owner.initializer, '*') : [];
+  if (ts.isForOfStatement(owner)) return pathOfField(owner.expression, '*');
   if (!ts.isParameter(variable)) return pathOf(variable.initializer);
   const callee = ts.isCallExpression(owner) ? owner.expression : null;
   const isIteration =
     callee !== null && ts.isPropertyAccessExpression(callee) && /^(?:forEach|map)$/.test(callee.name.text);
   if (!isIteration) return [];
-  return below(callee.expression, '*');
+  return pathOfField(callee.expression, '*');
 }
 
 /** Returns the paths of the objects that an expression may hold: those that it names, and those that went into them. */
 export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Change['path'][] {
   const held: Change['path'][] = [];
+  // `findIn` only walks here: its callbacks never match.
   findIn(root, (node) => {
     const isThis = node.kind === ts.SyntaxKind.ThisKeyword;
     if (!isThis && !(ts.isIdentifier(node) && isReference(node))) return false;
@@ -119,7 +129,7 @@ export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Chang
   return held.filter((path) => path.length > 0);
 }
 
-/** Whether one path leads through another, or is that. */
+/** Whether `start` is a prefix of `path`, or equal to it. `*` matches any field. */
 export function startsWith(path: Change['path'], start: Change['path']): boolean {
   const matches = (name: string, at: number): boolean =>
     name === path[at] || (at > 0 && (name === '*' || path[at] === '*'));

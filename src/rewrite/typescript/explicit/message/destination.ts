@@ -1,3 +1,7 @@
+/**
+ * Checks that a publish always goes to the same place. In the explicit form, `routes.ts` gives each message type one
+ * destination, so the relay could not repeat `channel.sendToQueue(order.region, …)`.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../../editing/scope.js';
@@ -17,7 +21,7 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
   const seen = new Set<ts.Node>();
   // Whether a node may differ between calls of the handler: it is awaited, or is a local variable that comes from a
   // parameter or may be assigned later.
-  const isOfCall = (node: ts.Node): boolean => {
+  const mayVary = (node: ts.Node): boolean => {
     if (ts.isAwaitExpression(node)) return true;
     if (!ts.isIdentifier(node) || !isReference(node)) return false;
     // `emit(event.name, event)`: each kind of event knows where it goes.
@@ -30,12 +34,12 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
       ts.isParameter(declaration) ||
       declaration.initializer === undefined ||
       assignedNames(fn).has(node.getText()) ||
-      findIn(declaration.initializer, isOfCall) !== undefined
+      findIn(declaration.initializer, mayVary) !== undefined
     );
   };
   const where = listDestinationArguments(call, finding.publish.path.length > 0);
   const varying = where.find(
-    (argument) => !isInside(message.node, argument) && findIn(argument, isOfCall) !== undefined,
+    (argument) => !isInside(message.node, argument) && findIn(argument, mayVary) !== undefined,
   );
   if (varying === undefined) return;
   refuse(
@@ -44,7 +48,9 @@ export function guardOneDestination(fn: FunctionNode, { finding, call, message }
   );
 }
 
-/** Returns the arguments that may name the destination: any of a helper's, the first two of `publish`, else the first. */
+/**
+ * Returns the arguments that may name the destination: any of a helper's, the first two of `publish`, else the first.
+ */
 function listDestinationArguments(call: ts.CallExpression, isHelper: boolean): readonly ts.Expression[] {
   if (isHelper) return call.arguments;
   const isPublish = ts.isPropertyAccessExpression(call.expression) && call.expression.name.text === 'publish';

@@ -36,7 +36,9 @@ export function columns(line: string): number {
   return line.replaceAll('\t', '  ').length;
 }
 
-/** The expression in which a callback returns some variables, which is also the pattern that takes them apart. */
+/**
+ * Returns `a` or `{ a, b }`: the expression in which a callback returns variables, and the pattern that receives them.
+ */
 export function returned(names: readonly string[]): string {
   return names.length === 1 ? names.join('') : `{ ${names.join(', ')} }`;
 }

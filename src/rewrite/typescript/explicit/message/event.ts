@@ -20,7 +20,10 @@ export interface EventName {
   readonly variables: readonly string[];
 }
 
-/** The event's name: what the user says, else the pattern or routing key, else the event class, else the destination. */
+/**
+ * Returns the event's name: the one from `--event`, else the pattern or routing key, else its class, else the
+ * destination.
+ */
 export function eventName(finding: Finding, message: Message, context: CodemodContext): EventName {
   const { route, destination } = finding.publish;
   // The analysis writes `${}` for a part of a name that is known only at run time.
@@ -75,14 +78,14 @@ function camelCase(type: string): string {
   return /^[A-Za-z]/.test(joined) ? joined : `event${joined}`;
 }
 
-/** Which aggregate the stored event belongs to: order is kept per aggregate. */
+/** The entity that a stored event is about. The relay can keep the order of the events of each one. */
 export interface Aggregate {
   readonly type: string;
   /** Expression that is valid where the event is stored; null: the event's own id. */
   readonly id: string | null;
 }
 
-/** What the aggregate can be told from. */
+/** A write from which the aggregate may be inferred. */
 export interface AggregateSource {
   readonly write: Write;
   /** The call in the handler that leads to the write. */
@@ -91,7 +94,7 @@ export interface AggregateSource {
   readonly returnsEntity: boolean;
 }
 
-/** The event whose aggregate is told. */
+/** The event whose aggregate is wanted. */
 export interface StoredEvent {
   readonly file: string;
   readonly message: Message;
@@ -101,8 +104,8 @@ export interface StoredEvent {
 }
 
 /**
- * The aggregate is the last entity that is written; its id is the entity's primary key where a variable holds the entity, else
- * the field of the message that plainly is the id of an aggregate.
+ * Returns an event's aggregate. The user's options come first. Otherwise it is a written entity with its primary key,
+ * or, if no expression for that key is known, the aggregate whose id is a field of the message.
  */
 export function aggregateOf(
   sources: readonly AggregateSource[],
@@ -113,15 +116,15 @@ export function aggregateOf(
     ...source,
     write: { ...source.write, target: findWrittenEntity(source.write) ?? classOfOperand(source.call) },
   }));
-  const told = tellAggregate(all, event.message, event.type, context);
+  const inferred = inferAggregate(all, event.message, event.type, context);
   const isRemoved = all.some(({ write }) => write.operation === 'remove');
   const targets = all.flatMap(({ write }) => write.target ?? []);
-  const needsId = told.id === null && context.aggregate.id === null;
+  const needsId = inferred.id === null && context.aggregate.id === null;
   if (needsId && context.aggregate.infer && !isRemoved) {
     const carried = carriedAggregate(event.file, event.message, { eventType: event.type, targets }, context);
     if (carried !== null) return { type: carried.type, id: `${event.variable}.${carried.field}` };
   }
-  return { type: context.aggregate.type ?? told.type, id: context.aggregate.id ?? told.id };
+  return { type: context.aggregate.type ?? inferred.type, id: context.aggregate.id ?? inferred.id };
 }
 
 /** Returns the entity of a write. Raw SQL has none: its target is a table, whose name may differ from the entity's. */
@@ -130,7 +133,10 @@ function findWrittenEntity({ operation, target }: Write): string | null {
   return target;
 }
 
-/** Entity of `manager.save(item)` by what `item` is: `manager.create(Item, …)`, `manager.findOneOrFail(Item, …)`, `new Item()`. */
+/**
+ * Returns the class of `item` in `manager.save(item)`, from its declared type or from `manager.create(Item, …)`,
+ * `manager.findOneOrFail(Item, …)` or `new Item()`. Null if it is not known.
+ */
 function classOfOperand(call: ts.CallExpression): string | null {
   const [operand] = operands(call);
   if (operand === undefined) return null;
@@ -156,7 +162,7 @@ function classOfOperand(call: ts.CallExpression): string | null {
  * Infers the aggregate from the writes. Prefers an entity that the message mentions, then the last one that a variable
  * holds, then the one that the event is named after, then the last one written.
  */
-function tellAggregate(
+function inferAggregate(
   sources: readonly AggregateSource[],
   message: Message,
   eventType: string,
@@ -212,7 +218,7 @@ function entityVariables({ call, write, returnsEntity }: AggregateSource, messag
   return names;
 }
 
-/** Whether an entity has its id when the event is stored: it was found, or is saved on every way there. */
+/** Whether an entity has its id when the event is stored: it was loaded, or is saved on every path to there. */
 function hasId(entity: ts.Identifier, write: ts.Node, message: Message): boolean {
   const isBranch = (node: ts.Node): boolean =>
     ts.isIfStatement(node) ||
@@ -245,7 +251,7 @@ function isVisible(declaration: ts.VariableDeclaration | ts.ParameterDeclaration
   );
 }
 
-/** Arguments of a write without the entity class that those of a manager begin with: `manager.update(Order, …)`. */
+/** Returns the arguments of a write, without the leading entity class of `manager.update(Order, …)`. */
 function operands(call: ts.CallExpression): readonly ts.Expression[] {
   const args = call.arguments.map((argument) => unwrap(argument));
   const [first] = args;
@@ -258,7 +264,9 @@ function takesEntity(write: Write): boolean {
   return write.operation === 'save' || write.operation === 'update' || write.operation === 'upsert';
 }
 
-/** Whether a variable is declared with the entity as its type, or as a new one, or as what `create` or a finder gave. */
+/**
+ * Whether a variable is declared with the entity as its type, or as a new one, or as what `create` or a finder gave.
+ */
 function isInstance(name: ts.Identifier, entity: string): boolean {
   const declaration = declarationOf(name);
   if (declaration === null) return false;
@@ -282,6 +290,7 @@ function declarationOf(name: ts.Identifier): ts.VariableDeclaration | ts.Paramet
   return found;
 }
 
+/** Whether an expression looks like an array, and so not like one entity. */
 function isMany(node: ts.Expression): boolean {
   if (ts.isArrayLiteralExpression(node)) return true;
   if (ts.isCallExpression(node) && ts.isPropertyAccessExpression(node.expression)) {
@@ -294,7 +303,10 @@ function isMany(node: ts.Expression): boolean {
   return declaration?.initializer !== undefined && isMany(unwrap(declaration.initializer));
 }
 
-/** `update(order.id, …)`, `delete({ id: orderId })`, `save({ id, … })`: the id is in the criteria, or in the entity that is written out. */
+/**
+ * Returns the expression for the id in `update(order.id, …)`, `delete({ id: orderId })` or `save({ id, … })`, or null
+ * if the call does not show it.
+ */
 function writtenId({ call, write }: AggregateSource, key: string): string | null {
   const hasCriteria = /^(?:update|delete|softDelete|restore)$/.test(write.operation);
   if (!(hasCriteria || /^(?:save|insert)$/.test(write.operation)) || write.path.length > 0) return null;
@@ -306,7 +318,7 @@ function writtenId({ call, write }: AggregateSource, key: string): string | null
     return null;
   }
   if (!ts.isObjectLiteralExpression(criteria)) return null;
-  // A later spread may bring another.
+  // From the last property backwards, because a later spread may override the id.
   for (const property of criteria.properties.toReversed()) {
     if (ts.isSpreadAssignment(property)) return null;
     if (property.name?.getText() !== key) continue;
@@ -348,7 +360,10 @@ function primaryKey(entity: string, context: CodemodContext): string | null {
   return null;
 }
 
-/** The entry of `routes.ts`, as an object: what the relay has to repeat. */
+/**
+ * Returns the fields of the event's entry in `routes.ts`. If the source does not show the destination, the entry is an
+ * `unresolved` placeholder with a note for the user.
+ */
 export function routeEntry(
   finding: Finding,
   options: Readonly<Record<string, string>>,
@@ -373,6 +388,7 @@ export function routeEntry(
   ];
 }
 
+/** Returns the fields that name a destination of Nest or AMQP, or null if the source does not fix it. */
 function knownRoute(route: PublishRoute, context: CodemodContext): readonly (readonly [string, string])[] | null {
   if (route.varies === true) return null;
   if (
@@ -401,7 +417,7 @@ function knownRoute(route: PublishRoute, context: CodemodContext): readonly (rea
   ];
 }
 
-/** Whether an injection token is that text, and not the name of a symbol, a class or a setting. */
+/** Whether an injection token is a string, and not the name of a symbol, a class or a setting. */
 function isTextToken(token: string, { workspace }: CodemodContext): boolean {
   const quotedToken = new RegExp(
     `(?<!\\bSymbol(?:\\.for)?\\()(['"\`])${token.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}\\1`,

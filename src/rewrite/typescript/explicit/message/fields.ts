@@ -1,4 +1,7 @@
-/** The fields of a message, as far as the source writes them down. */
+/**
+ * Lists the fields of a message from its literal or its declared type, without the type checker. The rewrite adds
+ * `eventId` and `occurredAt` to a copy of the message, so it has to know whether these would clash with a field.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import type { Project } from '../../../../editing/project.js';
@@ -57,7 +60,10 @@ function fieldsOfType(project: Project, type: ts.Node, depth = 0): readonly Mess
   return [...own, ...(inherited ?? [])];
 }
 
-/** Whether a field, by its type or its value, is known to hold something other than a Date or a string. */
+/**
+ * Whether a field, by its type or its value, is known to hold something other than a Date or a string. Such a field
+ * cannot serve as the event's `occurredAt`.
+ */
 export function isNoTime(project: Project, field: MessageField | null | undefined, depth = 0): boolean {
   const isTime = (part: string): boolean => /^(?:Date|string|undefined|null|any|unknown|['"].*['"])$/.test(part.trim());
   if (field?.type !== undefined) return !field.type.getText().split('|').every(isTime);

@@ -1,3 +1,8 @@
+/**
+ * Checks the connection options of @golevelup/nestjs-rabbitmq. `RabbitMQModule.forRoot({ serializer })` and
+ * `defaultPublishOptions` change every message that the handler sends. The relay does not apply them, so its copy would
+ * differ.
+ */
 import { ts } from '../../../../core/typescript.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -27,6 +32,10 @@ export function guardConnectionOptions({ workspace, service }: CodemodContext): 
   }
 }
 
+/**
+ * Returns the calls that configure a connection: `RabbitMQModule.forRoot(…)`, `forRootAsync(…)` and
+ * `new AmqpConnection(…)`.
+ */
 function findRegistrations(project: Project, root: string): readonly Declared<ts.Node>[] {
   return nodesOfFilesWith(project, '@golevelup/nestjs-rabbitmq', root).filter(
     ({ node }) =>
@@ -35,6 +44,7 @@ function findRegistrations(project: Project, root: string): readonly Declared<ts
   );
 }
 
+/** Returns every node of the files, other than tests, that contain a word. */
 function nodesOfFilesWith(project: Project, word: string, root: string): readonly Declared<ts.Node>[] {
   const nodes: Declared<ts.Node>[] = [];
   for (const file of project.filesMentioning(word, root)) {
@@ -44,6 +54,7 @@ function nodesOfFilesWith(project: Project, word: string, root: string): readonl
   return nodes;
 }
 
+/** Returns the name of the option that a node sets, if that option changes messages. Otherwise null. */
 function changingOption(node: ts.Node): string | null {
   const isAssigned = ts.isBinaryExpression(node) && node.operatorToken.kind === ts.SyntaxKind.EqualsToken;
   const name = isAssigned && ts.isPropertyAccessExpression(node.left) ? node.left.name.text : propertyNameOf(node);

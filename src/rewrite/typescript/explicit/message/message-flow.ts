@@ -1,6 +1,8 @@
 /**
- * Checks the helpers between a handler and the broker's client, such as `announce(event)`. `captureCall` is the wrapper
- * that an earlier rewrite may have put around the client's call; it holds that call's arguments in its options.
+ * Checks that the helpers between a handler and the broker's client, such as `announce(event)`, send their argument
+ * unchanged. The outbox stores what the handler passes, so the relay would otherwise send another message.
+ * `captureCall` is the wrapper that an earlier rewrite may have put around the client's call; it holds that call's
+ * arguments in its options.
  */
 import type { Finding } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
@@ -14,8 +16,8 @@ import { asWritten, guardOnlyPassedOn, guardPlainPublisher, publishersOf } from 
 import { guardNotWithheld } from './withheld.js';
 
 /**
- * Guards: on the way from the handler down to the publish, every function passes the message on, always and as it is. One that picks
- * fields out of it, or wraps it, would publish something else than what is stored.
+ * Follows the message from parameter to argument, down to the publish. Refuses a helper that picks fields out of it,
+ * wraps it, or does not always send it.
  */
 export function guardMessageFlow(
   finding: Finding,
@@ -39,7 +41,10 @@ export function guardMessageFlow(
   }
 }
 
-/** Whether a function puts its parameter into an object of its own, other than for a log or the options of `captureCall`. */
+/**
+ * Whether a function puts its parameter into an object of its own, other than for a log or the options of
+ * `captureCall`.
+ */
 function wraps(fn: FunctionNode, name: string, options: ts.Node | undefined): boolean {
   const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && isLogging(node);
   const isWrap = (node: ts.Node): boolean =>

@@ -1,4 +1,7 @@
-/** Reads the message of a publish, and refuses one that cannot take an `eventId`. */
+/**
+ * Reads the message of a publish, such as `{ orderId }` or `new OrderPlaced(id)`. The rewrite stores and sends a copy
+ * of it with an `eventId`, so this file refuses a message that is no plain object, or whose fields cannot be seen.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { isAsync, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -17,14 +20,14 @@ type Shape = ts.ObjectLiteralExpression | ts.NewExpression;
 export interface Message {
   /** The whole expression, with casts. */
   readonly node: ts.Expression;
-  /** The literal or `new` expression behind it. */
+  /** The object literal or `new` expression that creates it, also through a variable or a factory. */
   readonly shape: Shape;
   /** Name of the event class, when it is an instance of one. */
   readonly className: string | null;
   readonly fields: readonly MessageField[];
 }
 
-/** Guards: the message has to be an object that can take an `eventId`, and whose shape is written down in the code. */
+/** Reads a message. Refuses unless it is an object that can take an `eventId`, and whose fields the source shows. */
 export function readMessage(code: Code, given: ts.Expression): Message {
   // `satisfies` checks the message as it is written, so it moves with it.
   const node = ts.isSatisfiesExpression(given.parent) ? given.parent : given;
@@ -43,7 +46,7 @@ function isShape(node: ts.Node | undefined): node is Shape {
   return node !== undefined && (ts.isObjectLiteralExpression(node) || ts.isNewExpression(node));
 }
 
-/** What a function of the project makes, when the message is what it returns and it returns nothing but new objects. */
+/** Returns the objects that a factory function of the project returns. Empty unless it returns only new objects. */
 function madeByFactory(code: Code, value: ts.Expression): readonly Shape[] {
   const call = code.resolved(value);
   if (call === undefined || usesDatabase(call)) return [];
@@ -57,7 +60,10 @@ function madeByFactory(code: Code, value: ts.Expression): readonly Shape[] {
   return results;
 }
 
-/** Nest's records of a transport: the message is inside, with options beside it. */
+/**
+ * Refuses a record of a Nest transport, such as `new RmqRecordBuilder(…).build()`, which wraps the message and its
+ * options.
+ */
 function guardNoRecord(value: ts.Expression): void {
   const made = ts.isCallOrNewExpression(value) ? value.expression.getText() : '';
   if (/\.build$|^(?:Rmq|Mqtt|Nats)Record$/.test(made))
@@ -67,6 +73,7 @@ function guardNoRecord(value: ts.Expression): void {
     );
 }
 
+/** Refuses a message whose shape was not found, with the most specific reason. */
 function refuseUnknown(code: Code, value: ts.Expression): never {
   const named = `The message ${describe(value)}`;
   if (
@@ -92,7 +99,9 @@ function refuseUnknown(code: Code, value: ts.Expression): never {
   );
 }
 
-/** Returns the fields of a shape. Guards: a copy of it with an `eventId` and an `occurredAt` is the same message. */
+/**
+ * Returns the fields of a shape. Refuses if a copy with an `eventId` and an `occurredAt` would be a different message.
+ */
 function readFields(code: Code, shape: Shape): readonly MessageField[] {
   const fields = fieldsOfValue(code.project, shape);
   if (fields === null)
@@ -118,6 +127,7 @@ function readFields(code: Code, shape: Shape): readonly MessageField[] {
   return fields;
 }
 
+/** Refuses a literal that is an envelope of Kafka or Nest, or that spreads a value which may have its own `eventId`. */
 function guardLiteral({ project, context: { service, workspace } }: Code, literal: ts.ObjectLiteralExpression): void {
   const names = literal.properties.map(nameOf);
   const hasOnly = (pattern: RegExp): boolean => names.every((name) => pattern.test(name));

@@ -1,6 +1,7 @@
 /**
- * Makes a successful legacy send (the handler's own publish) leave a note on its outbox row, for the cut-over to the
- * relay: the client becomes `noteSend(client)`, and `store` gets the option `noteSendIn`.
+ * Makes a successful legacy send (the handler's own publish) leave a note on its outbox row. At the cut-over to the
+ * relay, that note tells which rows need not be sent again. `client.emit(…)` becomes `noteSend(client).emit(…)`, and
+ * `store` gets the option `noteSendIn`.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { ts } from '../../../../core/typescript.js';
@@ -25,7 +26,10 @@ export interface SendNote {
   readonly followUps: readonly string[];
 }
 
-/** Wraps the broker's client in `noteSend`, in the function that calls it: a publisher of the project may hide a failure. */
+/**
+ * Wraps the broker's client in `noteSend`, in the function that calls it: a publisher of the project may hide a
+ * failure.
+ */
 export function planSendNote(edits: EditSet, site: PublishSite, context: CodemodContext): SendNote {
   const { workspace, service } = context;
   const { span, file, line } = site.finding.publish;

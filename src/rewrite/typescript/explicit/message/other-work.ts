@@ -21,25 +21,32 @@ import { isLogging } from '../../shared/trace/external-calls.js';
 import { describe } from '../../shared/trace/trace.js';
 import { guardPlainPublisher, isEncoding, publishersOf } from './publishers.js';
 
+/** The state of one search for side effects, which this file calls work. */
 interface Search {
   readonly context: CodemodContext;
   /** Packages whose calls belong to publishing: connecting, waiting for the confirmation. */
   readonly modules: ReadonlySet<string>;
-  /** The call that leads on to the publish; null: in a function beside the way. */
+  /** The call that leads on to the publish. Null in a function that is not on the path to it. */
   readonly next: ts.CallExpression | null;
   readonly seen: Set<string>;
 }
 
-/** What a publisher keeps of its connection. */
+/** The names of the fields in which a publisher keeps its connection. */
 const OF_CONNECTION = /(?:conn(?:ect(?:ion|ed|ing))?|chan(?:nel)?|\bch|client|producer|ready)(?:Promise|Wrapper)?$/i;
-/** Calls of a client that serve only the publish. Acknowledging does not, nor declaring a queue, which the relay does not do. */
+/**
+ * Calls of a client that serve only the publish. An `ack` is not one, nor is declaring a queue, which the relay does
+ * not do.
+ */
 const OF_PUBLISHING = /^(?:connect|create(?:Confirm)?Channel|producer|waitFor\w+|on|once)$/;
 const CONNECTS = /^(?:connect|create(?:Confirm)?Channel)$/;
 /** Calls whose callbacks are searched where they stand. */
 const PASSES_ON = /\.(?:then|catch|finally)$|^(?:capture|captureCall|noteSend|afterCommit|waitFor)$/;
 const SETTLES = /^(?:Promise\.)?(?:resolve|reject)$/;
 
-/** Guards: a legacy publish, its arguments and the functions that it goes through only publish. Whatever else they do would go away with the call. */
+/**
+ * Refuses if a legacy publish, its arguments or its helpers have another side effect. With a null `call`, only the
+ * helpers are checked.
+ */
 export function guardNoOtherWork(finding: Finding, call: ts.CallExpression | null, context: CodemodContext): void {
   const { span } = finding.publish;
   const modules = new Set(
@@ -62,7 +69,9 @@ export function guardNoOtherWork(finding: Finding, call: ts.CallExpression | nul
   }
 }
 
-/** Whether the functions between a handler and its publishes only publish, so that outbox-only can remove their calls. */
+/**
+ * Whether the functions between a handler and its publishes only publish, so that outbox-only can remove their calls.
+ */
 export function onlyPublishes(findings: readonly Finding[], context: CodemodContext): boolean {
   const result = guarded(() => {
     for (const finding of findings) guardNoOtherWork(finding, null, context);
@@ -95,7 +104,10 @@ function isOfState(assignment: ts.Node, fn: ts.Node): boolean {
   return !(variable !== null && isInside(variable, fn)) && !OF_CONNECTION.test(target.getText());
 }
 
-/** Whether an assignment is part of connecting on first use: it keeps or forgets the connection, or sets a flag beside it. */
+/**
+ * Whether an assignment is part of connecting on first use: it keeps or forgets the connection, or sets a flag beside
+ * it.
+ */
 function keepsConnection({ file, node }: Declared<ts.Node>, fn: ts.Node, search: Search): boolean {
   if (!ts.isBinaryExpression(node)) return false;
   const isFlag = /^(?:true|false|null|undefined)$/.test(node.right.getText());
@@ -157,19 +169,28 @@ function workOfCall(call: Declared<ts.CallExpression>, search: Search): Declared
   return undefined;
 }
 
-/** A named callback is not searched, so only the arguments of a wrap may be names. */
+/**
+ * Returns a test for the arguments that can be searched where they stand. A callback that is passed by name is not
+ * searched, so only a wrapper such as `capture(…)` may take names.
+ */
 function isInPlace({ expression }: ts.CallExpression): (argument: ts.Expression) => boolean {
   return (argument) => ts.isIdentifier(expression) || ts.isFunctionLike(argument);
 }
 
-/** `const channel = await connection.createChannel(); …; await channel.close();` */
+/**
+ * Whether a call closes a local connection:
+ * `const channel = await connection.createChannel(); …; await channel.close();`
+ */
 function closesOwn(call: ts.CallExpression): boolean {
   const name = /^(\w+)\??\.(?:close|disconnect)$/.exec(call.expression.getText())?.[1];
   const variable = name === undefined ? null : findVariable(call, name);
   return variable !== null && ts.isVariableDeclaration(variable) && enclosingFunction(variable) !== null;
 }
 
-/** `const queue = config.get('QUEUE')`, `{ timestamp: Date.now() }`. */
+/**
+ * Whether a call appears to be made only for its result: `const queue = config.get('QUEUE')`,
+ * `{ timestamp: Date.now() }`.
+ */
 function isForItsValue({ parent }: ts.CallExpression, { next }: Search): boolean {
   return (
     parent === next ||

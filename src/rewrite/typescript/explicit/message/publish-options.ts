@@ -21,7 +21,7 @@ type Options = Readonly<Record<string, string>>;
 /** Options that a route can carry. */
 const ROUTED = /^(?:persistent|mandatory|contentType|contentEncoding|type|priority|expiration|appId|headers)$/;
 
-/** Calls from the handler down to the publish, that included. */
+/** The call chain from the handler down to the publish, which is its last call. */
 interface Way {
   readonly calls: readonly ts.CallExpression[];
   readonly code: Code;
@@ -33,7 +33,7 @@ interface Written {
   readonly depth: number;
 }
 
-/** Reads the options of an AMQP publish, where it really is; the relay has to repeat them. */
+/** Returns the options of an AMQP publish, which may be in a helper. The relay has to repeat them. */
 export function publishOptions(call: ts.CallExpression, finding: Finding, context: CodemodContext): Options {
   if (finding.publish.route.transport !== 'amqp') return {};
   const calls = [call, ...publishersOf(finding, context).map(({ next }) => next)];
@@ -44,6 +44,7 @@ export function publishOptions(call: ts.CallExpression, finding: Finding, contex
   return readOptions({ expression, depth: calls.length - 1 }, { calls, code: new Code(context) });
 }
 
+/** Reads an options object, with its spreads. Refuses an option that is not a literal, or that no route can carry. */
 function readOptions(written: Written, way: Way): Options {
   const { expression, depth } = resolveParameter(written, way, true);
   if (expression === null) return {};
@@ -91,7 +92,7 @@ function readOptions(written: Written, way: Way): Options {
   return carried;
 }
 
-/** Headers that every message has, as the route repeats them. */
+/** Returns the text of the `headers` option. Refuses a header that is not the same for every message. */
 function readHeaders({ expression, depth }: Written, way: Way, at: string): string {
   const headers = expression === null ? null : unwrap(expression);
   if (headers === null || !ts.isObjectLiteralExpression(headers))
@@ -126,7 +127,7 @@ function findPropertyValue(property: ts.ObjectLiteralElementLike): ts.Expression
   return null;
 }
 
-/** `headers: {}` says nothing. */
+/** Whether a value is `{}`, as in `headers: {}`, which sets nothing. */
 function isEmpty(value: ts.Expression): boolean {
   return ts.isObjectLiteralExpression(value) && value.properties.length === 0;
 }
@@ -140,7 +141,10 @@ function isLiteral(value: ts.Expression): boolean {
   );
 }
 
-/** What a parameter stands for, up to where that is written: an argument on the way, or the default value. */
+/**
+ * Follows a helper's parameter up the call chain to its argument or default value. Any other expression is returned as
+ * it is. `isObject`: the value is an object, which the helper could change.
+ */
 function resolveParameter(written: Written, way: Way, isObject: boolean): Written {
   if (written.expression === null) return written;
   const name = unwrap(written.expression);
@@ -170,7 +174,10 @@ function calledFunction(depth: number, { calls, code }: Way): FunctionNode | nul
   );
 }
 
-/** Whether a name stands for the parameter alone, and that keeps its value; an object may be changed wherever else it is named. */
+/**
+ * Whether a parameter still has its argument's value: it is neither shadowed nor assigned. An object must be used only
+ * once, since any other use may change it.
+ */
 function isSteady(fn: FunctionNode, name: string, isObject: boolean): boolean {
   const uses = identifiersIn(fn).filter(({ text }) => text === name);
   const isOwn = uses.every((use) => findVariable(use, name)?.parent === fn);

@@ -40,7 +40,10 @@ export interface ReadPublishOptions {
   readonly conditional?: boolean;
 }
 
-/** Finds the publish statement of a finding. Guards: the result is not used, the message can take an `eventId`, no option is lost. */
+/**
+ * Reads the publish of a finding. Refuses if its result is used, its message cannot take an `eventId`, or an option
+ * would be lost.
+ */
 export function readPublish(
   fn: FunctionNode,
   finding: Finding,
@@ -99,6 +102,7 @@ export function readPublish(
   return { finding, call, message, statement, anchor, condition: around?.expression ?? null, options };
 }
 
+/** Returns the expression of the message, or null if it is not written in the handler. */
 function messageNode(source: ts.SourceFile, finding: Finding): ts.Expression | null {
   const message = finding.publish.message;
   if (message === null || !isWithin(message.span, finding.handler.span)) return null;
@@ -129,7 +133,10 @@ function isTransactionCallback(node: ts.Node): boolean {
   );
 }
 
-/** Climbs from the call over everything that just waits for it or ignores it, to the statement. */
+/**
+ * Returns the statement of a publish. Only `await`, `void`, `lastValueFrom(…)` and the like may be around the call: any
+ * real use of its result is refused.
+ */
 export function publishStatement(call: ts.CallExpression): ts.ExpressionStatement {
   let node: ts.Expression = call;
   for (;;) {
@@ -165,7 +172,7 @@ export function publishStatement(call: ts.CallExpression): ts.ExpressionStatemen
   }
 }
 
-/** `{ defaultValue: null }`: what an observable that sends nothing is waited for with. */
+/** Whether an argument is a plain configuration, such as the `{ defaultValue: null }` of `lastValueFrom`. */
 function isPlainConfig(argument: ts.Expression): boolean {
   return (
     ts.isObjectLiteralExpression(argument) &&
@@ -178,7 +185,7 @@ function isPlainConfig(argument: ts.Expression): boolean {
   );
 }
 
-/** `.subscribe()`, `.toPromise()`, and `.catch(…)` that only logs. */
+/** Whether a chained call ignores the result: `.subscribe()`, `.toPromise()`, or a `.catch(…)` that only logs. */
 function ignoresResult(chained: ts.CallExpression, member: string): boolean {
   if (member === 'toPromise' || (member === 'subscribe' && chained.arguments.length === 0)) return true;
   const [handler] = chained.arguments;

@@ -30,7 +30,7 @@ export interface Publisher {
   readonly next: ts.CallExpression;
 }
 
-/** The publishers of a finding, outermost first. Refuses where one can't be found again. */
+/** Returns the publishers of a finding, outermost first. Refuses if one cannot be found in the source. */
 export function publishersOf({ publish }: Finding, context: CodemodContext): readonly Publisher[] {
   return [...publish.path, publish].slice(1).map(({ span, file, line }) => {
     const source = context.analysis.sourceFile(span.file);
@@ -52,6 +52,7 @@ export interface WrittenCall {
   readonly args: readonly ts.Expression[];
 }
 
+/** Returns a call's real arguments, also of `captureCall(…, { args: [a, b] }, (...args) => send(...args))`. */
 export function asWritten(call: ts.CallExpression): WrittenCall {
   const [spread] = call.arguments;
   const isForwarded = call.arguments.length === 1 && spread !== undefined && ts.isSpreadElement(spread);
@@ -80,7 +81,7 @@ function outermostFunction(source: ts.SourceFile, site: Span, context: CodemodCo
   return fn;
 }
 
-/** Guards: a call of the function runs its code, and no other. */
+/** Refuses a publisher with a decorator or an override, since calling it may run other code. */
 export function guardPlainPublisher({ file, fn }: Publisher, { workspace }: CodemodContext): void {
   const named = `'${functionLabel(fn)}' (${file}:${lineOf(fn)})`;
   const [decorator] = decoratorNames(fn);
@@ -97,7 +98,10 @@ export function guardPlainPublisher({ file, fn }: Publisher, { workspace }: Code
     );
 }
 
-/** Guards: the message is passed on and logged, and its fields are read afterwards. Anything else may change it or turn it down, when it has been stored. */
+/**
+ * Refuses a publisher that does more with its message than pass it on, log it, and read its fields after the send.
+ * Anything else may change or reject a message that has been stored already.
+ */
 export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: string): void {
   const { node: written, args } = asWritten(send);
   // Inside `captureCall`, the message is passed on in the array of its `args` option.
@@ -131,7 +135,7 @@ export function guardOnlyPassedOn({ fn, next: send }: Publisher, parameter: stri
   );
 }
 
-/** `message.id`, and not `message.items.pop()`. */
+/** Whether a use only reads a field: `message.id`, but not `message.items.pop()`. */
 function isFieldRead(use: ts.Identifier): boolean {
   const whole = ts.findAncestor(use, (node) => !ts.isPropertyAccessExpression(node.parent)) ?? use;
   return whole !== use && !(ts.isCallExpression(whole.parent) && whole.parent.expression === whole);

@@ -1,6 +1,7 @@
 /**
  * Checks that a message is the same when it is stored and when it is sent. The stored event is a shallow copy, made at
- * another time than the send.
+ * another time than the send, so `emit({ order }); order.status = 'sent';` could give the two different contents. It
+ * also checks that building a message cannot throw where that would now roll the write back.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../../editing/ast.js';
@@ -44,7 +45,7 @@ export function guardUnchangedUntil(fn: FunctionNode, site: PublishSite, end: nu
     );
 }
 
-/** A function that cannot be seen may change any object that it is given. */
+/** Returns a change for each object that is passed to a function outside the project, which may do anything with it. */
 function handedOutIn(code: Code, fn: FunctionNode): readonly Change[] {
   return callsOf([fn], code.context)
     .filter(
@@ -54,7 +55,10 @@ function handedOutIn(code: Code, fn: FunctionNode): readonly Change[] {
     .flatMap(({ node }) => node.arguments.map((argument) => ({ node, path: [...pathOf(argument), '*'] })));
 }
 
-/** A client that encodes the message later sends what it is by then, and the outbox keeps what it was. */
+/**
+ * Refuses a change to the message after its publish. A client that encodes it later would send the changed message,
+ * while the outbox keeps the old one.
+ */
 export function guardUnchangedBehind(fn: FunctionNode, site: PublishSite, context: CodemodContext): void {
   if (isEncoded(site, context)) return;
   const isInNextRound = ({ node, path: [name = ''] }: Change): boolean => {
@@ -87,10 +91,13 @@ function isEncoded({ call, finding }: PublishSite, context: CodemodContext): boo
   return isStarted && mustBeAwaited.every(({ kind }) => kind === 'awaited' || kind === 'returned');
 }
 
-/** Calls of the language that never fail. */
+/** Built-in calls that never throw. */
 const HARMLESS = /^(?:Date\.now|new Date\(\)\.(?:toISOString|getTime)|(?:crypto\.)?randomUUID)\(\)$|^new Date\(/;
 
-/** A message in a `try` around the publish leaves that `try`, so it may hold only names, fields of what is surely there, and plain values. */
+/**
+ * Refuses a message that may throw while it is built. It moves out of the `try` around its publish and into the
+ * transaction, so it may hold only names, plain values, and fields of objects that are surely there.
+ */
 export function guardInfallible({ message, condition }: PublishSite, { workspace }: CodemodContext): void {
   const project = projectOf(workspace);
   const mayFail = (node: ts.Node): boolean => {
@@ -117,7 +124,9 @@ export function guardInfallible({ message, condition }: PublishSite, { workspace
     );
 }
 
-/** Whether an object may be null by its declaration: an optional one, a relation, or a row that may not have been found. */
+/**
+ * Whether an object may be null by its declaration: an optional one, a relation, or a row that may not have been found.
+ */
 function mayBeMissing(project: Project, object: ts.Expression): boolean {
   if (object.kind === ts.SyntaxKind.ThisKeyword) return false;
   const declaration = findDeclaration(project, object);

@@ -1,6 +1,7 @@
 /**
- * Checks what a broker's client makes of a message. After the rewrite the handler publishes a copy of it with an
- * `eventId`. `encoding` says whether the code passes the object itself (`plain`), or its JSON as text or bytes.
+ * Checks what a broker's client makes of a message on the wire. After the rewrite the handler publishes a copy of it
+ * with an `eventId`, which some clients drop or encode differently from the relay. `encoding` says whether the code
+ * passes the object itself (`plain`), or its JSON as text or bytes.
  */
 import type { Finding } from '../../../../core/finding.js';
 import { projectOf } from '../../../../editing/project.js';
@@ -11,7 +12,7 @@ import { nameOf } from './fields.js';
 import { guardConnectionOptions } from './golevelup-options.js';
 import type { Message } from './message.js';
 
-/** Guards: the client puts the whole copy on the wire, its `eventId` included, and the relay can send the same. */
+/** Refuses unless the client sends the whole copy, with its `eventId`, and the relay can send the same. */
 export function guardWire({ publish }: Finding, message: Message, context: CodemodContext): void {
   const encoding = publish.message?.encoding ?? 'plain';
   if (publish.bus === 'golevelup-rabbitmq' && encoding !== 'plain') {

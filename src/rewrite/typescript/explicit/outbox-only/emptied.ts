@@ -16,13 +16,17 @@ import { refuse } from '../../../engine/refusal.js';
 import { publishStatement } from '../message/publish.js';
 import { preparations } from './handed-out.js';
 
-/** Returns the statement that only publishes, also where the call is the body of a callback: `events.forEach((event) => emit(event))`. */
+/**
+ * Returns the statement that only publishes, also where the call is the body of a callback:
+ * `events.forEach((event) => emit(event))`.
+ */
 export function statementOfPublish(call: ts.CallExpression): ts.Statement {
   const outer = ts.findAncestor(call.parent, (node) => !isPassingOn(node));
   const host = outer !== undefined && ts.isArrowFunction(outer) ? hostOf(outer) : null;
   return host === null ? publishStatement(call) : statementOfPublish(host);
 }
 
+/** Whether a node only waits for the value inside it, or discards it. */
 function isPassingOn(node: ts.Node): boolean {
   return (
     ts.isAwaitExpression(node) ||
@@ -46,13 +50,17 @@ function hostOf({ parent: call }: ts.ArrowFunction): ts.CallExpression | null {
   return parent;
 }
 
-/** Returns the outermost statements that go with the publishes: what prepared them, and each `if`, `try` or loop that is left empty. */
+/**
+ * Returns the outermost statements that go with the publishes: what prepared them, and each `if`, `try` or loop that is
+ * left empty.
+ */
 export function withEmptiedStatements(
   file: string,
   fn: FunctionNode,
   publishes: readonly ts.Statement[],
 ): readonly ts.Statement[] {
   const gone = new Set(publishes);
+  // Repeats until nothing is added: each removal may leave another statement unused or empty.
   for (let size = 0; size !== gone.size;) {
     size = gone.size;
     for (const statement of preparations(fn, [...gone])) gone.add(statement);
@@ -71,6 +79,10 @@ export function withEmptiedStatements(
   return outermost;
 }
 
+/**
+ * Returns the `if`, `try`, loop or callback statement around a statement, if nothing with an effect would be left of
+ * it.
+ */
 function emptiedAround(statement: ts.Statement, gone: ReadonlySet<ts.Statement>): ts.Statement | null {
   const isEmptied = (body: ts.Statement): boolean =>
     gone.has(body) || (ts.isBlock(body) && body.statements.every((each) => gone.has(each)));

@@ -1,6 +1,7 @@
 /**
- * Removes the variables that only carried an event to its legacy publish, such as `orderPlaced` in
- * `const { order, orderPlaced } = await dataSource.transaction(…)`.
+ * Removes the variables that only carried an event to its legacy publish (the handler's own send), once outbox-only has
+ * removed that. The transaction had to return, or hand out, the event for it. Without the publish,
+ * `const { order, orderPlaced } = await dataSource.transaction(…)` becomes `const order = await …`.
  */
 import { ts } from '../../../../core/typescript.js';
 import { hasEffect, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -8,17 +9,20 @@ import { type EditSet, linesAround } from '../../../../editing/edits.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
 import { rangeOf } from '../../shared/trace/trace.js';
 
-/** Events that were handed out of their transaction for legacy publishes that go. */
+/** The events that a transaction returned for legacy publishes which are being removed. */
 export interface HandedOut {
   readonly file: string;
   readonly fn: FunctionNode;
-  /** Statements that go. */
+  /** The statements that are being removed. */
   readonly gone: readonly ts.Node[];
   /** The events, as the publishes name them. */
   readonly events: readonly ts.Identifier[];
 }
 
-/** Statements that did nothing but encode a message, or read a value, for publishes that go: `const body = JSON.stringify(orderPlaced);`. */
+/**
+ * Returns the declarations that only encode or read a value for removed statements:
+ * `const body = JSON.stringify(orderPlaced);`.
+ */
 export function preparations(fn: FunctionNode, gone: readonly ts.Statement[]): readonly ts.Statement[] {
   const found: ts.Statement[] = [];
   const visit = (node: ts.Node): boolean => {
@@ -26,7 +30,7 @@ export function preparations(fn: FunctionNode, gone: readonly ts.Statement[]): r
     if (ts.isVariableStatement(node) && isPreparation(fn, node, [...gone, ...found])) found.push(node);
     return true;
   };
-  // What a preparation was made of may have been one, too.
+  // Repeats until nothing is added, since a preparation may itself be made from another.
   for (let before = -1; before !== found.length;) {
     before = found.length;
     walk(fn, visit);
@@ -47,7 +51,7 @@ function isPreparation(fn: FunctionNode, { declarationList }: ts.VariableStateme
   );
 }
 
-/** `JSON.stringify(event)`, `Buffer.from(body)`, `order.region`: computing it has no effect. */
+/** Whether computing a value has no side effect: `JSON.stringify(event)`, `Buffer.from(body)`, `order.region`. */
 function onlyEncodes(value: ts.Expression): boolean {
   const node = unwrap(value);
   if (!ts.isCallExpression(node)) return !hasEffect(node) && !ts.isFunctionLike(node);
@@ -59,7 +63,7 @@ function onlyEncodes(value: ts.Expression): boolean {
   );
 }
 
-/** The events are only needed where they are stored: what handed them out of the transaction goes. */
+/** Stops each transaction from returning the events that are now used only inside it. */
 export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: HandedOut): void {
   // The names to remove, by the declaration that receives them from the transaction.
   const byHolder = new Map<ts.VariableDeclaration, Set<string>>();
@@ -81,7 +85,7 @@ export function removeHandedOut(edits: EditSet, { file, fn, gone, events }: Hand
   }
 }
 
-/** What is handed out beside the event, and used by nothing but the statements that go. */
+/** Returns the names in a destructuring that only the removed statements use. */
 function onlyForGone(
   fn: FunctionNode,
   { name, initializer }: ts.VariableDeclaration,
@@ -118,7 +122,10 @@ function narrowResult(edits: EditSet, file: string, holder: ts.VariableDeclarati
   edits.replace(file, rangeOf(last.expression), print(returned));
 }
 
-/** `const order = await orders.save(…);` in the transaction, which was only handed out: its value is not kept any more. */
+/**
+ * Turns `const order = await orders.save(…);` in the transaction into `await orders.save(…);`, if `order` was only
+ * returned.
+ */
 function dropVariable(edits: EditSet, file: string, transaction: ts.Expression, name: string): void {
   const last = callbackReturn(transaction);
   if (last === null || !ts.isBlock(last.parent)) return;
@@ -134,7 +141,9 @@ function dropVariable(edits: EditSet, file: string, transaction: ts.Expression, 
   }
 }
 
-/** The transaction gives nothing back; it leaves with `return` where it left with `return null`. */
+/**
+ * Removes a transaction's result altogether: its variable, its final `return`, and the `null` of each `return null`.
+ */
 function dropResult(
   edits: EditSet,
   file: string,
@@ -154,7 +163,9 @@ function dropResult(
   });
 }
 
-/** `let event;` before a `try` becomes a constant in it. */
+/**
+ * Turns `let event; try { event = …; }` into `try { const event = …; }`, if nothing after the `try` uses it any more.
+ */
 function keepInside(
   edits: EditSet,
   file: string,

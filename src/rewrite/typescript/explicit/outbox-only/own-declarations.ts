@@ -1,39 +1,43 @@
-/** Finds the private members and unexported declarations of a file that only removed code used. */
+/**
+ * Finds the private members and unexported declarations of a file that only removed code used, such as a helper
+ * `private announce(event)` after outbox-only has removed its last call. Left in place, they would be dead code.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingClass, findIn, isFunctionNode, walk } from '../../../../editing/ast.js';
 import { projectOf, type Project } from '../../../../editing/project.js';
 import { findVariable } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 
-/** Code that goes, and what the edits write anew. */
+/** The code that is being removed from a file. */
 export interface Going {
   readonly file: string;
   readonly source: ts.SourceFile;
+  /** The removed nodes. */
   readonly gone: readonly ts.Node[];
-  /** Names in code that the edits write. */
+  /** The names in newly written code, whose declarations have to stay. */
   readonly kept: ReadonlySet<string>;
 }
 
 type Declaration = ts.ClassElement | ts.Statement;
 
-/** Declarations that nobody can see but this file, and that nothing in it needs without the code that goes: private members, and what the module does not export. */
+/** Returns the declarations that only this file can see, and that only the removed code needs. */
 export function declarationsOnlyFor(
   { file, source, gone, kept }: Going,
   { workspace }: CodemodContext,
 ): readonly Declaration[] {
   const owners = new Set(gone.flatMap((node) => enclosingClass(node) ?? []));
-  const own = [...source.statements, ...[...owners].flatMap(({ members }) => [...members])].flatMap(
+  const candidates = [...source.statements, ...[...owners].flatMap(({ members }) => [...members])].flatMap(
     (node): readonly { readonly node: Declaration; readonly name: string }[] => {
-      const name = ownName(node);
+      const name = findRemovableName(node);
       if (name === null || kept.has(name)) return [];
       return [{ node, name }];
     },
   );
   const found = new Set<Declaration>();
-  // What one of them used may have been for it alone, too.
+  // Repeats until nothing is added, since a removed declaration may be the last user of another.
   for (let before = -1; before !== found.size;) {
     before = found.size;
-    for (const { node, name } of own) {
+    for (const { node, name } of candidates) {
       const without = [...gone, ...found];
       if (found.has(node)) continue;
       if (!without.some((other) => mentionsName(other, name, []))) continue;
@@ -47,8 +51,11 @@ export function declarationsOnlyFor(
   return [...found];
 }
 
-/** The name of a declaration that can go without an effect; null: others may see it, or making its value does something. */
-function ownName(node: ts.Node): string | null {
+/**
+ * Returns the name of a declaration that can be removed. Null if other files may see it, or its initializer has a side
+ * effect.
+ */
+function findRemovableName(node: ts.Node): string | null {
   const modifiers = ts.canHaveModifiers(node) ? (ts.getModifiers(node) ?? []) : [];
   const has = (kind: ts.SyntaxKind): boolean => modifiers.some((modifier) => modifier.kind === kind);
   if (ts.isMethodDeclaration(node) || ts.isPropertyDeclaration(node)) {
@@ -74,7 +81,7 @@ function isInertMember(member: ts.MethodDeclaration | ts.PropertyDeclaration): b
   return decoratorNames(member).every((name) => name === 'Inject') && isHarmless(member.initializer);
 }
 
-/** Whether making a value does nothing else. */
+/** Whether evaluating an initializer has no side effect. `new Logger(…)` counts as having none. */
 function isHarmless(value: ts.Expression | undefined): boolean {
   let isHarmless = true;
   const visit = (node: ts.Node): boolean => {
@@ -106,7 +113,7 @@ function isHarmless(value: ts.Expression | undefined): boolean {
   return isHarmless;
 }
 
-/** Whether a name stands anywhere below a node, as whatever; members can also be asked for by a text. */
+/** Whether a name occurs below a node and outside `without`, as any identifier or as in `this['name']`. */
 function mentionsName(root: ts.Node, name: string, without: readonly ts.Node[]): boolean {
   let isNamed = false;
   walk(root, (node) => {
@@ -118,7 +125,10 @@ function mentionsName(root: ts.Node, name: string, without: readonly ts.Node[]):
   return isNamed;
 }
 
-/** Tests get at private members: `service['announce']`, `jest.spyOn(service as any, 'announce')`. */
+/**
+ * Whether another file reaches a private member, as tests do: `service['announce']`,
+ * `jest.spyOn(service as any, 'announce')`.
+ */
 function isNamedElsewhere(
   project: Project,
   file: string,
@@ -137,7 +147,10 @@ function isNamedElsewhere(
   });
 }
 
-/** In TypeScript, only a cast or a value without a precise type gives access to a private member. */
+/**
+ * Whether a value may be an instance of the class `owner`. In TypeScript, only a cast or a value without a precise type
+ * gives access to a private member.
+ */
 function mayBeInstance(value: ts.Expression, owner: string): boolean {
   if (ts.isParenthesizedExpression(value)) return true;
   if (!ts.isIdentifier(value)) return false;

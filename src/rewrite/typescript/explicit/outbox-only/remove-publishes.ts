@@ -1,4 +1,7 @@
-/** Removes the legacy publishes of a handler in the explicit form, with what only they used. */
+/**
+ * Moves a handler in the explicit form from dual-publish to outbox-only. Its `store(…)` stays. Its legacy publishes,
+ * its own calls of the broker such as `await this.client.emit('placed', event)`, are removed with what only they used.
+ */
 import type { Finding } from '../../../../core/finding.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
@@ -26,8 +29,7 @@ export function removePublishes(findings: HandlerFindings, context: CodemodConte
       'publish-not-found',
       `The function '${handler.name}' (${handler.file}:${handler.line}) could not be found again.`,
     );
-  // A legacy publish is the handler's own call of the broker. Several findings may share one call, so each is read
-  // once.
+  // Several findings may share one call, so each call is read once.
   const publishes = findings
     .filter((finding, index) => findings.map(callSite).indexOf(callSite(finding)) === index)
     .map((finding) => readLegacyPublish(source, finding, context));
@@ -72,7 +74,7 @@ function readLegacyPublish(
   };
 }
 
-/** `emit<void, OrderPlaced>(…)` checked the message; `integrationEvent<OrderPlaced>(…)` goes on doing so. */
+/** Keeps the type check of a removed `emit<void, OrderPlaced>(…)`, by writing `integrationEvent<OrderPlaced>(…)`. */
 function keepType(edits: EditSet, file: string, fn: FunctionNode, publish: ts.Statement, name: string): void {
   let type: string | null = null;
   walk(publish, (node) => {

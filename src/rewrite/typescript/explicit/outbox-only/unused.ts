@@ -1,5 +1,7 @@
 /**
- * Cleans up after removed publishes: the variables, members, constructor parameters and imports that only they used.
+ * Cleans up after outbox-only has removed a handler's publishes: the variables, members, constructor parameters and
+ * imports that only they used, such as an injected `private readonly client: ClientProxy`. Otherwise the compiler or
+ * the linter would report them as unused.
  */
 import { note, type GivenNote } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
@@ -19,7 +21,7 @@ import { isReference, referencedNames } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { declarationsOnlyFor } from './own-declarations.js';
 
-/** Statements that go from a function. */
+/** The statements that are being removed from a function. */
 export interface Removed {
   readonly file: string;
   readonly fn: FunctionNode;
@@ -27,20 +29,20 @@ export interface Removed {
 }
 
 /**
- * Removes what only the removed statements used: helpers and constants that are private to class or file, private constructor
- * parameters of the class, and imports.
- * Returns what is left to the user: tests that construct the class by hand.
+ * Removes what only the removed statements used: helpers and constants that are private to class or file, private
+ * constructor parameters of the class, and imports. Returns what is left to the user: tests that construct the class by
+ * hand.
  */
 export function removeUnused(edits: EditSet, removed: Removed, context: CodemodContext): readonly GivenNote[] {
   const owner = enclosingClass(removed.fn);
   const { source, text } = edits.open(removed.file);
-  const own = declarationsOnlyFor(
+  const declarations = declarationsOnlyFor(
     { file: removed.file, source, gone: removed.statements, kept: writtenNames(edits, removed.file) },
     context,
   );
   // `gone` is all removed code, whose uses no longer count. `lines` is the part that is deleted below as whole lines.
-  const gone: ts.Node[] = [...removed.statements, ...own];
-  const lines: ts.Node[] = [...own];
+  const gone: ts.Node[] = [...removed.statements, ...declarations];
+  const lines: ts.Node[] = [...declarations];
   const followUps = [...removeLocals(edits, removed)];
   if (owner !== null) {
     for (const name of propertiesIn(gone)) lines.push(...removeWriteOnlyField(edits, removed.file, owner, name, gone));
@@ -72,7 +74,10 @@ export function removeUnused(edits: EditSet, removed: Removed, context: CodemodC
   return followUps;
 }
 
-/** A variable that only the publish read loses its name, and keeps its effect. A parameter keeps its place. */
+/**
+ * Handles the locals that only the publish read. `const x = await f()` becomes `await f()`, and a parameter gets a
+ * leading `_`. Returns a note for each such parameter.
+ */
 function removeLocals(edits: EditSet, { file, fn, statements }: Removed): readonly GivenNote[] {
   const used = identifiers(fn.body ?? fn, statements, isReference);
   const freed = new Set(statements.flatMap((each) => [...referencedNames(each)]).filter((name) => !used.has(name)));
@@ -107,7 +112,9 @@ function markUnused(edits: EditSet, file: string, parameter: ts.ParameterDeclara
   edits.replace(file, { start, end: parameter.name.end }, `_${parameter.name.getText()}`);
 }
 
-/** Removes a private field that is now only assigned. Adds what goes to `gone`, and returns what goes as whole lines. */
+/**
+ * Removes a private field that is now only assigned. Adds what goes to `gone`, and returns what goes as whole lines.
+ */
 function removeWriteOnlyField(
   edits: EditSet,
   file: string,
@@ -172,6 +179,7 @@ function writtenNames(edits: EditSet, file: string): ReadonlySet<string> {
   );
 }
 
+/** Returns each `name` of a `this.name` in some nodes. */
 function propertiesIn(nodes: readonly ts.Node[]): readonly string[] {
   const names = new Set<string>();
   for (const each of nodes)
@@ -187,6 +195,10 @@ function isPrivate(node: ts.ParameterDeclaration | ts.PropertyDeclaration): bool
   return ts.isPrivateIdentifier(node.name) || modifiers.some(({ kind }) => kind === ts.SyntaxKind.PrivateKeyword);
 }
 
+/**
+ * Whether a class uses a name outside the removed nodes. `this[key]` may be any name. With `asProperty`, a plain
+ * variable of that name does not count.
+ */
 function isUsed(
   owner: ts.ClassDeclaration,
   name: string,
@@ -268,7 +280,11 @@ function removeImports(edits: EditSet, file: string, gone: readonly ts.Node[]): 
     const losesMain = main !== undefined && unused(main.text);
     if (freed.length === 0 && !losesMain) continue;
     if (freed.length === elements.length && (main === undefined || losesMain)) {
-      edits.replace(file, { start: statement.getStart(), end: statement.end + lineEnd(text, statement.end) }, '');
+      edits.replace(
+        file,
+        { start: statement.getStart(), end: statement.end + lineBreakLength(text, statement.end) },
+        '',
+      );
       continue;
     }
     if (bindings === undefined) continue;
@@ -287,7 +303,8 @@ function listBindings(
   return ts.isNamedImports(bindings) ? bindings.elements : [bindings];
 }
 
-function lineEnd(text: string, offset: number): number {
+/** Returns the length of the line break at an offset, or 0 if there is none. */
+function lineBreakLength(text: string, offset: number): number {
   return /^\r?\n/.exec(text.slice(offset))?.[0].length ?? 0;
 }
 

@@ -12,7 +12,10 @@ import { ambientHost, isHost, isSameHost } from './ambient-host.js';
 import { fieldOf } from './members.js';
 import { findAmbientManager, type EditedFunction } from './owner.js';
 
-/** Returns the manager of an ambient transaction in its callback: `this.txHost.tx`, or that of a repository which is there. */
+/**
+ * Returns the manager of an ambient transaction in its callback: `this.txHost.tx`, or that of a repository which is
+ * there.
+ */
 export function ambientManager(
   code: EditedFunction,
   { call, body }: CallbackTransaction,

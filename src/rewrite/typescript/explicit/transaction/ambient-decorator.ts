@@ -17,7 +17,7 @@ export interface AmbientDecorator {
   readonly isOfClass: boolean;
 }
 
-/** The decorator that decides of an ambient transaction around the function. */
+/** Returns the `@Transactional()` of a function or of its class. Null if there is none, or it is of another library. */
 export function ambientDecorator({ file, fn, context }: Subject): AmbientDecorator | null {
   const around = ts.isClassLike(fn.parent) ? decoratorsOf(fn.parent) : [];
   const decorator = [...decoratorsOf(fn), ...around].find((each) => /^@Transactional\b/.test(each.getText()));
@@ -26,7 +26,7 @@ export function ambientDecorator({ file, fn, context }: Subject): AmbientDecorat
   return { decorator, library, isOfClass: around.includes(decorator) };
 }
 
-/** Guards: the decorator surely opens a transaction of the default connection, or joins one that is there. */
+/** Refuses options with which the decorator may open no transaction, or one on another connection. */
 export function guardPlainOptions({ decorator }: AmbientDecorator): void {
   const given = ts.isCallExpression(decorator.expression) ? decorator.expression.arguments : [];
   const odd = given
@@ -39,7 +39,7 @@ export function guardPlainOptions({ decorator }: AmbientDecorator): void {
     );
 }
 
-/** Guards: no decorator decides of an ambient transaction around a function that opens, or joins, another. */
+/** Refuses `@Transactional()` on a function whose writes are in another transaction, or in none. */
 export function guardNotAmbient(code: Subject): void {
   const ambient = ambientDecorator(code);
   if (ambient === null) return;

@@ -1,6 +1,7 @@
 /**
- * Finds or injects the `TransactionHost` of @nestjs-cls/transactional, for queries such as
- * `this.txHost.tx.save(order)`.
+ * Finds or injects the `TransactionHost` of @nestjs-cls/transactional. It keeps the current transaction in the async
+ * context, where queries such as `this.txHost.tx.save(order)` find it. If all queries do, the rewrite opens
+ * `this.txHost.withTransaction(…)`, and need not edit any of them.
  */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, enclosingClass, unwrap } from '../../../../editing/ast.js';
@@ -12,10 +13,7 @@ import { injectMember, type Owner } from './injection.js';
 import { fieldOf, fieldsOf, type Field } from './members.js';
 import { classOfThis, type EditedFunction } from './owner.js';
 
-/**
- * Returns a field that holds the transaction host of @nestjs-cls/transactional, if every query goes through that. A transaction
- * that the host opens then holds them all, and nothing has to be handed down.
- */
+/** Returns the field that holds the transaction host, if every query goes through the same one. Otherwise null. */
 export function ambientHost(queries: readonly QueryStep[], context: CodemodContext): Field | null {
   const hosts = queries.map(({ root }) => hostOf(root, context, 0));
   const [first = null] = hosts;
@@ -28,7 +26,9 @@ export function isSameHost(one: Field, other: Field): boolean {
   return one.type?.getText() === other.type?.getText();
 }
 
-/** `this.txHost` of `this.txHost.tx.getRepository(Order)`, also through a getter. */
+/**
+ * Returns the declaration of `this.txHost` in `this.txHost.tx.getRepository(Order)`, also through a getter, or null.
+ */
 function hostOf(expression: ts.Expression, context: CodemodContext, depth: number): Field | null {
   const inner = unwrap(expression);
   if (depth > 8 || !(ts.isCallExpression(inner) || ts.isPropertyAccessExpression(inner))) return null;
@@ -42,7 +42,9 @@ function hostOf(expression: ts.Expression, context: CodemodContext, depth: numbe
   return hostOf(returned ?? inner.expression, context, depth + 1);
 }
 
-/** A host of the default connection: one that a decorator injects belongs to a named one. */
+/**
+ * Whether a field holds the host of the default connection. One that a decorator injects belongs to a named connection.
+ */
 export function isHost(field: Field, { workspace }: CodemodContext): boolean {
   return (
     /^TransactionHost\b/.test(field.type?.getText() ?? '') &&
@@ -51,7 +53,9 @@ export function isHost(field: Field, { workspace }: CodemodContext): boolean {
   );
 }
 
-/** The host as a field of the handler's class: its own, or one that is injected as the project's own classes do. */
+/**
+ * Returns the expression for the host in the handler's class. If the class has none, one of the same type is injected.
+ */
 export function hostOwner({ edits, file, fn, context }: EditedFunction, host: Field): Owner {
   const owner = classOfThis(fn);
   if (owner === null)

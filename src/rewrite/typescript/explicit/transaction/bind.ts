@@ -1,6 +1,7 @@
 /**
  * Sends database calls through a transaction's manager: `this.orders.save(order)` becomes
- * `manager.withRepository(this.orders).save(order)`.
+ * `manager.withRepository(this.orders).save(order)`. TypeORM runs a query in a transaction only if it goes through that
+ * transaction's manager. Making it do so is called binding here.
  */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findNode, isInside, unwrap } from '../../../../editing/ast.js';
@@ -19,7 +20,10 @@ import { fieldOf } from './members.js';
 export interface Binder {
   /** For a repository of TypeORM's own class. */
   repository(receiver: ts.Expression): string;
-  /** For a repository that can't be made again with another manager: what its class inherits is taken from a new one for the same entity. */
+  /**
+   * For a repository that may be of the project's own class, which `withRepository` cannot safely create again. A plain
+   * repository for the same entity is used instead.
+   */
   customRepository(receiver: ts.Expression): string;
   /** For an entity manager, or whatever has one. */
   manager(receiver: ts.Expression, kind: 'manager' | 'data-source'): string;
@@ -35,7 +39,7 @@ export interface BindScope {
   handDown(call: LocatedCall): void;
 }
 
-/** Calls that use no database themselves and give something that does. */
+/** The methods that run no query themselves, and return a repository or a query builder. */
 const GIVERS = /^(?:createQueryBuilder|getRepository|getTreeRepository)$/;
 
 /** Binds the calls on the ORM to the transaction's manager, and hands that down to functions of the project. */
@@ -57,6 +61,7 @@ function firstCall(expression: ts.Expression): ts.Expression {
   return receiver !== null && ts.isCallExpression(receiver) ? firstCall(receiver) : node;
 }
 
+/** Replaces the receiver of one TypeORM call. Refuses a receiver that cannot be bound. */
 function bindCall(scope: BindScope, { call, node }: LocatedCall, isBound: (node: ts.Expression) => boolean): void {
   const { edits, binder, context, roots } = scope;
   const named = describe(node.expression);
@@ -108,7 +113,7 @@ function refuseUnbound(named: string): never {
   refuse('receiver-unknown', `${named} can not be sent through the manager of the transaction.`);
 }
 
-/** A parameter or a field that is declared with `?` or `@Optional()`, also behind a constant. */
+/** Whether a receiver is a parameter or a field with `?` or `@Optional()`, also through a constant. */
 function mayBeMissing(receiver: ts.Expression): boolean {
   const variable = ts.isIdentifier(receiver) ? findVariable(receiver, receiver.text) : null;
   if (variable !== null && ts.isParameter(variable) && variable.questionToken !== undefined) return true;
@@ -132,7 +137,10 @@ function isCustom(receiver: ts.Expression, context: CodemodContext): boolean {
   );
 }
 
-/** `@InjectRepository(OrderRepository)`, or a provider of the project's own under the token of the entity. */
+/**
+ * Whether `@InjectRepository` may give a class of the project: it names a repository class, or the project has its own
+ * provider for the entity's token.
+ */
 function isProvidedByProject(property: ts.Node, { workspace }: CodemodContext): boolean {
   const project = projectOf(workspace);
   const token = /@InjectRepository\(\s*(\w+)/.exec(property.getText())?.[1] ?? '';
@@ -146,8 +154,9 @@ function isProvidedByProject(property: ts.Node, { workspace }: CodemodContext): 
 }
 
 /**
- * Whether repositories carry a manager that `withRepository` would copy along: typeorm-transactional keeps the original one in a
- * property of each repository, and TypeORM assigns the properties of the old repository to the new one, over the transaction's manager.
+ * Whether repositories carry a manager that `withRepository` would copy along: typeorm-transactional keeps the original
+ * one in a property of each repository, and TypeORM assigns the properties of the old repository to the new one, over
+ * the transaction's manager.
  */
 function keepsItsManager({ workspace }: CodemodContext): boolean {
   return findManifests(workspace).some(({ dependencies }) =>

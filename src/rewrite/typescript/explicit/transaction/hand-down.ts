@@ -17,6 +17,7 @@ import { enlist } from './bind.js';
 import { helperBinder } from './helper-binder.js';
 import { appendTo } from './members.js';
 
+/** A named function or method with a body, which can take one more parameter. */
 type Plain = (ts.MethodDeclaration | ts.FunctionDeclaration) & { readonly name: ts.Node; readonly body: ts.Block };
 
 /** Hands a transaction down into functions of the project, through an optional last parameter. */
@@ -54,7 +55,10 @@ export class HandDown {
     appendTo(this.edits, file, node.arguments, [...missing, manager].join(', '));
   }
 
-  /** An implementation that uses no database ignores the manager: TypeScript lets it have fewer parameters. */
+  /**
+   * Returns the callees that use the database. Any other can ignore the manager: TypeScript lets it have fewer
+   * parameters.
+   */
   private functionsOf({ callee }: LocatedCall['call']): readonly FunctionNode[] {
     if (callee.kind !== 'project') return [];
     return callee.functions
@@ -88,7 +92,10 @@ export class HandDown {
     return count;
   }
 
-  /** Whether a function has an optional manager, as from an earlier rewrite, and all of its database calls go through that. */
+  /**
+   * Whether a function has an optional manager, as from an earlier rewrite, and all of its database calls go through
+   * that.
+   */
   private takesManager(fn: FunctionNode, depth: number): boolean {
     const manager = /^([\w$]+)\?: EntityManager$/.exec(fn.parameters.at(-1)?.getText() ?? '')?.[1];
     if (manager === undefined || depth > 8) return false;
@@ -133,7 +140,7 @@ function keyOf(node: ts.Node): string {
   return `${fileOf(node)}:${node.getStart()}`;
 }
 
-/** Guards: a function can take one more parameter, and gets nothing but the manager there. */
+/** Refuses a function that cannot take one more parameter, or that some caller may pass another value there. */
 function guardPlain(fn: FunctionNode, { workspace }: CodemodContext): asserts fn is Plain {
   const named = describe(fn.name ?? fn);
   const name = fn.name?.getText();

@@ -10,7 +10,10 @@ import { indentAt } from '../../../../editing/style.js';
 import { fileOf } from '../../shared/trace/trace.js';
 import type { Binder } from './bind.js';
 
-/** Binds calls in a function that takes an optional manager: a variable at its top, which `finish` declares, holds the right repository. */
+/**
+ * Returns the binder for a function with an optional `manager`. It replaces each receiver by a variable, and `finish`
+ * declares these variables at the top of the body.
+ */
 export function helperBinder(
   edits: EditSet,
   fn: FunctionNode,
@@ -49,7 +52,10 @@ export function helperBinder(
   return { binder, finish };
 }
 
-/** `this.orders`, `this`, a parameter: the same at the top of the function as where it is used. */
+/**
+ * Whether a receiver is the same at the top of the function as where it is used: `this`, a parameter, or a property of
+ * one.
+ */
 function isStable(receiver: ts.Expression, fn: FunctionNode): boolean {
   const inner = unwrap(receiver);
   if (inner.kind === ts.SyntaxKind.ThisKeyword) return true;

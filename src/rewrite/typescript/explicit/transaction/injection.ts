@@ -70,6 +70,7 @@ export function injectMember(
   return { expression: `this.${member.name}`, followUps };
 }
 
+/** Refuses a class that Nest's container does not create. */
 export function guardDecorated(owner: ts.ClassDeclaration): void {
   if (decoratorNames(owner).some((name) => INJECTABLE.test(name))) return;
   refuse(
@@ -82,7 +83,7 @@ function baseOf({ heritageClauses }: ts.ClassDeclaration): string | undefined {
   return heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)?.types[0]?.expression.getText();
 }
 
-/** Guards: nobody else constructs the class. Tests that do are named. */
+/** Refuses if production code constructs or extends the class. Returns a note for each test that constructs it. */
 function guardConstruction(
   owner: ts.ClassDeclaration,
   { type }: InjectedMember,

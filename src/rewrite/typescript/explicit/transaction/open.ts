@@ -44,7 +44,10 @@ export function openTransaction(
   return { owner, opening: `${owner}.transaction(async (${manager}) => {`, manager, followUps };
 }
 
-/** All queries get one manager. What a caller hands in may have a transaction already, which no query must leave or enter. */
+/**
+ * Refuses queries that may run in different transactions today, since all will get one manager. A manager or repository
+ * that a caller passes in may have a transaction already, which no query must leave or enter.
+ */
 function guardOneOrigin({ fn, context }: EditedFunction, queries: readonly QueryStep[]): void {
   const isChoice = (node: ts.Node): boolean => ts.isBinaryExpression(node) || ts.isConditionalExpression(node);
   const chosen = queries.find(({ root, frame }) => frame.parent === null && isChoice(unwrap(root)));

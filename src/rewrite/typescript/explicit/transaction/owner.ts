@@ -1,4 +1,7 @@
-/** Finds a transaction's owner: the data source or manager whose `transaction` method the rewrite calls. */
+/**
+ * Finds a transaction's owner: the data source or manager whose `transaction` method the rewrite calls, such as
+ * `this.orders.manager` or `this.dataSource`. It has to be of the database that the queries use.
+ */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingClass, enclosingFunction, findIn, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import type { EditSet } from '../../../../editing/edits.js';
@@ -19,7 +22,10 @@ export interface EditedFunction extends Subject {
   readonly edits: EditSet;
 }
 
-/** Finds what opens the transaction: the repository or manager of a query in the nodes, one of the class or module, or a data source that is injected. */
+/**
+ * Returns the first owner that is available: the manager of a query in the nodes, a field of the class or a constant of
+ * the module, or else a newly injected data source.
+ */
 export function findOwner(edited: EditedFunction, nodes: readonly ts.Node[]): Owner {
   const { edits, file, fn, context } = edited;
   const [direct] = callsOf(nodes, context).flatMap((call) => ownerOf(call) ?? []);
@@ -47,7 +53,10 @@ export function findOwner(edited: EditedFunction, nodes: readonly ts.Node[]): Ow
   return injectMember(edits, owner, { name: 'dataSource', type: 'DataSource', imports }, context);
 }
 
-/** Repositories and data sources of typeorm-transactional hand out the manager of the transaction that runs. */
+/**
+ * Returns the expression for the manager of the current ambient transaction. With typeorm-transactional, the `manager`
+ * of any repository or data source is that one.
+ */
 export function findAmbientManager(edited: EditedFunction, nodes: readonly ts.Node[]): Owner {
   const { expression, followUps } = findOwner(edited, nodes);
   const type = callsOf(nodes, edited.context).find((call) => ownerOf(call) !== null)?.call.receiver?.type;
@@ -79,7 +88,9 @@ function ownerOf({ call, node }: LocatedCall): string | null {
   return receiver.getText();
 }
 
-/** The constant of a module, its own or an imported one, that holds a data source. */
+/**
+ * Returns the name of a module's constant, its own or an imported one, that holds a data source and is not shadowed.
+ */
 function dataSourceOfModule(code: Code, { file, fn }: EditedFunction): string | undefined {
   return [...moduleNames(fn.getSourceFile())].find((name) => {
     const declared = resolveTopLevel(code, file, name);
@@ -90,7 +101,10 @@ function dataSourceOfModule(code: Code, { file, fn }: EditedFunction): string | 
   });
 }
 
-/** A field that has a value of its own, a token or the name of a connection may be of another database. */
+/**
+ * Returns an owner from the fields of a class. Unless the service has only one data source (`isOnly`), a field with an
+ * initializer, a token or a connection's name does not count, since it may be of another database.
+ */
 function dataSourceField(
   { project }: Code,
   file: string,
@@ -111,7 +125,7 @@ function dataSourceField(
   return undefined;
 }
 
-/** Nest has a `DataSource` to inject where TypeOrmModule is set up, once and under the default name. */
+/** Refuses unless Nest has a `DataSource` to inject: TypeOrmModule must be set up once, under the default name. */
 function guardInjectable({ project, context: { service } }: Code): void {
   const setupsIn = (root: string): readonly string[] =>
     project.filesMentioning('TypeOrmModule.forRoot', root).filter((file) => !isTestFile(file));
