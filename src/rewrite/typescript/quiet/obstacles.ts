@@ -14,6 +14,7 @@ import { checkSharedConnection } from '../shared/rules/own-transactions.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { withPoolLibrary } from '../shared/rules/service-rules.js';
 import { calleeFunctions } from '../shared/trace/origins.js';
+import { oncePerView } from '../shared/trace/code.js';
 import { findChain, isInvocation } from '../shared/trace/queries.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import { describe, type TraceStep } from '../shared/trace/trace.js';
@@ -54,8 +55,13 @@ export function findObstacle(
   return `No commit fits between the write and ${describe(barrier.node)}, which others can observe.`;
 }
 
-/** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */
 function findRace({ code, steps }: PlanState): ts.Node | undefined {
+  const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
+  return roots.map((root) => findRaceIn(code, root)).find((found) => found !== null);
+}
+
+/** Returns a `Promise.race` with a query among its arguments, or a call of a helper such as `withTimeout`. */
+const findRaceIn = oncePerView((code, root: ts.Node): ts.Node | null => {
   const hasRace = (text: string): boolean => /\bPromise\.(?:race|any)\b/.test(text);
   const isRacingCall = (call: ts.CallExpression): boolean =>
     hasRace(call.expression.getText()) ||
@@ -74,6 +80,5 @@ function findRace({ code, steps }: PlanState): ts.Node | undefined {
       .flatMap((each) => (ts.isArrayLiteralExpression(each) ? [...each.elements] : each))
       .some(isQueryValue) &&
     isRacingCall(node);
-  const roots = [...framesOf(steps)].flatMap(({ fn, statements = [fn] }) => statements);
-  return roots.map((root) => findIn(root, racesQuery)).find((found) => found !== undefined);
-}
+  return findIn(root, racesQuery) ?? null;
+});

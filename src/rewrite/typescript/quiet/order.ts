@@ -59,20 +59,24 @@ export function isInLoop(step: Level, loop: Level): boolean {
 /** The frames whose function runs at least once if its call does. A callback of `map` or `catch` may never run. */
 const ALWAYS_ENTERED: ReadonlySet<FrameKind> = new Set(['call', 'then', 'executor', 'transaction', 'scope', 'retry']);
 
-/** Returns the code around a step that a run may skip and still reach `other`: branches, loop bodies and the like. */
-function guardsOf(step: Level, other: Level): readonly Level[] {
+/**
+ * True if `test` holds for every guard: the code around a step that a run may skip and still reach `other`, such as a
+ * branch or a loop's body.
+ */
+function everyGuard(step: Level, other: Level, test: (guard: Level) => boolean): boolean {
   const [stepInCommon, otherInCommon] = commonFrameOf(step, other) ?? [];
-  const guards: Level[] = [];
   for (const level of levelsOf(step)) {
     const { frame } = level;
     const isCommonFrame = frame === stepInCommon?.frame;
-    for (const node of optionalNodesAround(frame, level.node))
-      if (!isCommonFrame || !isInside(otherInCommon?.node ?? node, node)) guards.push({ frame, node });
+    for (const node of optionalNodesAround(frame, level.node)) {
+      const isAroundBoth = isCommonFrame && isInside(otherInCommon?.node ?? node, node);
+      if (!isAroundBoth && !test({ frame, node })) return false;
+    }
     if (isCommonFrame) break;
-    if (!ALWAYS_ENTERED.has(frame.kind) || firstExitEnd(frame.fn) <= level.node.pos)
-      guards.push({ frame, node: frame.fn });
+    const maySkipStep = !ALWAYS_ENTERED.has(frame.kind) || firstExitEnd(frame.fn) <= level.node.pos;
+    if (maySkipStep && !test({ frame, node: frame.fn })) return false;
   }
-  return guards;
+  return true;
 }
 
 const optionalNodesAround = oncePerPair((frame: TraceFrame, node: ts.Node): readonly ts.Node[] =>
@@ -103,7 +107,7 @@ const firstExitEnd = oncePerObject((fn: FunctionNode): number =>
  * counts as well, as in `if (row) await update(); else await insert();`.
  */
 export function runsWith(step: Level, other: Level, alternatives: readonly Level[] = []): boolean {
-  return guardsOf(step, other).every((guard) => isCoveredByOtherBranch(guard, alternatives));
+  return everyGuard(step, other, (guard) => isCoveredByOtherBranch(guard, alternatives));
 }
 
 /** True if the other branch always runs one of the alternatives. */

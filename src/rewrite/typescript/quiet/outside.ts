@@ -101,18 +101,18 @@ function getsClient(steps: readonly TraceStep[], { frame, node, role }: External
   const { parent } = useOf(node).node;
   if (role !== 'other' || !ts.isVariableDeclaration(parent)) return false;
   const names = bindingNames(parent.name);
-  return steps
-    .filter(isPublish)
-    .some((publish) => names.includes(/^[\w$]+(?=[?!]?\.)/.exec(nodeIn(publish, frame)?.getText() ?? '')?.[0] ?? ''));
+  return indexOf(steps).publishes.all.some((publish) =>
+    names.includes(/^[\w$]+(?=[?!]?\.)/.exec(nodeIn(publish, frame)?.getText() ?? '')?.[0] ?? ''),
+  );
 }
 
 /** True for `await this.init()` before a publish, if it runs only while the publish's client is missing. */
 function makesClientOnce(code: Code, steps: readonly TraceStep[], step: ExternalStep): boolean {
   if (step.role !== 'other') return false;
-  const clients = steps
-    .filter(isPublish)
-    .filter(({ frame }) => frame === step.frame)
+  const clients = indexOf(steps)
+    .publishes.all.filter(({ frame }) => frame === step.frame)
     .map(({ client }) => client.getText());
+  if (clients.length === 0) return false;
   const testsClient = (statement: ts.Node | undefined, prefix: string): statement is ts.IfStatement =>
     statement !== undefined &&
     ts.isIfStatement(statement) &&

@@ -122,7 +122,7 @@ function withCallers(code: Code, sites: readonly ts.Node[]): readonly ts.Node[] 
 }
 
 /** Returns the later calls in the function of `site` that inspect a broker's messages, directly or through helpers. */
-function readingCallsAfter(code: Code, site: ts.Node): readonly ts.CallExpression[] {
+const readingCallsAfter = oncePerView((code, site: ts.Node): readonly ts.CallExpression[] => {
   const fn = enclosingFunction(site);
   if (fn === null) return [];
   const frame: TraceFrame = { parent: null, site: null, kind: 'root', fn };
@@ -130,7 +130,7 @@ function readingCallsAfter(code: Code, site: ts.Node): readonly ts.CallExpressio
     (node) =>
       node.pos >= site.end && readersOf(code, node).length > 0 && !cannotFollow({ frame, node: site }, { frame, node }),
   );
-}
+});
 
 /** Returns the calls that inspect a broker's messages, among `start` and the calls that it reaches. */
 const readersOf = oncePerView((code: Code, start: ts.CallExpression): readonly ts.CallExpression[] => {

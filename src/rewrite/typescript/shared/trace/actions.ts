@@ -85,7 +85,8 @@ export const readCall = oncePerView((code, node: ts.CallExpression | ts.TaggedTe
  * - `usual`: its role as an outside call, such as 'timer', before the call stack is considered. Null if it stays in the
  *   process.
  * - `hasEffects`: the analysis saw a read, a write or a publish below it.
- * - `runnable`: the arguments that it may call, without a `waitFor(…)` around them.
+ * - `runnable`: the arguments that it may call, without a `waitFor(…)` around them, each with how it does so if that is
+ *   `known`.
  */
 export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
   const call = code.resolved(node);
@@ -94,8 +95,9 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     const isWaitFor = ts.isCallExpression(argument) && code.generatedName(argument) === 'waitFor';
     const tracked = isWaitFor ? argument.arguments[0] : undefined;
     const callback = tracked ?? argument;
-    const mayBeCalled = hasEffects || isFunctionNode(callback) || callbackKind(code, node, index) !== null;
-    return mayBeCalled ? [{ index, written: callback }] : [];
+    const known = callbackKind(code, node, index);
+    const mayBeCalled = hasEffects || isFunctionNode(callback) || known !== null;
+    return mayBeCalled ? [{ known, written: callback }] : [];
   });
   const role = continuesPromise(code, node) ? null : externalRole(node, call);
   const staysInProcess =

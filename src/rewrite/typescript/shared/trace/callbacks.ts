@@ -15,7 +15,7 @@ import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { findOrmRewriter } from '../stacks/orms.js';
 import { findStaticName, isBluebirdLink, isIterationName, readMethodCall } from './bluebird.js';
-import type { Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { findChain } from './queries.js';
 import { levelsOf, type TraceFrame, type FrameKind } from './trace.js';
@@ -59,7 +59,7 @@ export function callbackKind(code: Code, node: ts.CallExpression, index: number)
  * True for a method that Bluebird adds to a promise, such as `tap`. On a Sequelize or Knex query that nothing has
  * awaited, `map` and `each` are such methods too.
  */
-export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
+export const continuesPromise = oncePerView((code, node: ts.CallExpression): boolean => {
   // Only a joined pool keeps the async context through Bluebird.
   if (!code.isJoined) return false;
   if (isBluebirdLink(node)) return true;
@@ -70,7 +70,7 @@ export function continuesPromise(code: Code, node: ts.CallExpression): boolean {
   return chain.links.some(
     ({ call, type }) => call?.effects.read === true || call?.effects.write === true || chain.orm.lazy?.test(type ?? ''),
   );
-}
+});
 
 /**
  * True for `list.forEach(fn)` and the like, which call `fn` at once, so that `waitFor` can make the transaction wait

@@ -14,6 +14,7 @@
  */
 import { inProcessPackages, setUpMethods } from '../../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
+import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, unwrap } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
@@ -142,7 +143,7 @@ function isAbortTimer(node: ts.Node): boolean {
  * True if a call only creates or configures a client, as `client.on('error', log)` does. Inside a `new Promise` none
  * counts, because there a listener is how the code waits.
  */
-export function isSetUp(call: ts.CallExpression): boolean {
+export const isSetUp = oncePerObject((call: ts.CallExpression): boolean => {
   const { kind, isStarted } = useOf(call);
   const isInPromise = ts.findAncestor(
     call,
@@ -158,7 +159,7 @@ export function isSetUp(call: ts.CallExpression): boolean {
     !mayWait &&
     isInPromise === undefined
   );
-}
+});
 
 /**
  * True if a call's promise goes to `Promise.race` or `Promise.any`, or is awaited through a variable that has other
@@ -177,7 +178,7 @@ function isAwaitedLater({ parent }: ts.CallExpression): boolean {
  * True if a callback returns the call's result to an array method that uses it as a plain value, as in
  * `list.filter(x => check(x))`.
  */
-export function isListValue(call: ts.Node): boolean {
+export const isListValue: (call: ts.Node) => boolean = oncePerObject((call: ts.Node): boolean => {
   const fn = enclosingFunction(call);
   const use = useOf(call);
   if (fn === null || isAsync(fn) || use.kind !== 'returned' || use.isStarted) return false;
@@ -201,7 +202,7 @@ export function isListValue(call: ts.Node): boolean {
     (kind === 'value' || isListValue(arrayCall)) &&
     findIn(enclosingFunction(arrayCall) ?? arrayCall, mayAwaitList) === undefined
   );
-}
+});
 
 /**
  * True for an HTTP call such as `axios.get(…)`, which is sent even if not awaited. In a chain, only the last call

@@ -11,7 +11,7 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { findOrmRewriter } from '../stacks/orms.js';
-import type { Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { valuesOf } from './origins.js';
 import { findPackage } from './outside-effects.js';
@@ -24,14 +24,14 @@ const PASSES_ROWS_ON =
 const QUERY_TYPE = /^(?:\w+\.)?(?:\w*QueryBuilder|\w*Repository)\b/;
 
 /** True for an awaited or returned library call that is passed a query object, and otherwise only plain data. */
-export function isHandedQuery(code: Code, call: ts.CallExpression): boolean {
+export const isHandedQuery = oncePerView((code, call: ts.CallExpression): boolean => {
   if (!code.isJoined || !/^(?:awaited|returned)$/.test(useOf(call).kind)) return false;
   if (!call.arguments.some((argument) => isQueryObject(code, argument))) return false;
   const library = findPackage(code, call);
   if (library === undefined || isOutsideClient(library)) return false;
   if (PASSES_ROWS_ON.test(`${library} ${methodOf(call)}`)) return false;
   return call.arguments.every((argument) => isQueryObject(code, argument) || isPlainData(code, argument, library));
-}
+});
 
 /** True for a query builder, a repository or a model, as opposed to the rows that one has returned. */
 function isQueryObject(code: Code, written: ts.Node, depth = 0): boolean {

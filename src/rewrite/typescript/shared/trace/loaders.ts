@@ -9,7 +9,7 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, unwrap } from '../../../../editing/ast.js';
-import type { Code } from './code.js';
+import { oncePerView, type Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { endsOf } from './origins.js';
 import { rangeOf } from './trace.js';
@@ -18,7 +18,7 @@ import { rangeOf } from './trace.js';
  * True for a call on a loader, cache or batcher that was created with a function that uses the database. In a service
  * that depends on `dataloader`, every `load` and `loadMany` counts.
  */
-export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
+export const isLoaderCall = oncePerView((code, call: ts.CallExpression): boolean => {
   const callee = unwrap(call.expression);
   const method = methodOf(call);
   const { service } = code.context;
@@ -35,7 +35,7 @@ export function isLoaderCall(code: Code, call: ts.CallExpression): boolean {
     .flatMap((value): readonly ts.Node[] => (ts.isObjectLiteralExpression(value) ? value.properties : [value]))
     .map((each) => (ts.isPropertyAssignment(each) ? each.initializer : each))
     .some((each) => isFunctionNode(each) && usesDatabase(code, each));
-}
+});
 
 /**
  * True if the created object may run the callback later for its caller. An awaited call has run it already; a worker or

@@ -519,12 +519,11 @@ export class Tracer {
     if (asserts) return void this.steps.push({ kind: 'throw', node, frame });
     const role = this.adjustRole(usual, node, frame);
     const before = this.steps.length;
-    const callbacks = runnable.flatMap(({ index, written }) =>
-      this.callbacksOf(written, frame).map((argument) => ({ index, written, argument })),
+    const callbacks = runnable.flatMap(({ known, written }) =>
+      this.callbacksOf(written, frame).map((argument) => ({ known, written, argument })),
     );
     if (call !== undefined && hasEffects && callbacks.length === 0 && this.visitWrapped(node, call, frame)) return;
-    for (const { index, written, argument } of callbacks) {
-      const known = callbackKind(this.code, node, index);
+    for (const { known, written, argument } of callbacks) {
       // The effects of `db.transaction(work).then(callback)` include those of its receiver.
       const isAmbient =
         this.code.isJoined &&
