@@ -1,4 +1,4 @@
-import { getOrMake } from '../core/memo.js';
+import { getOrMake, oncePerText } from '../core/memo.js';
 import { ts } from '../core/typescript.js';
 import { moduleResolver } from '../frontends/typescript/resolve-modules.js';
 import { isBuilt } from '../frontends/typescript/sources.js';
@@ -137,7 +137,7 @@ export class Project {
   dependency(root: string, name: string): string | null {
     const parts = root === '.' ? [] : root.split('/');
     for (let length = parts.length; length >= 0; length -= 1) {
-      const manifest = parseJson(this.workspace.read([...parts.slice(0, length), 'package.json'].join('/')));
+      const manifest = parseManifest(this.workspace.read([...parts.slice(0, length), 'package.json'].join('/')) ?? '');
       for (const section of ['dependencies', 'devDependencies', 'peerDependencies']) {
         const version = property(property(manifest, section), name);
         if (typeof version === 'string') return version;
@@ -146,6 +146,8 @@ export class Project {
     return null;
   }
 }
+
+const parseManifest = oncePerText(parseJson);
 
 const projects = new WeakMap<Workspace, Project>();
 

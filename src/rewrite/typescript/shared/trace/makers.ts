@@ -7,6 +7,7 @@
  *
  * A `Bound` is an expression with the call frame that binds its parameters to arguments.
  */
+import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, isReference } from '../../../../editing/scope.js';
@@ -15,7 +16,7 @@ import { argumentFor, classNamed, lineageOf, membersOf, subclassesOf } from './c
 import type { Code } from './code.js';
 import type { Bound } from './constants.js';
 import { bare, calleeFunctions, endsOf, valuesOf } from './origins.js';
-import { findInSources, importsOf, oncePerService, sourcesOf } from './sources.js';
+import { findInSources, importsOf, oncePerService, sourcesOf, sourcesWith } from './sources.js';
 import { fileOf } from './trace.js';
 
 const MAX_DEPTH = 6;
@@ -112,7 +113,7 @@ function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly
   const family = [...lineageOf(code, owner), ...subclassesOf(code, owner)];
   const declared = family.flatMap(membersOf).filter(({ name }) => name.getText() === field.name.text);
   if (declared.some((each) => decoratorsOf(each).length > 0)) return [];
-  const assigned = assignmentsOf(code, field.name.text).flatMap(({ left, right }): readonly Source[] => {
+  const assigned = findAssignments(code, field.name.text, family).flatMap(({ left, right }): readonly Source[] => {
     // `other.queue = …` may or may not assign this field.
     if (!left.getText().startsWith('this.')) return ['unknown'];
     if (!family.some((each) => each === ts.findAncestor(left, ts.isClassLike))) return [];
@@ -125,12 +126,26 @@ function valuesOfField(code: Code, field: ts.PropertyAccessExpression): readonly
   return [...initial, ...assigned].filter((each) => each === 'unknown' || !/^(?:null|undefined)$/.test(each.getText()));
 }
 
-/** Returns all assignments in the service to a property of this name, on any object. */
-const assignmentsOf = oncePerService((code, field: string) =>
-  findInSources(code, new RegExp(`\\.${field.replaceAll('$', '\\$')}\\s*[?|]*=[^=]`), ts.isBinaryExpression).filter(
-    (each) => isAssignment(each) && ts.isPropertyAccessExpression(each.left) && each.left.name.text === field,
-  ),
-);
+/** Returns the service's assignments to a property of this name. Those on `this` count only in the files of `family`. */
+function findAssignments(code: Code, name: string, family: readonly ts.Node[]): readonly ts.BinaryExpression[] {
+  const assigns = String.raw`\.${name.replaceAll('$', '\\$')}\s*[?|]*=[^=]`;
+  const onOtherObjects = sourcesWith(code, new RegExp(String.raw`(?<!\bthis)${assigns}`));
+  const familyFiles = new Set(family.map(fileOf));
+  // Hundreds of classes may have a field with a common name, and parsing them all would take seconds.
+  return sourcesWith(code, new RegExp(assigns))
+    .filter((source) => familyFiles.has(source.file) || onOtherObjects.includes(source))
+    .flatMap(({ file }) => code.project.source(file) ?? [])
+    .flatMap(listAssignments)
+    .filter(({ left }) => ts.isPropertyAccessExpression(left) && left.name.text === name);
+}
+
+const listAssignments = oncePerObject((source: ts.SourceFile): readonly ts.BinaryExpression[] => {
+  const found: ts.BinaryExpression[] = [];
+  walk(source, (node) => {
+    if (ts.isBinaryExpression(node) && isAssignment(node)) found.push(node);
+  });
+  return found;
+});
 
 /** Returns the constructor parameter that an identifier refers to, or null if it is reassigned. */
 function findConstructorParameter(node: ts.Node): ts.ParameterDeclaration | null {
