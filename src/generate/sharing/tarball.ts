@@ -2,11 +2,12 @@
 import path from 'node:path';
 import ignore from 'ignore';
 import { usualLineEnd } from '../../core/line-ends.js';
-import { parseStages, type Instruction } from '../../workspace/dockerfile.js';
+import { parseStages } from '../../workspace/dockerfile.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
+import { copyIntoImage } from './tarball-in-image.js';
 
 /** Returns the edits of the Dockerfile and of the ignore files. The tarball lies beside a package.json. */
 export function admitTarball(workspace: Workspace, tarball: string): Change[] {
@@ -57,47 +58,4 @@ function unignore(workspace: Workspace, file: string, pattern: string): Change[]
   if (!ignore().add(before).ignores(pattern) || before.includes(`!${pattern}`)) return [];
   const end = usualLineEnd(before);
   return [{ file, before, after: `${before}${before.endsWith('\n') ? '' : end}!${pattern}${end}` }];
-}
-
-const install = /\b(?:p?npm (?:\S+ )*?(?:ci|i|install)|yarn)\b/;
-
-/** Most images install from package.json alone, before they copy the rest. */
-function copyIntoImage(workspace: Workspace, file: string, home: string, name: string): Change[] {
-  const before = workspace.read(file) ?? '';
-  const stages = parseStages(before);
-  const folders = [home, path.posix.relative(path.posix.dirname(file), home) || '.'];
-  const installs = ({ keyword, rest }: Instruction): boolean => keyword === 'RUN' && install.test(rest);
-  const lines = stages.flatMap((stage) =>
-    stage.slice(0, stage.findLastIndex(installs) + 1).flatMap((instruction) => {
-      const line = toCopyOfTarball(instruction, folders, name);
-      const isCopied = stage.some(({ rest }) => rest.includes(line?.source ?? name));
-      return line === null || isCopied ? [] : [{ at: instruction.start, line: line.text }];
-    }),
-  );
-  const end = usualLineEnd(before);
-  const after = lines.reduceRight((text, { at, line }) => text.slice(0, at) + line + end + text.slice(at), before);
-  return lines.length === 0 ? [] : [{ file, before, after }];
-}
-
-/** For an instruction that copies the package.json of one of these folders, returns one that puts the tarball beside it. */
-function toCopyOfTarball(
-  { keyword, rest }: Instruction,
-  folders: readonly string[],
-  name: string,
-): { readonly source: string; readonly text: string } | null {
-  if (keyword !== 'COPY' && keyword !== 'ADD') return null;
-  const flags = rest.match(/(?<=^|\s)--\S+/g) ?? [];
-  const words = rest.replace(/(?<=^|\s)--\S+/g, '').match(/[^\s"[\],]+/g) ?? [];
-  const target = words.pop() ?? '';
-  const isOfStage = flags.some((flag) => flag.startsWith('--from='));
-  const isManifest = (word: string): boolean =>
-    /^(?:package\*?(?:\.json)?\*?|\*\.json)$/.test(path.posix.basename(word)) &&
-    (isOfStage || folders.includes(joinPath('.', path.posix.dirname(word))));
-  const source = words.find(isManifest);
-  if (source === undefined) return null;
-  const folder =
-    target.replace(/(?<=^|\/)package\.json$/, '').replace(/\/$/, '') || (target.startsWith('/') ? '' : '.');
-  const tarball = joinPath(path.posix.dirname(source), name);
-  // ADD would unpack it.
-  return { source: tarball, text: ['COPY', ...flags, tarball, `${folder}/`].join(' ') };
 }
