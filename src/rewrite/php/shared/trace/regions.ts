@@ -45,7 +45,9 @@ export function hasOuterTransaction(
   const isBelow = ({ span }: TransactionSite): boolean =>
     (places ??= placesOf(survey)).some((each) => isSameSpan(each, span));
   return findings.every(({ publish, writes }) => {
-    // One bus adapter may open the transaction around the handler, and be called by it as well. Then the order decides.
+    // A project's `CommandBus::dispatch()` may both start the handler, under the middleware, and be called by it. Its
+    // site then lies on the write's own path too, and only the write's order shows that the transaction was open before.
+    // A path through `messenger` leads into another handler, whose middleware has a transaction of its own.
     const isAroundPublish = (site: TransactionSite): boolean =>
       site.style === 'ambient' &&
       publish.path.every(({ bus }) => bus !== 'messenger') &&
@@ -113,11 +115,13 @@ export function publishAnchors(
   if (shown === undefined) return [];
   const rest: readonly Span[] = [...publish.path.slice(1).map(({ span }) => span), publish.span];
   const twins = publishesAmong(survey).flatMap((step) => {
+    // The handler's own call, and the calls below it down to the publish.
     const [root, ...below] = levelsOf(step);
     if (root === undefined) return [];
     const isSameWay =
       below.length === rest.length && below.every((each, at) => isSameSpan(spanOf(each), rest[at] as Span));
-    // Through a port alone, another call is another message unless it names the same class.
+    // Two calls of a thin wrapper, as in `$this->events->publish(new Paid())`, take the same way with any message. They
+    // send the same one if they name its class, or if they create none and a helper further down does.
     const text = sourceOf(root.file, root.node);
     const isSameMessage =
       publish.destination !== null && new RegExp(`\\b${publish.destination.replace(/\W/g, '.')}\\b`).test(text);
@@ -143,7 +147,7 @@ export function withOwnTransactions(
     .filter((node) => isCall(node) && /^(?:wrapInTransaction|transactional)$/.test(nameOf(file, node)));
   const openings = survey
     .filter((step) => anchors.some((anchor) => contains(anchor, rootOf(step).node)))
-    .flatMap(({ transactions }) => transactions.slice(0, 1))
+    .flatMap(({ transactions: [outermost] }) => outermost ?? [])
     .map((opening) => rootOf(opening).node)
     .filter((node) => !isInboxCall(handler, node));
   const controls = survey
@@ -151,9 +155,10 @@ export function withOwnTransactions(
     .map((step) => ({ kind: step.kind, node: rootOf(step).node, isNested: step.transactions.length > 0 }));
   // The commits and rollbacks of each `beginTransaction()`, up to the next outermost one.
   const ends = openings.flatMap((opening) => {
+    // A transaction that a callback runs in has no calls that end it.
+    if (!controls.some(({ node }) => node === opening)) return [];
     const later = controls.slice(controls.findIndex(({ node, kind }) => node === opening && kind === 'begin') + 1);
     const next = later.findIndex(({ kind, isNested }) => kind === 'begin' && !isNested);
-    if (!controls.some(({ node }) => node === opening)) return [];
     return next === -1 ? later : later.slice(0, next);
   });
   return [...anchors, ...runners, ...openings, ...ends.map(({ node }) => node)];

@@ -69,7 +69,7 @@ export function narrowHooks(
 /** Knex itself runs no hook of Objection. */
 function isPlainKnex(code: Code, query: ts.Node): boolean {
   const callee = isInvocation(query) ? findChain(code, query)?.links[0].call?.callee : undefined;
-  return callee?.kind === 'external' && callee.module === 'knex' && !/uery\(/.test(query.getText());
+  return callee?.kind === 'external' && callee.module === 'knex' && !/[qQ]uery\(/.test(query.getText());
 }
 
 /**

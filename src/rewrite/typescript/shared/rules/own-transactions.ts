@@ -7,7 +7,8 @@
  * - A handle is a value that stands for one connection or transaction, such as `tx`.
  * - `code.isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  * - A query's `enlistment` is `session` on a dedicated connection, `needed` if its client has to be wrapped in
- *   `enlist(…)`, and `present` if it is already.
+ *   `enlist(…)`, and `present` if it is already. Its `action` is `session` if it takes such a connection from the pool.
+ * - A state's `kind` says whose code the scope wraps: a handler's, a subscriber's, or that of a handler's caller.
  */
 import { transactionsOf, type Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';
@@ -178,7 +179,11 @@ export function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean
     });
 }
 
-/** True if a query runs in a caller's transaction, which a joined pool detects, unlike a bare connection. A subscriber has no caller. */
+/**
+ * True if a query's handle is a caller's transaction, which a joined pool detects, unlike a bare connection. A handle of
+ * Knex or Sequelize is always taken for a transaction. Otherwise the scan must have seen one around every write, and a
+ * subscriber has no caller to open it.
+ */
 function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: QueryStep): boolean {
   if (orm.id === 'knex' || orm.id === 'sequelize') return true;
   const writes = findings.flatMap((finding) => finding.writes);
@@ -209,12 +214,11 @@ export function checkCovered(state: PlanState): void {
     // A repository function can be reached by several call paths, and the scan reports only one.
     const isOnReportedPath = (step: TraceStep): boolean =>
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
-    const bypasses = (step: QueryStep): boolean =>
-      !(step.isInferred === true && passesHandle(step) && /\btransaction\b/.test(step.node.getText())) &&
-      (isInTransactionCallback(step) || isBesideTransaction(state, step)) &&
-      !/\.transacting\(/.test(step.node.getText());
     if (transaction === null) {
-      const bypass = matching.filter((step) => isOnReportedPath(step) || !passesHandle(step)).find(bypasses);
+      // On another path, a query that is handed the transaction may well use it.
+      const bypass = matching
+        .filter((step) => isOnReportedPath(step) || !passesHandle(step))
+        .find((step) => bypassesTransaction(state, step));
       if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
       continue;
     }
@@ -222,6 +226,7 @@ export function checkCovered(state: PlanState): void {
     const isOuter = kind !== 'caller' && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)));
     if (!isOuter) continue;
     if (code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);
+    // A joined subscriber passes if each of these writes is in a transaction callback within its span.
     else if (!code.isJoined || !matching.every(isInTransactionCallback))
       verdict.refuse('transaction-handed-in', {
         cause: `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own.`,
@@ -235,6 +240,16 @@ export function checkCovered(state: PlanState): void {
       advice: 'Await it in a statement of its own.',
     });
   checkPassedHandle(state);
+}
+
+/** True for a query that runs while a transaction is open, and does not use it: `db.transaction(() => pool.query(…))`. */
+function bypassesTransaction(state: PlanState, step: QueryStep): boolean {
+  const text = step.node.getText();
+  // The scan cannot see the option in `model.update(values, { transaction })` if it does not know the model.
+  const hasTransactionOption = step.isInferred === true && passesHandle(step) && /\btransaction\b/.test(text);
+  if (hasTransactionOption) return false;
+  if (!isInTransactionCallback(step) && !isBesideTransaction(state, step)) return false;
+  return !/\.transacting\(/.test(text);
 }
 
 /** Notes or refuses a transaction that callers pass in, such as a parameter `trx` or `options.transaction`. */

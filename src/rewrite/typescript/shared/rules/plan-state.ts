@@ -28,7 +28,7 @@ export interface PlanState {
   readonly findings: readonly Finding[];
   /** The function that gets the scope: the handler, or a caller whose transaction it runs in. */
   readonly host: FunctionNode;
-  /** In a subscriber's scope the transaction is open from the start. */
+  /** What `host` is. In a subscriber's scope the transaction is open from the start. */
   readonly kind: 'handler' | 'caller' | 'subscriber';
   readonly span: Region;
   /** The span's queries, publishes and external calls, including those of its callees, in execution order. */
