@@ -1,7 +1,7 @@
 import { oncePerObject, oncePerText } from '../core/memo.js';
 import type { SkippedFile } from '../core/report.js';
 import { isObject, lineOfError, parseLooseJson, readObject, toObject } from './json.js';
-import { joinPath } from './paths.js';
+import { foldersUp, joinPath } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 
 /** A package.json of the project. */
@@ -79,15 +79,25 @@ const monorepoFolder = /^(?:apps|services|packages)\/([^/]+)\/tsconfig(?:\.app)?
 
 /** Applications that the root's nest-cli.json names, those that are gone left out; without it, folders under apps/, services/ and packages/ with a tsconfig. */
 export function findNestProjects(workspace: Workspace): readonly NestProject[] {
-  const projects = readObject(workspace, 'nest-cli.json')['projects'];
-  if (isObject(projects)) {
-    return Object.entries(projects).flatMap(([name, value]) => {
-      const { root, sourceRoot, type } = toObject(value);
-      if (typeof root !== 'string' || type === 'library' || filesIn(workspace, joinPath(root)).length === 0) return [];
-      return [{ name, root: joinPath(root), source: typeof sourceRoot === 'string' ? joinPath(sourceRoot) : null }];
-    });
-  }
-  return projectsAmong(workspace.files());
+  return readNestApplications(workspace, '.') ?? projectsAmong(workspace.files());
+}
+
+/** Whether the nest-cli.json of any folder around `root` names it as an application. */
+export function isNestApplication(workspace: Workspace, root: string): boolean {
+  return foldersUp(root).some((folder) => readNestApplications(workspace, folder)?.some((each) => each.root === root));
+}
+
+/** Returns null if the folder has no nest-cli.json with projects. */
+function readNestApplications(workspace: Workspace, folder: string): readonly NestProject[] | null {
+  const projects = readObject(workspace, joinPath(folder, 'nest-cli.json'))['projects'];
+  if (!isObject(projects)) return null;
+  return Object.entries(projects).flatMap(([name, value]) => {
+    const { root, sourceRoot, type } = toObject(value);
+    if (typeof root !== 'string' || type === 'library') return [];
+    if (filesIn(workspace, joinPath(folder, root)).length === 0) return [];
+    const source = typeof sourceRoot === 'string' ? joinPath(folder, sourceRoot) : null;
+    return [{ name, root: joinPath(folder, root), source }];
+  });
 }
 
 /** Asked for each service. */

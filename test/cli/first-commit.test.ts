@@ -182,3 +182,33 @@ test('the commit takes along what init has written, and stops at any other edit'
   expect(committed()).toEqual(expect.arrayContaining(['outboxify.json', '.prettierignore']));
   expect(git('status', '--short')).toBe('');
 });
+
+test('the applications of a Nest monorepo in a subfolder take the package, and its library keeps a copy', async () => {
+  const projects = Object.fromEntries(
+    ['apps/api', 'apps/jobs', 'libs/common'].map((root) => [
+      path.basename(root),
+      { type: root.startsWith('apps') ? 'application' : 'library', root, sourceRoot: `${root}/src` },
+    ]),
+  );
+  const { 'package.json': manifest, ...sources } = orderProject;
+  const files = {
+    'package.json': '{}',
+    'back/package.json': JSON.stringify({ ...JSON.parse(manifest), name: 'back' }),
+    'back/apps/api/package.json': '{}',
+    'back/apps/jobs/package.json': '{ "name": "jobs" }',
+    'back/nest-cli.json': JSON.stringify({ sourceRoot: 'apps/api/src', projects }),
+  };
+  for (const { root } of Object.values(projects)) {
+    files[`back/${root}/tsconfig.${root.startsWith('apps') ? 'app' : 'lib'}.json`] = '{}';
+    for (const [file, text] of Object.entries(sources)) files[`back/${root}/${file}`] = text;
+  }
+  const { run, read } = open(temporaryProject(files));
+  const output = await run('init --runtime package');
+  const { services } = JSON.parse(read('outboxify.json'));
+  expect(Object.fromEntries(services.map(({ name, runtimeImport }) => [name, runtimeImport]))).toEqual({
+    back: '@outboxify/runtime',
+    jobs: '@outboxify/runtime',
+    common: undefined,
+  });
+  expect(output).toContain("'common' can be loaded by another service");
+});

@@ -111,7 +111,7 @@ export function findPackageObstacle(
   if (hasGeneratedCode(workspace, service))
     return `'${service.name}' has generated code already, which cannot be moved to the package.`;
   if (all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
-    return `Other code imports '${service.name}', and the package serves one service in a process.`;
+    return `'${service.name}' can be loaded by another service, and the package serves one service in a process.`;
   return null;
 }
 

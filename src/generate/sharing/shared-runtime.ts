@@ -7,7 +7,7 @@ import { hasCodeFor } from '../../scaffold/node/variants.js';
 import { manifestIn } from '../../workspace/json.js';
 import { sharesRuntime, withoutRuntime } from '../../workspace/layout.js';
 import { packageOf } from '../../workspace/libraries.js';
-import { findManifests } from '../../workspace/manifests.js';
+import { findManifests, isNestApplication } from '../../workspace/manifests.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
 import { applicationRoots } from '../../workspace/services.js';
 import type { RuntimePlace } from '../../workspace/shared-runtimes.js';
@@ -91,18 +91,16 @@ function canShare(workspace: Workspace, service: ServiceConfig): boolean {
   );
 }
 
-/** True for a library, and for an application that other code imports. */
+/** True for an application that other code imports, and for any package that is not known to be an application. */
 export function isLoadedByOthers(workspace: Workspace, { root }: ServiceConfig): boolean {
   const manifests = findManifests(workspace);
   const name = manifests.find((each) => each.root === root)?.name ?? '';
   if (manifests.some(({ dependencies }) => dependencies.has(name))) return true;
-  const mentioning = projectOf(workspace).filesMentioning(path.posix.basename(root));
-  return (
-    !applicationRoots(workspace).includes(root) ||
-    mentioning.some(
-      (file) => !isInFolder(file, root) && filesImportedBy(workspace, file).some((each) => isInFolder(each, root)),
-    )
-  );
+  const isApplication = applicationRoots(workspace).includes(root) || isNestApplication(workspace, root);
+  if (!isApplication) return true;
+  return projectOf(workspace)
+    .filesMentioning(path.posix.basename(root))
+    .some((file) => !isInFolder(file, root) && filesImportedBy(workspace, file).some((each) => isInFolder(each, root)));
 }
 
 function planFolder(workspace: Workspace, group: Group, given: string): ReturnType<typeof planRuntimePackage> {
