@@ -28,7 +28,9 @@ export function lineOfError(text: string): number {
 export function editJson(text: string, path: JSONPath, value: unknown, { isInsertion = false } = {}): string {
   const json = withoutMark(text);
   // Package managers sort dependencies, and Yarn would do it at the next install.
-  const isDependency = path.length === 2 && /^(?:d|devD)ependencies$/.test(String(path[0]));
+  const section = String(path[0]);
+  const isDependency =
+    path.length === 2 && /^(?:d|devD)ependencies$/.test(section) && section in toObject(parseLooseJson(json));
   const getInsertionIndex = (keys: readonly string[]): number =>
     isDependency ? keys.findLastIndex((key) => key < String(path[1])) + 1 : keys.length;
   const edits = modify(json, path, value, { isArrayInsertion: isInsertion, getInsertionIndex }).map((edit) => ({
@@ -61,7 +63,7 @@ function inStyle(json: string, { offset, length, content }: Edit): string {
   if (isLast) return `,${line}${item}`;
   // A first property is inserted right after the brace, and a first item at the item that follows.
   const gap = /^\s*/.exec(json.slice(offset))?.[0] ?? '';
-  if (isBefore && gap !== '') return `${gap}${item},`;
+  if (isBefore && gap !== '') return `${gap}${item.replaceAll(line, gap)},`;
   if (isBefore) return `${item},${line}`;
   return isOnly ? `${line}${item}${eol}${outer}` : item;
 }

@@ -212,3 +212,19 @@ test('the applications of a Nest monorepo in a subfolder take the package, and i
   });
   expect(output).toContain("'common' can be loaded by another service");
 });
+
+test('a member of a workspace uses the tarball of a package around it', async () => {
+  const { git, run, read } = open(
+    temporaryProject({
+      'package.json': JSON.stringify({ workspaces: ['back', 'back/jobs'] }),
+      ...service('back', 'back'),
+      ...service('jobs', 'back/jobs'),
+      'back/Dockerfile': dockerfile,
+      [`back/${tarball}`]: unusedTarball[tarball],
+    }),
+  );
+  await run('init --runtime package');
+  for (const name of ['back', 'jobs']) await run(`${migrate} --service ${name}`);
+  expect(git('ls-files', '*.tgz')).toBe(`back/${tarball}`);
+  expect(JSON.parse(read('back/jobs/package.json')).dependencies['@outboxify/runtime']).toBe(`file:../${tarball}`);
+});

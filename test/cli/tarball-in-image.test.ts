@@ -66,6 +66,16 @@ COPY --from=build /app/package.json .
 RUN npm ci`,
   ],
   [
+    'a stage that copies another tarball of the same name',
+    '.',
+    'Dockerfile',
+    `FROM node:20
++COPY run.tgz ./
+COPY package.json ./
+COPY back/run.tgz back/
+RUN npm ci`,
+  ],
+  [
     "a Dockerfile beside the package, built from the workspace's root",
     'back',
     'back/Dockerfile',

@@ -43,3 +43,10 @@ test.each(['@a/b', 'm', 'z'])('adds the dependency %s where a package manager wo
     JSON.stringify({ dependencies: Object.fromEntries(names.map((each) => [each, '1'])) }, null, 2);
   expect(editJson(manifest(['b', 'p']), ['dependencies', name], '1')).toBe(manifest(['b', 'p', name].sort()));
 });
+
+test.each([
+  [{ name: 'a' }, ['dependencies', '@a/b'], '1', { name: 'a', dependencies: { '@a/b': '1' } }],
+  [{ dependencies: { z: '1' } }, ['dependencies', 'a'], { b: 1 }, { dependencies: { a: { b: 1 }, z: '1' } }],
+])('%j keeps its layout when it gains %j', (before, path, value, after) => {
+  expect(editJson(JSON.stringify(before, null, 2), path, value)).toBe(JSON.stringify(after, null, 2));
+});

@@ -6,7 +6,7 @@ import { editJson, manifestIn, parseLooseJson, toObject } from '../../workspace/
 import { version } from '../../workspace/package.js';
 import { findManifests } from '../../workspace/manifests.js';
 import { findInstallFolder } from '../../workspace/package-manager.js';
-import { foldersUp, joinPath } from '../../workspace/paths.js';
+import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { packageName, packagePlace, usesPackage } from '../../workspace/runtime-package.js';
 import { recordedRuntime } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
@@ -73,10 +73,12 @@ export function planDependency(workspace: Workspace, { root }: ServiceConfig): D
   return { changes, homes: [home], tarball };
 }
 
-/** The members of a workspace share one tarball in its root, if their images can reach it there. */
+/** The members of a workspace share one tarball if their images can reach it: that of a package around them, or in the root. */
 function findTarballFolder(workspace: Workspace, home: string): string {
-  const folder = findInstallFolder(workspace.root, home);
-  return folder === home || folder.startsWith('..') || isBuiltAlone(workspace, home) ? home : folder;
+  const root = findInstallFolder(workspace.root, home);
+  if (root === home || root.startsWith('..') || isBuiltAlone(workspace, home)) return home;
+  const hasTarball = (folder: string): boolean => findOwnTarball(workspace, folder) === joinPath(folder, tarballName());
+  return foldersUp(home).find((folder) => isInFolder(folder, root) && hasTarball(folder)) ?? root;
 }
 
 export function tarballName(): string {

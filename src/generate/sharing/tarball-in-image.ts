@@ -45,7 +45,7 @@ export function copyIntoImage(workspace: Workspace, file: string, home: string, 
       const manifest = copy.sources.find((source) => isManifest(source) && homes.includes(folderOf(source, copy)));
       if (manifest === undefined || lastInstall === undefined || copy.start > lastInstall.start) return [];
       const tarball = joinPath(path.posix.dirname(manifest), name);
-      if (stage.some(({ rest }) => rest.includes(tarball))) return [];
+      if (copies.some(({ sources }) => sources.some((source) => joinPath(source) === tarball))) return [];
       // ADD would unpack it.
       return [{ at: copy.start, line: ['COPY', ...copy.flags, tarball, `${copy.folder}/`].join(' ') }];
     });
