@@ -7,11 +7,10 @@ import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { expect, onTestFinished } from 'vitest';
 import { installKept } from '../../scripts/services/npm-packages.mjs';
-import { packRuntime } from '../../src/workspace/pack-runtime.js';
-import { version } from '../../src/workspace/package.js';
 import { run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
+import { copyPackedRuntime } from './packed-runtime.js';
 import { eventually } from './relay-kit.js';
 
 export interface OldService {
@@ -104,7 +103,7 @@ export async function buildOldService(service: OldService, { node, database, env
 
 async function installRuntime(root: string): Promise<void> {
   if (!readFileSync(path.join(root, 'package.json'), 'utf8').includes('@outboxify/runtime')) return;
-  await packRuntime(root, `outboxify-runtime-${version()}.tgz`);
+  await copyPackedRuntime(root);
   const folder = 'node_modules/@outboxify/runtime';
   mkdirSync(path.join(root, folder), { recursive: true });
   const tarballs = globSync('*.tgz', { cwd: root });

@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { checkUrl } from '../../src/check/schema/check.js';
 import { expectedIn, historyFixtures } from '../history/fixtures.js';
+import { isLong } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
@@ -69,7 +70,8 @@ const tools: Readonly<Record<string, (url: string, files: readonly string[]) => 
 describe.skipIf(!database.available).each(historyFixtures.filter(({ tool }) => tool in tools))(
   'migrations of $tool, run by it',
   ({ tool, cases }) => {
-    it.each(cases)('$name', async ({ file, text }) => {
+    // The tests in test/history read every fixture, so a sample of them is run here.
+    it.each(cases.filter((_, at) => isLong() || at % 4 === 0))('$name', async ({ file, text }) => {
       const client = new pg.Client({ connectionString: database.url });
       await client.connect();
       await client.query('DROP SCHEMA public CASCADE; CREATE SCHEMA public');

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { chromium, type Browser, type Page } from 'playwright-core';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { chromiumFlags } from '../../scripts/services/chromium.mjs';
-import { outboxify } from '../cli/run.js';
+import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { sampleHtml } from '../report/sample-html.js';
 import { hostileResult } from '../report/sample.js';
@@ -16,19 +16,21 @@ const markupAsName = `</script></title>"'><img src=x onerror="document.title='ra
 describe.skipIf(!executable.available)('the HTML report in a browser', () => {
   let browser: Browser;
   let shop = '';
+  /** A new page starts a process of the browser, so the tests with scripts take turns on one. */
+  let shared: Page;
 
   beforeAll(async () => {
     const args = ['scan', '--cwd', 'fixtures/apps/shop', '--format', 'html', '--no-cache'];
     shop = (await outboxify(args)).stdout;
     browser = await chromium.launch({ executablePath: executable.url, args: chromiumFlags });
+    shared = await browser.newPage({ offline: true, permissions: ['clipboard-read', 'clipboard-write'] });
   });
 
   afterAll(() => browser.close());
 
   /** `problems`: errors in the page, and every request but that for the file itself. */
-  async function open(html: string, options: BrowserContextOptions = {}): Promise<{ page: Page; problems: string[] }> {
+  async function open(html: string, page = shared): Promise<{ page: Page; problems: string[] }> {
     const url = pathToFileURL(path.join(temporaryProject({ 'report.html': html }), 'report.html')).href;
-    const page = await browser.newPage({ offline: true, ...options });
     const problems: string[] = [];
     page.on('request', (request) => void (request.url() === url || problems.push(request.url())));
     page.on('console', (message) => void problems.push(message.text()));
@@ -56,7 +58,7 @@ describe.skipIf(!executable.available)('the HTML report in a browser', () => {
   });
 
   test('can be filtered, cleared and copied from with the keyboard alone', async () => {
-    const { page, problems } = await open(shop, { permissions: ['clipboard-read', 'clipboard-write'] });
+    const { page, problems } = await open(shop);
     const press = async (...keys: readonly string[]): Promise<void> => {
       for (const key of keys) await page.keyboard.press(key);
     };
@@ -74,7 +76,11 @@ describe.skipIf(!executable.available)('the HTML report in a browser', () => {
   });
 
   test('fits a phone, follows dark mode, and shows the map as a list', async () => {
-    const { page } = await open(shop, { viewport: { width: 360, height: 700 }, colorScheme: 'dark' });
+    const viewport = shared.viewportSize() ?? expect.unreachable();
+    onTestFinished(() => shared.setViewportSize(viewport).then(() => shared.emulateMedia({ colorScheme: 'light' })));
+    await shared.setViewportSize({ width: 360, height: 700 });
+    await shared.emulateMedia({ colorScheme: 'dark' });
+    const { page } = await open(shop);
     await page.locator('summary').first().click();
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
     expect(await page.evaluate('getComputedStyle(document.body).backgroundColor')).toMatch(
@@ -84,7 +90,7 @@ describe.skipIf(!executable.available)('the HTML report in a browser', () => {
   });
 
   test('shows every finding, and no dead control, without scripts', async () => {
-    const { page } = await open(shop, { javaScriptEnabled: false });
+    const { page } = await open(shop, await browser.newPage({ offline: true, javaScriptEnabled: false }));
     expect(await shown(page)).toHaveLength(15);
     expect(await page.locator('button:visible, input:visible').count()).toBe(0);
   });

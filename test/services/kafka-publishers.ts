@@ -149,6 +149,7 @@ export function testKafkaPublisher(
     });
   });
 
+  if (outages.length === 0) return;
   describe.skipIf(!kafka.available)('a Kafka that goes down', () => {
     let broker: OwnBroker;
     beforeAll(async () => {

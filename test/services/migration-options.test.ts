@@ -16,6 +16,7 @@ import { tableSpecs } from '../../src/sql/tables.js';
 import { renderWithImports } from '../../src/scaffold/node/place.js';
 import { parseConfig } from '../../src/workspace/config.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
 import { isHere, target, type Dialect, type Target } from './target.js';
 import { withKnex } from './with-knex.js';
 
@@ -61,23 +62,35 @@ async function made(
 }
 
 const names = { tableName: 'order_events', key: 'order_events_pk', index: 'order_events_waiting' };
+const storage = { fillfactor: 85, autovacuum_vacuum_cost_limit: 500 };
+
+type Options = [name: string, options: Partial<MigrationOptions>, before: string[]];
 
 describe('options of the table, on a real database', () => {
-  it.skipIf(!isHere.postgresql).each<[string, Partial<MigrationOptions>, string[]]>([
-    ['names', { ...names, schema: 'messaging' }, ['CREATE SCHEMA messaging']],
-    ['two columns', { twoColumns: true }, []],
-    ['the trace context', { traceparent: true }, []],
-    ['storage', { storage: { fillfactor: 85, autovacuum_vacuum_cost_limit: 500 } }, []],
-  ])('%s, on postgresql', async (_, options, before) => {
+  it
+    .skipIf(!isHere.postgresql)
+    .each<Options>([
+      [
+        'names, two columns, the trace context and storage',
+        { ...names, schema: 'messaging', twoColumns: true, traceparent: true, storage },
+        ['CREATE SCHEMA messaging'],
+      ],
+      ...repetitions<Options>(
+        ['names', { ...names, schema: 'messaging' }, ['CREATE SCHEMA messaging']],
+        ['two columns', { twoColumns: true }, []],
+        ['the trace context', { traceparent: true }, []],
+        ['storage', { storage }, []],
+      ),
+    ])('%s, on postgresql', async (_, options, before) => {
     await made('postgresql', options, before);
   });
 
-  it.skipIf(!isHere.mysql)('names, on mysql', async () => {
-    await made('mysql', names);
-  });
-  it.skipIf(!isHere.mariadb)('names, on mariadb', async () => {
-    await made('mariadb', names);
-  });
+  it.each((['mysql', ...repetitions('mariadb')] as const).filter((dialect) => isHere[dialect]))(
+    'names, on %s',
+    async (dialect) => {
+      await made(dialect, names);
+    },
+  );
   it('names and two columns, on sqlite', async () => {
     await made('sqlite', { ...names, twoColumns: true });
   });
@@ -202,7 +215,7 @@ describe('partitions', () => {
     },
   );
 
-  it.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
+  it.each(([...repetitions('mysql'), 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
     'on %s: old days go when nothing waits in them',
     async (dialect) => {
       const { at, url } = await made(dialect, { partitions: 'procedure' });

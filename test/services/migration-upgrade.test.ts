@@ -9,7 +9,7 @@ import { withConnection } from '../../src/check/schema/connection.js';
 import { isMysql, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { isHere, target } from './target.js';
 import { withKnex } from './with-knex.js';
 
@@ -55,8 +55,18 @@ async function migration(root: string, table: TableRole, options: Partial<Migrat
 
 const dialects = ['postgresql', ...repetitions('mysql'), 'mariadb', 'sqlite'] as const;
 
+/** Only the long tests run a fixture that PostgreSQL has too, except for one upgrade of each table. */
+function fixturesOf(dialect: (typeof dialects)[number]): ReturnType<typeof fixtureTexts> {
+  const fixtures = fixtureTexts('upgrade', dialect);
+  if (isLong() || dialect === 'postgresql') return fixtures;
+  const repeated = fixtureTexts('upgrade', 'postgresql')
+    .map(([name]) => name)
+    .filter((name) => name !== 'outbox-before-retries' && name !== 'inbox-without-key');
+  return fixtures.filter(([name]) => !repeated.includes(name));
+}
+
 describe.each(dialects)('a table that is there, on %s', (dialect) => {
-  it.skipIf(!isHere[dialect]).each(fixtureTexts('upgrade', dialect))('%s', async (_, text) => {
+  it.skipIf(!isHere[dialect]).each(fixturesOf(dialect))('%s', async (_, text) => {
     const { role, sql, refused, hint, query, rows, says } = read(text);
     const at = await target(dialect);
     const db = dialect === 'sqlite' ? `sqlite:${at.url}` : at.url;

@@ -5,6 +5,8 @@ import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
+import { repetitions } from '../repetitions.js';
+import { compile } from '../templates/problems.js';
 import { service } from './service.js';
 
 const [mongodb, packages] = await Promise.all([service('mongodb'), service('mongoose-5')]);
@@ -34,7 +36,6 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
   });
   const node = (...args: string[]) =>
     spawnSync(process.execPath, ['--no-warnings', ...args], { cwd, encoding: 'utf8', timeout: 120_000 });
-  let problems: string;
 
   beforeAll(async () => {
     symlinkSync(packages.url, path.join(cwd, 'node_modules'), 'junction');
@@ -47,15 +48,18 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
       const { code, stdout, stderr } = await outboxify(line.split(' '), { cwd });
       expect(code, stdout + stderr).toBe(0);
     }
-    problems = node(path.resolve('node_modules/typescript/bin/tsc')).stdout;
   }, 300_000);
 
-  it('compiles', () => expect(problems).toBe(''));
+  // The other tests run what this one emits.
+  it('compiles', () => expect(() => compile(cwd)).not.toThrow());
 
-  it.each([true, false])('keeps each query in its own scope or inbox (unified topology: %s)', (isUnified) => {
-    const url = new URL(mongodb.url);
-    url.pathname = `/orders_${randomBytes(4).toString('hex')}`;
-    const { status, stderr } = node('test/run.cjs', url.href, String(isUnified));
-    expect(status, stderr).toBe(0);
-  });
+  it.each([false, ...repetitions(true)])(
+    'keeps each query in its own scope or inbox (unified topology: %s)',
+    (isUnified) => {
+      const url = new URL(mongodb.url);
+      url.pathname = `/orders_${randomBytes(4).toString('hex')}`;
+      const { status, stderr } = node('test/run.cjs', url.href, String(isUnified));
+      expect(status, stderr).toBe(0);
+    },
+  );
 });

@@ -20,13 +20,11 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 const require = createRequire(import.meta.url);
 const oldest = require('typescript-4.1') as typeof current;
 
+// generated-code-compiles.test.ts and runtime-package.test.ts compile the joins of the other ORMs.
 const joinedStacks = [
   ['typeorm', 'postgresql'],
-  ['sequelize', 'mariadb'],
-  ['knex', 'postgresql'],
   ['mikro-orm', 'postgresql'],
-  ['prisma', 'postgresql'],
-  ['mongoose', 'mongodb'],
+  ...repetitions(['sequelize', 'mariadb'], ['knex', 'postgresql'], ['prisma', 'postgresql'], ['mongoose', 'mongodb']),
 ] as const;
 
 /** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */

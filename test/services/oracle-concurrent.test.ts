@@ -24,8 +24,10 @@ const summaryOf = ({ failures }) => failures.map((each) => `${each.program.conte
 describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with concurrent requests', () => {
   it.each([
     ['pg', 'postgresql', ['lock-in-span', 'external-await']],
-    ['mysql2', 'mariadb', ['lock-in-span', 'external-await']],
-    ...repetitions(['typeorm', 'mariadb', ['lock-in-span', 'external-await']]),
+    ...repetitions(
+      ['mysql2', 'mariadb', ['lock-in-span', 'external-await']],
+      ['typeorm', 'mariadb', ['lock-in-span', 'external-await']],
+    ),
     ['sequelize', 'postgresql', ['lock-in-span', 'external-await', 'hook']],
   ])('finds no difference for %s on %s', async (orm, engine, refusals) => {
     const report = await run(orm, engine, contentionsOf(orm));

@@ -3,12 +3,18 @@ import { shapes, works, type ConcurrentProgram } from '../oracle/php/concurrent-
 import { runConcurrently, type Verdict } from '../oracle/php/concurrent.js';
 import { createHost } from '../oracle/php/host.js';
 import type { Form } from '../oracle/php/project.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
 const allWorks = Object.keys(works) as ConcurrentProgram['work'][];
 const handlers = (Object.keys(shapes) as ConcurrentProgram['shape'][]).filter((shape) => shape !== 'listener');
+
+/** The plain scope with every work, and each other shape with two, so that every work also meets another shape. */
+function isSampled({ shape, work }: Pick<ConcurrentProgram, 'shape' | 'work'>): boolean {
+  const first = 2 * handlers.indexOf(shape);
+  return shape === 'scope' || [first, first + 1].some((at) => allWorks[at % allWorks.length] === work);
+}
 
 async function expectAllTold(kinds: Parameters<typeof runConcurrently>[1], form: Form): Promise<readonly Verdict[]> {
   const host = await createHost(php.url, postgres.url);
@@ -33,9 +39,9 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle, with two
 
   it('finds no difference in quiet scopes', async () => {
     // With a gap, a handler for doctrine:// has nothing to rewrite.
-    const kinds = withEachWork(handlers).filter(
-      ({ shape, work }) => shape !== 'doctrine://' || work !== 'opposed locks',
-    );
+    const kinds = withEachWork(handlers)
+      .filter(({ shape, work }) => shape !== 'doctrine://' || work !== 'opposed locks')
+      .filter((kind) => isLong() || isSampled(kind));
     const verdicts = await expectAllTold(kinds, 'default');
     expect(verdicts.flatMap(({ differences }) => differences)).toEqual([]);
   });

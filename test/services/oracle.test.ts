@@ -24,9 +24,10 @@ describe.each(stacks)('the oracle for $orm on $engine', ({ orm, engine }) => {
   it.skipIf(!available || (orm === 'prisma' && !prisma.available)).each(['tool', ...repetitions('hand')] as const)(
     'finds no difference in rewrites by %s',
     async (by) => {
-      const programs = programsFrom(by === 'tool' ? 1 : 100, 4);
-      const { failures } = await runBatch({ orm, engine, serverUrl, prisma: prisma.url, by, programs });
+      const programs = programsFrom(by === 'tool' ? 1 : 100, isLong() ? 4 : 2);
+      const { codemods, failures } = await runBatch({ orm, engine, serverUrl, prisma: prisma.url, by, programs });
       expect(failures).toEqual([]);
+      expect(codemods).not.toEqual([]);
     },
   );
 });

@@ -16,6 +16,7 @@ import type { Publisher } from '../../packages/runtime/src/relay/publisher.js';
 import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
 import { SqsPublisher } from '../../packages/runtime/src/relay/sqs-publisher.js';
 import type { Route } from '../../packages/runtime/src/route-types.js';
+import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, service, type OwnBroker } from './service.js';
 
@@ -50,17 +51,16 @@ const publishers: readonly {
   },
 ];
 
-it.each(publishers)(
-  '$name takes an endpoint that is not there, or does not answer, for one that is down',
-  async ({ create, route }) => {
-    for (const address of [nowhere, await silentServer()]) {
-      const publisher = create(`http://${address}`);
-      expect(await outcomeOf(publisher, route(`http://${address}`, 'orders'))).toMatch(/^broker: /);
-      await publisher.close();
-    }
-  },
-  30_000,
-);
+it('each publisher takes an endpoint that is not there, or does not answer, for one that is down', async () => {
+  for (const address of [nowhere, await silentServer()])
+    await Promise.all(
+      publishers.map(async ({ name, create, route }) => {
+        const publisher = create(`http://${address}`);
+        expect(await outcomeOf(publisher, route(`http://${address}`, 'orders')), name).toMatch(/^broker: /);
+        await publisher.close();
+      }),
+    );
+}, 30_000);
 
 /** Moto takes every entry of a batch for SQS. This answers each with the code that its message asks for, in the words of the protocol. */
 it('SqsPublisher tells for each entry whose fault it was', async () => {
@@ -358,8 +358,11 @@ describe.skipIf(!aws.available)('on AWS as Moto plays it', () => {
     });
   });
 
-  it.each(publishers)('$name sends a hundred messages', async ({ create, route }) => {
-    const messages = Array.from({ length: 100 }, () => messageOf());
+  // A request holds ten, so 21 fill two and begin a third.
+  const floods = [21, ...repetitions(100)].flatMap((count) => publishers.map((each) => ({ ...each, count })));
+
+  it.each(floods)('$name sends $count messages', async ({ create, route, count }) => {
+    const messages = Array.from({ length: count }, () => messageOf());
     const publisher = create(broker.url);
     expect(
       new Set(await Promise.all(messages.map((message) => outcomeOf(publisher, route(broker.url, 'orders'), message)))),
@@ -432,17 +435,22 @@ describe.skipIf(!aws.available)('on AWS as Moto plays it', () => {
     await fetch(`${broker.url}/moto-api/reset-auth`, { method: 'POST', body: 'inf' });
   });
 
-  it.each(publishers)(
-    '$name waits while nobody lets it in, or the service is down, and then goes on',
-    async ({ create, route }) => {
-      const publisher = create(broker.url);
-      await fetch(`${broker.url}/moto-api/reset-auth`, { method: 'POST', body: '0' });
-      expect(await outcomeOf(publisher, route(broker.url, 'orders'))).toMatch(/^broker: /);
-      await broker.kill();
-      expect(await outcomeOf(publisher, route(broker.url, 'orders'))).toMatch(/^broker: .*ECONNREFUSED/);
-      await broker.start();
-      await prepare();
-      await publishWhenBack(publisher, route(broker.url, 'orders'), messageOf());
-    },
-  );
+  it('each publisher waits while nobody lets it in, or the service is down, and then goes on', async () => {
+    const running = publishers.map(({ name, create, route }) => ({
+      name,
+      publisher: create(broker.url),
+      route: route(broker.url, 'orders'),
+    }));
+    const expectOutcomes = async (pattern: RegExp): Promise<void> => {
+      for (const { name, publisher, route } of running)
+        expect(await outcomeOf(publisher, route), name).toMatch(pattern);
+    };
+    await fetch(`${broker.url}/moto-api/reset-auth`, { method: 'POST', body: '0' });
+    await expectOutcomes(/^broker: /);
+    await broker.kill();
+    await expectOutcomes(/^broker: .*ECONNREFUSED/);
+    await broker.start();
+    await prepare();
+    for (const { publisher, route } of running) await publishWhenBack(publisher, route, messageOf());
+  });
 });

@@ -8,13 +8,14 @@ import type { Route } from '../../packages/runtime/src/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { kafka, testKafkaPublisher } from './kafka-publishers.js';
 import { messageOf, outcomeOf, publishWhenBack } from './publisher-kit.js';
+import { openDoor } from './relay-alone.js';
 import { eventually } from './relay-kit.js';
 import { ownBroker, type OwnBroker } from './service.js';
 
 describe('the publisher to Kafka with kafkajs', () => {
   testKafkaPublisher(
     async (broker, options = {}) => new KafkajsPublisher({ brokers: [broker] }, options),
-    [...repetitions('stop'), 'kill'],
+    repetitions('stop', 'kill'),
   );
 });
 
@@ -45,6 +46,25 @@ it.skipIf(!kafka.available)('KafkajsPublisher sends a batch by one request for e
   expect(produceRequests).toBe(2);
   await publisher.close();
 });
+
+it.skipIf(!kafka.available)(
+  'KafkajsPublisher blames no message while its connections are cut and refused, and then goes on',
+  async () => {
+    const door = await openDoor(`kafka://${kafka.url}`);
+    // The broker advertises its own address, so each socket has to be led to the door.
+    const socketFactory: ISocketFactory = ({ onConnect }) =>
+      connect(Number(new URL(door.url).port), '127.0.0.1', onConnect);
+    const publisher = new KafkajsPublisher({ brokers: [kafka.url], socketFactory });
+    onTestFinished(() => publisher.close());
+    const route: Route = { transport: 'kafka', topic: 'orders' };
+    await publishWhenBack(publisher, route, messageOf());
+    await door.shut();
+    const outcomes = await Promise.all([outcomeOf(publisher, route), outcomeOf(publisher, route)]);
+    expect(outcomes).toEqual([expect.stringMatching(/^broker: /), expect.stringMatching(/^broker: /)]);
+    await door.open();
+    await publishWhenBack(publisher, route, messageOf());
+  },
+);
 
 describe.skipIf(!kafka.available)('KafkajsPublisher on two brokers', () => {
   let cluster: OwnBroker;

@@ -21,23 +21,27 @@ const clients = [
 ];
 const placed: Route = { transport: 'nats', subject: 'orders.placed', headers: { tenant: 'north' } };
 
-describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
-  // Both clients leave a connection open on which nothing was ever said.
-  it.each([
-    ['that is not there', () => nowhere],
-    ['that does not answer', () => silentServer(2)],
-  ])(
-    'takes a server %s for one that is down, each time',
-    async (_, address) => {
-      const publisher = create({ servers: await address() });
-      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-      await publisher.reset('nats');
-      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-      await publisher.close();
-    },
-    30_000,
-  );
+// Both clients leave a connection open on which nothing was ever said.
+it.each([
+  ['that is not there', () => nowhere],
+  ['that does not answer', () => silentServer(2)],
+])(
+  'each publisher to NATS takes a server %s for one that is down, each time',
+  async (_, address) => {
+    await Promise.all(
+      clients.map(async ({ client, create }) => {
+        const publisher = create({ servers: await address() });
+        expect(await outcomeOf(publisher, placed), client).toMatch(/^broker: /);
+        await publisher.reset('nats');
+        expect(await outcomeOf(publisher, placed), client).toMatch(/^broker: /);
+        await publisher.close();
+      }),
+    );
+  },
+  30_000,
+);
 
+describe.each(clients)('the publisher to NATS with $client', ({ create }) => {
   describe.skipIf(!nats.available)('on JetStream', () => {
     let broker: OwnBroker;
     let connection: NatsConnection;

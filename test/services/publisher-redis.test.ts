@@ -14,22 +14,26 @@ const clients = [
   ['node-redis', (url: string) => new RedisPublisher(url)],
 ] as const;
 
-describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => {
-  it.each([
-    ['that is not there', () => nowhere],
-    ['that does not answer', silentServer],
-  ])(
-    'takes a server %s for one that is down, each time',
-    async (_, address) => {
-      const publisher = create(`redis://${await address()}`);
-      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-      await publisher.reset();
-      expect(await outcomeOf(publisher, placed)).toMatch(/^broker: /);
-      await publisher.close();
-    },
-    30_000,
-  );
+it.each([
+  ['that is not there', () => nowhere],
+  ['that does not answer', silentServer],
+])(
+  'each publisher to Redis Streams takes a server %s for one that is down, each time',
+  async (_, address) => {
+    await Promise.all(
+      clients.map(async ([client, create]) => {
+        const publisher = create(`redis://${await address()}`);
+        expect(await outcomeOf(publisher, placed), client).toMatch(/^broker: /);
+        await publisher.reset();
+        expect(await outcomeOf(publisher, placed), client).toMatch(/^broker: /);
+        await publisher.close();
+      }),
+    );
+  },
+  30_000,
+);
 
+describe.each(clients)('the publisher to Redis Streams with %s', (_, create) => {
   describe.skipIf(!redis.available)('on Redis', () => {
     let broker: OwnBroker;
     let client: Redis;

@@ -1,12 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { repetitions } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
+import { openDoor } from './relay-alone.js';
 import { buildRelayApp } from './relay-app.js';
 import { eventually, statusCounts, storeEvents } from './relay-kit.js';
-import { freshDatabase, ownBroker, service, type OwnBroker } from './service.js';
+import { freshDatabase, ownBroker, service } from './service.js';
 
 const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
@@ -17,28 +18,38 @@ const outageMs = Number(process.env['OUTBOXIFY_TEST_OUTAGE_SECONDS'] ?? 20) * 1_
 const blockedStatements = `SELECT waiter.query FROM pg_stat_activity waiter JOIN pg_stat_activity holder ON holder.pid = ANY (pg_blocking_pids(waiter.pid))
   WHERE waiter.datname = current_database() AND waiter.wait_event_type = 'Lock' AND waiter.wait_event <> 'extend' AND holder.backend_type = 'client backend'`;
 
+interface Outage {
+  readonly url: string;
+  readonly begin: () => Promise<void>;
+  readonly end: () => Promise<void>;
+}
+
+/** `cut` resets and refuses the connections to the shared broker. The others need a node of their own. */
+async function prepareOutage(how: 'cut' | 'stop' | 'kill'): Promise<Outage> {
+  if (how === 'cut') {
+    const door = await openDoor(rabbitmq.url);
+    return { url: door.url, begin: () => door.shut(), end: () => door.open() };
+  }
+  const broker = await ownBroker();
+  onTestFinished(() => broker.remove());
+  return { url: broker.url, begin: () => broker[how](), end: () => broker.start() };
+}
+
+async function onBroker(url: string, work: (channel: amqp.Channel) => Promise<void>): Promise<void> {
+  const connection = await amqp.connect(url);
+  await work(await connection.createChannel());
+  await connection.close();
+}
+
 describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes down', () => {
   const app = buildRelayApp();
   let dataSource: DataSource;
-  let broker: OwnBroker;
 
   beforeAll(async () => {
-    broker = await ownBroker();
     dataSource = await connectWithTables(database.url);
-    await onBroker(async (channel) => {
-      for (const queue of app.queues) await channel.assertQueue(queue, { durable: true });
-    });
   });
-  afterAll(async () => {
-    await broker.remove();
-    await dataSource.destroy();
-  });
+  afterAll(() => dataSource.destroy());
 
-  const onBroker = async (work: (channel: amqp.Channel) => Promise<void>): Promise<void> => {
-    const connection = await amqp.connect(broker.url);
-    await work(await connection.createChannel());
-    await connection.close();
-  };
   /** Stores events of both types until `isDone`, and returns their ids. Fails if a store waits for a lock of the relay. */
   const produce = async (isDone: (count: number) => boolean): Promise<string[]> => {
     const ids: string[] = [];
@@ -52,9 +63,13 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
     return ids;
   };
 
-  it.each([...repetitions(['stop', outageMs]), ['kill', outageMs / 2]] as const)(
+  it.each([['cut', outageMs / 2], ...repetitions(['stop', outageMs], ['kill', outageMs / 2])] as const)(
     'costs no attempt, loses nothing and blocks no producer (%s)',
     async (how, outageMs) => {
+      const broker = await prepareOutage(how);
+      await onBroker(broker.url, async (channel) => {
+        for (const queue of app.queues) await channel.assertQueue(queue, { durable: true });
+      });
       await dataSource.query('TRUNCATE outbox');
       const relay = app.start({ DATABASE_URL: database.url, AMQP_URL: broker.url, NODE_ENV: 'production' });
       const before = await produce((count) => count === 100);
@@ -67,7 +82,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
       const startedAt = Date.now();
       const isOver = (): boolean =>
         Date.now() - startedAt >= outageMs && readFaults().some(({ waitMs }) => waitMs === 4_000);
-      const [during] = await Promise.all([produce(isOver), broker[how]()]);
+      const [during] = await Promise.all([produce(isOver), broker.begin()]);
       expect(
         (await dataSource.query(
           "SELECT count(*)::int AS count FROM outbox WHERE attempts > 0 OR status = 'failed' OR last_error IS NOT NULL",
@@ -80,7 +95,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
       expect(faults.map(({ waitMs }) => waitMs)).toEqual(expect.arrayContaining([1_000, 2_000, 4_000]));
       expect(faults.length).toBeLessThan(2 * Math.log2(seconds) + 2 * (seconds / 30) + 6);
 
-      await broker.start();
+      await broker.end();
       const ids = [...before, ...during];
       await eventually(
         () => statusCounts(dataSource),
@@ -90,19 +105,21 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
       relay.child.kill('SIGTERM');
       expect(await relay.ended).toBe(0);
       const arrived = new Set<string>();
-      await onBroker(async (channel) => {
+      await onBroker(broker.url, async (channel) => {
         for (const queue of app.queues) {
           for (
             let message = await channel.get(queue, { noAck: true });
             message !== false;
             message = await channel.get(queue, { noAck: true })
           ) {
+            // Only a persistent message outlives a broker that is killed.
+            expect(message.properties.deliveryMode).toBe(2);
             arrived.add(String(message.properties.messageId));
           }
         }
       });
       expect([...arrived].sort()).toEqual(ids.sort());
     },
-    outageMs + 150_000,
+    outageMs + 480_000,
   );
 });

@@ -7,8 +7,6 @@ import mongoose from 'mongoose';
 import mysql from 'mysql2/promise';
 import { globSync } from 'tinyglobby';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { packRuntime } from '../../src/workspace/pack-runtime.js';
-import { tarball } from '../cli/tarball.js';
 import { run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
@@ -22,6 +20,7 @@ import {
 } from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
+import { copyPackedRuntime } from './packed-runtime.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, ownBroker, service } from './service.js';
 
@@ -157,8 +156,7 @@ async function createDatabase(server: string, url: URL): Promise<Database> {
 
 const rabbitmq = await service('rabbitmq');
 const packed = temporaryProject({});
-// This builds in a copy. pack.test.ts may be reading the repository's folder meanwhile.
-beforeAll(async () => void (await packRuntime(packed, tarball)));
+beforeAll(() => copyPackedRuntime(packed));
 
 function unpack(root: string): string {
   const folder = path.join(root, 'node_modules/@outboxify/runtime');

@@ -65,10 +65,19 @@ async function mend(
   await mend(left, target, rounds - 1);
 }
 
-/** MySQL runs the fixtures of MariaDB in the long tests. */
+/**
+ * MySQL runs the fixtures of MariaDB in the long tests. Of the fixtures that PostgreSQL has too, the other two dialects run
+ * every third here.
+ */
 function fixturesOf(dialect: Dialect): ReturnType<typeof fixtureTexts> {
-  const repeated = dialect === 'mysql' && !isLong() ? fixtureTexts('schema', 'mariadb').map(([, text]) => text) : [];
-  return fixtureTexts('schema', dialect).filter(([, text]) => !repeated.includes(text));
+  const fixtures = fixtureTexts('schema', dialect);
+  if (isLong()) return fixtures;
+  const namesOf = (other: Dialect): string[] => fixtureTexts('schema', other).map(([name]) => name);
+  const shared = namesOf(dialect === 'mysql' ? 'mariadb' : 'postgresql');
+  const repeated = fixtures
+    .filter(([name]) => shared.includes(name))
+    .filter((_, at) => dialect === 'mysql' || at % 3 !== 0);
+  return fixtures.filter((fixture) => !repeated.includes(fixture));
 }
 
 describe.each(['mysql', 'mariadb', 'sqlite'] as const)('the schema check on %s, on each fixture', (dialect) => {

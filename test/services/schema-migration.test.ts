@@ -1,8 +1,10 @@
 import { execFile } from 'node:child_process';
-import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, describe, expect, it, vi } from 'vitest';
+import type { DataSource } from 'typeorm';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import type { TableDesign } from '../../src/core/config.js';
 import { checkUrl } from '../../src/check/schema/check.js';
@@ -117,25 +119,26 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
     await typeorm('migration:run');
     const tables = { outbox: variant.outbox, inbox: variant.inbox, schema: variant.schema };
     expect((await checkUrl(url, tables)).problems).toEqual([]);
-    await typeorm('migration:revert');
-    await typeorm('migration:revert');
+    const dataSource = await openDataSource(root, url);
+    await dataSource.undoLastMigration();
+    await dataSource.undoLastMigration();
     expect((await checkUrl(url, tables)).problems.map(({ rule }) => rule)).toEqual(['table-missing', 'table-missing']);
-    await typeorm('migration:run');
+    await dataSource.runMigrations();
     expect((await checkUrl(url, tables)).problems).toEqual([]);
 
     // The command that projects run after every change of an entity: it ends with 1 and prints the statements when there is something to do.
     expect(await typeorm('migration:generate', '--check', 'src/migrations/anything')).toContain(
       'No changes in database schema were found',
     );
-    expect(await schemaLog(root, url)).toEqual({ up: [], down: [] });
+    // What `synchronize` would run, both ways.
+    const log = () => dataSource.driver.createSchemaBuilder().log();
+    expect(await log()).toMatchObject({ upQueries: [], downQueries: [] });
 
-    // That command does notice a difference.
+    // That command prints these statements, and they do show a difference.
     await withConnection(url, (connection) =>
       connection.execute(`CREATE INDEX by_hand ON ${variant.schema ?? 'public'}.${variant.outbox} (status)`),
     );
-    await expect(typeorm('migration:generate', '--check', 'src/migrations/anything')).rejects.toMatchObject({
-      stdout: expect.stringContaining('by_hand'),
-    });
+    expect((await log()).upQueries.map(({ query }) => query).join()).toContain('by_hand');
   });
 });
 
@@ -253,22 +256,11 @@ async function runTypeorm(root: string, url: string, args: readonly string[]): P
   return stdout;
 }
 
-/** What `synchronize` would run, both ways. */
-async function schemaLog(root: string, url: string): Promise<unknown> {
-  mkdirSync(path.join(root, 'check'));
-  const script = path.join(root, 'check/log.cjs');
-  writeFileSync(
-    script,
-    [
-      "const dataSource = require('../dist/data-source.js').default;",
-      '(async () => {',
-      '  await dataSource.initialize();',
-      '  const log = await dataSource.driver.createSchemaBuilder().log();',
-      '  console.log(JSON.stringify({ up: log.upQueries.map(({ query }) => query), down: log.downQueries.map(({ query }) => query) }));',
-      '  await dataSource.destroy();',
-      '})();',
-    ].join('\n'),
-  );
-  const { stdout } = await run(process.execPath, [script], { cwd: root, env: { ...process.env, DATABASE_URL: url } });
-  return JSON.parse(stdout);
+/** The project's compiled data source in this process, which saves a start of TypeORM's command line for each step. */
+async function openDataSource(root: string, url: string): Promise<DataSource> {
+  const load = createRequire(path.join(root, 'package.json'));
+  const dataSource = (load('./dist/data-source.js') as { default: DataSource }).default;
+  await dataSource.setOptions({ url }).initialize();
+  onTestFinished(() => dataSource.destroy());
+  return dataSource;
 }

@@ -89,35 +89,39 @@ describe.each(databases)('a purge on $dialect', (database) => {
     expect(await purge(database, 'outbox', async () => undefined)).toBe(3);
   });
 
-  it('stops between two batches on Ctrl-C, and says what it has done', async () => {
-    const count = 4000;
-    for (let stored = 0; stored < count; stored += 1000)
-      await store(database, { status: 'sent', age: 20 * day, count: 1000 });
-    const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
-    const child = spawn(process.execPath, [path.resolve('bin/outboxify.js'), ...args], {
-      cwd: temporaryProject({ 'package.json': '{}' }),
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    let output = '';
-    child.stdout.setEncoding('utf8').on('data', (text: string) => {
-      output += text;
-    });
-    const ended = once(child, 'close');
-    // A producer goes on meanwhile, also where there is one lock for all.
-    while ((await statuses(database))['sent'] === count) await store(database, { status: 'pending', age: 0 });
-    child.kill('SIGINT');
-    expect(await ended).toEqual([130, null]);
-    const { sent = 0 } = await statuses(database);
-    expect(JSON.parse(output)).toEqual({
-      action: 'purge',
-      outcome: 'interrupted',
-      table: 'outbox',
-      days: 14,
-      rows: count - sent,
-      isCapped: false,
-      partitions: [],
-    });
-    expect(sent).toBeGreaterThan(0);
-    expect(await purge(database, 'outbox', async () => undefined, 1000)).toBe(sent);
-  });
+  // SQLite has one lock for all, and PostgreSQL stands for the servers.
+  it.runIf(isLong() || database.dialect !== 'mysql')(
+    'stops between two batches on Ctrl-C, and says what it has done',
+    async () => {
+      const count = 4000;
+      for (let stored = 0; stored < count; stored += 1000)
+        await store(database, { status: 'sent', age: 20 * day, count: 1000 });
+      const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
+      const child = spawn(process.execPath, [path.resolve('bin/outboxify.js'), ...args], {
+        cwd: temporaryProject({ 'package.json': '{}' }),
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      let output = '';
+      child.stdout.setEncoding('utf8').on('data', (text: string) => {
+        output += text;
+      });
+      const ended = once(child, 'close');
+      // A producer goes on meanwhile, also where there is one lock for all.
+      while ((await statuses(database))['sent'] === count) await store(database, { status: 'pending', age: 0 });
+      child.kill('SIGINT');
+      expect(await ended).toEqual([130, null]);
+      const { sent = 0 } = await statuses(database);
+      expect(JSON.parse(output)).toEqual({
+        action: 'purge',
+        outcome: 'interrupted',
+        table: 'outbox',
+        days: 14,
+        rows: count - sent,
+        isCapped: false,
+        partitions: [],
+      });
+      expect(sent).toBeGreaterThan(0);
+      expect(await purge(database, 'outbox', async () => undefined, 1000)).toBe(sent);
+    },
+  );
 });

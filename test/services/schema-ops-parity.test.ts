@@ -2,9 +2,10 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { runOps } from '../../src/cli/ops/index.js';
 import type { OpsOptions } from '../../src/cli/options.js';
 import { temporaryProject } from '../project.js';
+import { isLong } from '../repetitions.js';
 import { createTables, operatedDatabases, receive, store, storesOrderPaid } from './operated.js';
 
-const databases = await operatedDatabases();
+const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mysql');
 const [hour, day] = [3600, 86_400];
 const printed: string[] = [];
 

@@ -3,7 +3,7 @@ import { withConnection } from '../../src/check/schema/connection.js';
 import { countSentOutbox, purgeOutbox, type Purged } from '../../src/ops/purge.js';
 import { requireTable } from '../../src/ops/table.js';
 import { defaultTables } from '../../src/sql/tables.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 import { createTables, operatedDatabases, statuses, store, type Operated } from './operated.js';
 
 const [postgresql, mariadb, , mysql] = await operatedDatabases();
@@ -77,14 +77,20 @@ describe.each(partitioned)('purge of a partitioned outbox: $name', ({ database, 
     await store(database, { status: 'pending', age: 60 });
   });
 
-  it.skipIf(!database.available)('leaves the table to a transaction that goes on, and deletes by row', async () => {
-    const [id = ''] = await store(database, { status: 'sent', age: 44 * day });
-    const transaction = await database.hold(`SELECT id FROM outbox WHERE id = ${database.id(id)}`);
-    expect(await purge()).toEqual({ rows: 16, isCapped: false, partitions: [] });
-    await transaction.end();
-    expect(await statuses(database)).toEqual({ sent: 2, failed: 1, pending: 1 });
-    await storeOld();
-  });
+  // This waits for a lock until it gives up, which MySQL does as MariaDB does.
+  const isRepetition = database === mysql && !isLong();
+
+  it.skipIf(!database.available || isRepetition)(
+    'leaves the table to a transaction that goes on, and deletes by row',
+    async () => {
+      const [id = ''] = await store(database, { status: 'sent', age: 44 * day });
+      const transaction = await database.hold(`SELECT id FROM outbox WHERE id = ${database.id(id)}`);
+      expect(await purge()).toEqual({ rows: 16, isCapped: false, partitions: [] });
+      await transaction.end();
+      expect(await statuses(database)).toEqual({ sent: 2, failed: 1, pending: 1 });
+      await storeOld();
+    },
+  );
 
   it.skipIf(!database.available)('drops what is old and sent as a whole, and deletes the rest by row', async () => {
     expect(await withOutbox((table) => countSentOutbox(table, 14))).toEqual({

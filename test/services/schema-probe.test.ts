@@ -85,16 +85,14 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
     expect(await rulesOf(postgres.url, { statements })).toEqual(['probe-backlog']);
   });
 
-  it('names a relay that waits for another one', async () => {
-    expect(
-      await rulesOf(postgres.url, { statements: ownStatements(relay.replace(' SKIP LOCKED`', '`'), inbox) }),
-    ).toEqual(['probe-relays']);
-  });
-
-  it('names an inbox that changes what it is given', async () => {
-    const changed = inbox.replace('$2, $3, clock_timestamp()', 'lower($2), $3, clock_timestamp()');
-    const problems = await probeUrl(postgres.url, { ...options, statements: ownStatements(relay, changed) });
+  it('names a relay that waits for another one, and an inbox that changes what it is given', async () => {
+    const statements = ownStatements(
+      relay.replace(' SKIP LOCKED`', '`'),
+      inbox.replace('$2, $3, clock_timestamp()', 'lower($2), $3, clock_timestamp()'),
+    );
+    const problems = await probeUrl(postgres.url, { ...options, statements });
     expect(problems.map(({ rule, message }) => [rule, /'Facture' and 'facture'/.test(message)])).toEqual([
+      ['probe-relays', false],
       ['probe-deliveries', true],
     ]);
   });
@@ -104,7 +102,6 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
       'DROP INDEX idx_outbox_status_time',
       "CREATE INDEX pending ON outbox (occurred_at) WHERE status = 'pending'",
     );
-    expect(await rulesOf(postgres.url)).toEqual([]);
     // A status that is known only with the values.
     const statements = ownStatements(
       relay.replace(
@@ -116,7 +113,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
     expect(await rulesOf(postgres.url, { statements })).toContain('probe-generic-plan');
   });
 
-  it('keeps away from tables with rows, unless it is told', async () => {
+  it('keeps away from tables with rows unless it is told, and then finds nothing against the partial index', async () => {
     await run("INSERT INTO inbox (event_id, consumer) VALUES (gen_random_uuid(), 'billing')");
     await expect(probeUrl(postgres.url, options)).rejects.toMatchObject({
       code: 'not-a-scratch-database',
@@ -157,7 +154,9 @@ describe.each(mysqls)('the probe on %s', (dialect) => {
   it('runs an inbox that does not store the message type', async () => {
     const receive = (table: string): string =>
       statements.receive(table).replace(' message_type,', '').replace('?, ?,', '?,');
-    expect(await probeUrl(at.url, { ...options, statements: { ...statements, receive } })).toEqual([]);
+    expect(await probeUrl(at.url, { ...options, roles: ['inbox'], statements: { ...statements, receive } })).toEqual(
+      [],
+    );
   });
 
   it('names rows that are sorted, and so locked, and a collation that takes two consumers for one', async () => {

@@ -11,7 +11,7 @@ import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
 import { describeDriver } from '../drivers/table.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { repetitions } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
@@ -32,8 +32,7 @@ const onPostgres = [
 ];
 
 for (const stack of [...everywhere, ...onPostgres]) describeDriver(stack, 'postgresql', postgres, 'joinPool');
-for (const stack of [mysql2, ...(isLong() ? everywhere : prismas)])
-  describeDriver(stack, 'mariadb', mariadb, 'joinPool');
+for (const stack of [mysql2, ...repetitions(...everywhere)]) describeDriver(stack, 'mariadb', mariadb, 'joinPool');
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mysql', mysql, 'joinPool');
 for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])
   describeDriver(stack, 'mongodb', mongo, 'joinPool');

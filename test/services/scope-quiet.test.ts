@@ -22,14 +22,16 @@ const [postgres, mariadb, mongo, client] = await Promise.all([
   service('prisma'),
 ]);
 const prismas = client.available ? [prisma(client.url)] : [];
-const builders = [knex, sequelize, drizzle(), kysely()];
+const builders = [knex, sequelize];
+// These run on the pools of pg and Knex. scope-joined.test.ts has how each of them is joined.
+const onSamePools = repetitions(drizzle(), kysely(), mikroOrm(6));
 const otherVersions = repetitions(typeorm('typeorm-0.2'), typeorm('typeorm-1'), mikroOrm(5), kysely(true));
 
-for (const stack of [pg, typeorm(), ...builders, ...prismas, mikroOrm(6), drizzle(true), ...otherVersions])
+for (const stack of [pg, typeorm(), ...builders, ...prismas, drizzle(true), ...onSamePools, ...otherVersions])
   describeQuiet(stack, 'postgresql', postgres);
-for (const stack of [mysql2, ...repetitions(typeorm(), ...prismas, ...builders)])
+for (const stack of [mysql2, ...repetitions(typeorm(), ...prismas, ...builders, drizzle(), kysely())])
   describeQuiet(stack, 'mariadb', mariadb);
-for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])
+for (const stack of [mongoose(9), ...repetitions(mongodb(6), mongodb(7), mongoose(8))])
   describeQuiet(stack, 'mongodb', mongo);
 
 const quiet = { quiet: true, idleMs: Infinity };

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { repetitions } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
 // This is a second copy of the module, as in another bundle. The generated one has to find its cipher.
 import { setPayloadCipher, type PayloadCipher } from '../../packages/runtime/src/payload-cipher.js';
 import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
@@ -99,22 +99,27 @@ const delivery = { destination: 'mails', encoding: 'text', headers: { to: 'secre
 const captured = { delivery: JSON.stringify(delivery) };
 
 describe.each(['postgresql', 'mysql', ...repetitions('mariadb'), 'mongodb'] as const)('payloads on %s', (name) => {
-  const test = it.skipIf(name === 'mongodb' ? !mongodb.available : !isHere[name]);
+  const isAvailable = name === 'mongodb' ? mongodb.available : isHere[name];
+  const test = it.skipIf(!isAvailable);
 
-  test('are stored and relayed in parts, if together they exceed a packet', async () => {
-    const stack = await openStack(name);
-    const rows = Array.from({ length: 40 }, (_, at) => row(`${at} 🎁`.padEnd(at % 2 === 0 ? 900_000 : 0, 'x')));
-    await stack.insert(rows);
-    const limits = { from: new Date(0), batchSize: 500, exceptTypes: [], isFirstTry: false };
-    const claimed = await stack
-      .load<typeof Database>('database')
-      .inTransaction(stack.database, (transaction) =>
-        stack.load<typeof RelayRows>('relay/rows').claimRows(transaction, limits),
-      );
-    expect(JSON.stringify(claimed).length).toBeLessThan(1_000_000);
-    const sent = await relay(stack, rows.length);
-    expect(sent.map(({ payload }, at) => payload === rows[at]?.payload)).toEqual(rows.map(() => true));
-  });
+  // relay.test.ts has large messages on PostgreSQL.
+  it.skipIf(!isAvailable || (name !== 'mysql' && !isLong()))(
+    'are stored and relayed in parts, if together they exceed a packet',
+    async () => {
+      const stack = await openStack(name);
+      const rows = Array.from({ length: 40 }, (_, at) => row(`${at} 🎁`.padEnd(at % 2 === 0 ? 900_000 : 0, 'x')));
+      await stack.insert(rows);
+      const limits = { from: new Date(0), batchSize: 500, exceptTypes: [], isFirstTry: false };
+      const claimed = await stack
+        .load<typeof Database>('database')
+        .inTransaction(stack.database, (transaction) =>
+          stack.load<typeof RelayRows>('relay/rows').claimRows(transaction, limits),
+        );
+      expect(JSON.stringify(claimed).length).toBeLessThan(1_000_000);
+      const sent = await relay(stack, rows.length);
+      expect(sent.map(({ payload }, at) => payload === rows[at]?.payload)).toEqual(rows.map(() => true));
+    },
+  );
 
   test('are encrypted, wait for a relay with the key, and are cleared once sent', async () => {
     onTestFinished(() => setPayloadCipher(null));

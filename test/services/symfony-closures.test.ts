@@ -7,12 +7,13 @@ import { findAll, isCall, nameOf } from '../../src/rewrite/php/shared/source/nod
 import { parseFile } from '../../src/rewrite/php/shared/source/project.js';
 import { findRegion } from '../../src/rewrite/php/shared/source/region.js';
 import { Verdict } from '../../src/rewrite/engine/verdict.js';
+import { isLong } from '../repetitions.js';
 import { service } from './service.js';
 
 const php = await service('php');
 await loadPhpParser();
 
-const COUNT = Number(process.env['CLOSURE_PROGRAMS'] ?? 3000);
+const COUNT = Number(process.env['CLOSURE_PROGRAMS'] ?? (isLong() ? 3000 : 750));
 
 /** Makes small functions that move values through variables, branches, loops and exceptions. */
 class Generator {

@@ -38,7 +38,7 @@ return static function (Symfony\Component\DependencyInjection\Loader\Configurato
 }
 
 const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
-  ['PHP configuration', 'postgresql', { prepare: toPhpConfig }],
+  ['PHP configuration, on MySQL', 'mysql', { prepare: toPhpConfig }],
   [
     'no resource for the outbox folder',
     'postgresql',
@@ -61,7 +61,6 @@ const projects: readonly (readonly [string, Dialect, ShopOptions])[] = [
       },
     },
   ],
-  ['MySQL', 'mysql', {}],
   ['SQLite', 'sqlite', {}],
 ];
 

@@ -52,6 +52,10 @@ async function prepared(files, ...more) {
   return committed(copyOfProject(await getOrMake(setUps, JSON.stringify([files, more]), setUp)));
 }
 
+const appModule = "import { Module } from '@nestjs/common';\n\n@Module({})\nexport class AppModule {}\n";
+const toDualPublish = ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write'];
+const atDualPublish = () => prepared({ ...orderProject, 'src/app.module.ts': appModule }, toDualPublish);
+
 const withBody = (lines) => ({
   ...orderProject,
   [SERVICE]: orderProject[SERVICE].replace('    await this.orders.save(order);\n', `${lines.join('\n')}\n`),
@@ -59,10 +63,6 @@ const withBody = (lines) => ({
 const asking = withBody([
   '    await this.orders.save(order);',
   "    await fetch('https://example.com/charge', { method: 'POST' });",
-]);
-const refused = withBody([
-  '    setTimeout(() => this.orders.delete(order.id), 5000);',
-  '    await this.orders.save(order);',
 ]);
 
 const provable = {
@@ -217,14 +217,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test.skipIf(!postgres.available)(
     'leads through cut-over, relay and health to outbox-only',
     async () => {
-      const app = "import { Module } from '@nestjs/common';\n\n@Module({})\nexport class AppModule {}\n";
-      const root = await prepared({ ...orderProject, 'src/app.module.ts': app }, [
-        'rewrite',
-        'OrderService.place',
-        '--to',
-        'dual-publish',
-        '--write',
-      ]);
+      const root = await atDualPublish();
       const database = await createDatabase('postgresql', postgres.url);
       const store = (at) =>
         database.query(`INSERT INTO outbox (id, message_type, aggregate_type, aggregate_id, payload, occurred_at)
@@ -262,15 +255,26 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     180_000,
   );
 
-  test('offers a handler without a question first', async () => {
+  test('offers a handler without a question first, and shows the reasons and the snippet for a refused one', async () => {
     const source = asking[SERVICE].replace(
       'announce(): Promise<void> {',
-      'ship(order: Order) {\n await this.orders.save(order);',
+      `hold(order: Order) {
+    setTimeout(() => this.orders.delete(order.id), 5000);
+    await this.orders.save(order);
+    this.client.emit('order.held', { orderId: order.id });
+  }
+
+  async ship(order: Order) {
+    await this.orders.save(order);`,
     );
     const terminal = onTerminal([], await prepared({ ...asking, [SERVICE]: source }));
+    await terminal.choose('What next?', 'See what has to be changed by hand (1)');
+    expect(/❯ (.*)/.exec(terminal.shown())?.[1]).toContain('Rewrite to dual-publish: OrderService.ship');
+    await terminal.until('This cannot be rewritten safely:');
+    await terminal.until('To do it by hand:');
     await terminal.choose('What next?', 'Finish');
+    await terminal.until('1 handler or subscriber needs a change by hand');
     expect(await terminal.done).toBe(0);
-    expect(terminal.shown()).toContain('❯ Rewrite to dual-publish: OrderService.ship');
   });
 
   test.runIf(isLong())(
@@ -292,18 +296,23 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     180_000,
   );
 
-  test("asks a rewrite's question, and Enter alone accepts nothing", async () => {
+  test('asks a question that Enter alone does not answer, and leaves uncommitted changes out of its commit', async () => {
     const root = await prepared(asking);
+    writeFileSync(path.join(root, 'notes.txt'), 'mine');
     const terminal = onTerminal([], root);
+    await terminal.until('1 file has uncommitted changes: notes.txt');
+    await terminal.choose('Continue with uncommitted changes?', 'Continue');
     await terminal.choose('What next?', 'Rewrite to dual-publish');
     await terminal.choose('Your answer?', '');
     await terminal.choose('What next?', 'Rewrite to dual-publish');
-    expect(git(root, 'status', '--porcelain')).toBe('');
+    expect(git(root, 'status', '--porcelain')).toBe('?? notes.txt');
     await terminal.choose('Your answer?', 'after');
     await terminal.choose('Keep this change?', 'Commit to main');
     await terminal.choose('What next?', 'Finish');
     expect(await terminal.done).toBe(0);
     expect(Object.values(JSON.parse(git(root, 'show', 'HEAD:outboxify.json')).answers)).toEqual(['after']);
+    expect(git(root, 'status', '--porcelain')).toBe('?? notes.txt');
+    expect(git(root, 'show', `HEAD:${SERVICE}`)).toContain('await withOutbox(');
   }, 180_000);
 
   test.skipIf(!proofDatabase.available)(
@@ -339,16 +348,6 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     180_000,
   );
 
-  test('shows the reasons and the snippet for a refused handler', async () => {
-    const terminal = onTerminal([], await prepared(refused));
-    await terminal.choose('What next?', 'See what has to be changed by hand (1)');
-    await terminal.until('This cannot be rewritten safely:');
-    await terminal.until('To do it by hand:');
-    await terminal.choose('What next?', 'Finish');
-    await terminal.until('1 handler or subscriber needs a change by hand');
-    expect(await terminal.done).toBe(0);
-  });
-
   test('shows no menu where there is nothing to migrate', async () => {
     const terminal = onTerminal([], temporaryProject(safeProject));
     expect(await terminal.done).toBe(0);
@@ -370,19 +369,6 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(await terminal.done).toBe(0);
     expect(terminal.shown()).toContain('1 handler may publish through a package that outboxify does not know');
     expect(terminal.shown()).not.toContain('Nothing is left');
-  });
-
-  test('warns of uncommitted changes, and leaves them out of its commit', async () => {
-    const root = await prepared(orderProject);
-    writeFileSync(path.join(root, 'notes.txt'), 'mine');
-    const terminal = onTerminal([], root);
-    await terminal.until('1 file has uncommitted changes: notes.txt');
-    await terminal.choose('Continue with uncommitted changes?', 'Continue');
-    await terminal.choose('What next?', 'Rewrite to dual-publish');
-    await terminal.choose('Keep this change?', 'Commit to main');
-    await terminal.choose('What next?', 'Finish');
-    expect(git(root, 'status', '--porcelain')).toBe('?? notes.txt');
-    expect(git(root, 'show', `HEAD:${SERVICE}`)).toContain('await store(');
   });
 
   test('offers no pull request for a handler whose outbox is not committed', async () => {
@@ -419,10 +405,10 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   const toSetUp = ['What next?', 'Set up'];
 
   test.each([
-    { prompt: 'Set it up?', project: fresh, before: [toSetUp] },
     { prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] },
     ...repetitions(
       { prompt: 'What next?', project: fresh, before: [] },
+      { prompt: 'Set it up?', project: fresh, before: [toSetUp] },
       { prompt: 'Your answer?', project: () => prepared(asking), before: [toRewrite] },
       {
         prompt: 'Which CI',
@@ -445,7 +431,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('Ctrl-C where a connection string is asked for', async () => {
-    const root = await prepared(orderProject, ['rewrite', 'OrderService.place', '--to', 'dual-publish', '--write']);
+    const root = await atDualPublish();
     const terminal = onTerminal([], root);
     await terminal.choose('What next?', 'Cut over');
     await terminal.until("Connection string for 'orders' ($DATABASE_URL is not set");

@@ -2,8 +2,8 @@ import path from 'node:path';
 import amqp from 'amqplib';
 import { onTestFinished, test } from 'vitest';
 import { installVendor } from '../symfony/vendor.js';
-import { freshDatabase, service } from './service.js';
-import { TutorialReader } from './tutorial-reader.js';
+import { freshDatabase, service } from '../services/service.js';
+import { TutorialReader } from '../services/tutorial-reader.js';
 
 const [php, rabbitmq, database] = await Promise.all([service('php'), service('rabbitmq'), freshDatabase()]);
 
