@@ -69,18 +69,24 @@ export function eslintSetup(workspace: Reader, file: string): 'flat' | 'eslintrc
     : null;
 }
 
-/** Returns the limit of ESLint's max-len for a file, as far as the text of the nearest configuration tells. Null: none. */
-export function maxLineLength(workspace: Reader, file: string): number | null {
+/** Returns the text of the ESLint configuration that is nearest to a file. */
+export function readEslintConfig(workspace: Reader, file: string): string | null {
   for (const folder of foldersUp(joinPath(file, '..'))) {
     const config = findIn(workspace, folder, [...flatConfigs, ...eslintrcs]);
-    const text =
-      config === null ? JSON.stringify(manifestIn(workspace, folder)['eslintConfig'] ?? null) : workspace.read(config);
-    if (text === null || text === 'null') continue;
-    const [, setting] =
-      [...text.matchAll(/^(?![ \t]*(?:\/\/|#)).*?max-len['"]?\s*:\s*(\[[^\]]*|.*(?:\s+- .*)*)/gm)].at(-1) ?? [];
-    if (setting === undefined) return /airbnb/.test(text) && !/prettier/.test(text) ? 100 : null;
-    if (/^[-[\s'"]*(?:off|0)\b/.test(setting)) return null;
-    return Number(/(?:\bcode['"]?\s*:|[,-])\s*(\d{2,})/.exec(setting)?.[1] ?? 80);
+    if (config !== null) return workspace.read(config);
+    const inManifest = manifestIn(workspace, folder)['eslintConfig'];
+    if (inManifest != null) return JSON.stringify(inManifest);
   }
   return null;
+}
+
+/** Returns the limit of ESLint's max-len for a file, as far as the text of the nearest configuration tells. Null: none. */
+export function maxLineLength(workspace: Reader, file: string): number | null {
+  const text = readEslintConfig(workspace, file);
+  if (text === null) return null;
+  const [, setting] =
+    [...text.matchAll(/^(?![ \t]*(?:\/\/|#)).*?max-len['"]?\s*:\s*(\[[^\]]*|.*(?:\s+- .*)*)/gm)].at(-1) ?? [];
+  if (setting === undefined) return /airbnb/.test(text) && !/prettier/.test(text) ? 100 : null;
+  if (/^[-[\s'"]*(?:off|0)\b/.test(setting)) return null;
+  return Number(/(?:\bcode['"]?\s*:|[,-])\s*(\d{2,})/.exec(setting)?.[1] ?? 80);
 }

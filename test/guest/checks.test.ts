@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import js from '@eslint/js';
@@ -172,6 +172,19 @@ describe("the project's ESLint and knip", () => {
     const program = fileURLToPath(new URL('../../node_modules/knip/bin/knip.js', import.meta.url));
     const { status, stdout } = spawnSync(process.execPath, [program], { cwd, encoding: 'utf8' });
     expect({ status, stdout }).toMatchObject({ status: 0, stdout: '' });
+  });
+
+  it('a new folder of migrations that typed linting cannot parse is exempt', async () => {
+    const config = `const ts = require('typescript-eslint');
+module.exports = [{ files: ['**/*.{js,ts}'], languageOptions: { parser: ts.parser, parserOptions: { project: true } } }];
+`;
+    const tsconfig = JSON.stringify({ include: ['app'], compilerOptions: { allowJs: true } });
+    const cwd = parcelsService({ 'eslint.config.js': config, 'tsconfig.json': tsconfig }, ['typescript-eslint']);
+    await runAll(cwd, 'migration outbox --write');
+    const migration = readdirSync(path.join(cwd, 'migrations')).map((name) => `migrations/${name}`);
+    const linter = new ESLint({ cwd, warnIgnored: false });
+    expect((await linter.lintFiles(migration)).flatMap(({ messages }) => messages)).toEqual([]);
+    expect([migration.length, await linter.isPathIgnored('app/outbox/index.js')]).toEqual([1, false]);
   });
 
   it('a package that only the lock file has is declared', async () => {

@@ -1,9 +1,11 @@
-// Exempts a new outbox from knip, and a new copy of the run time from ESLint.
+// Exempts a new outbox from knip. Exempts a new copy of the run time, and a folder that it cannot parse, from ESLint.
 import path from 'node:path';
+import { isCoveredBy } from '../../core/glob.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
 import { ts } from '../../core/typescript.js';
 import { findExportedConfig } from '../../editing/static-config.js';
 import { indentAt, quoted, styleOf } from '../../editing/style.js';
+import { findTsconfig } from '../../scaffold/node/compiler-settings.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { editJson, manifestIn, readObject, toObject, toStrings } from '../../workspace/json.js';
 import { isSettingsFile } from '../../workspace/layout.js';
@@ -11,8 +13,8 @@ import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { packageName } from '../../workspace/runtime-package.js';
 import { findRuntimeAround } from '../../workspace/shipped.js';
 import type { Change } from '../../workspace/sink.js';
-import { dependsOn, findEslintFolder, findIn, flatConfigs } from '../../workspace/style-tools.js';
-import type { Workspace } from '../../workspace/workspace.js';
+import { dependsOn, findEslintFolder, findIn, flatConfigs, readEslintConfig } from '../../workspace/style-tools.js';
+import { filesIn, type Workspace } from '../../workspace/workspace.js';
 
 const knipConfigs = [
   ...['knip.json', 'knip.jsonc', '.knip.json', '.knip.jsonc'],
@@ -29,7 +31,11 @@ export function planLintIgnores(project: Workspace, given: readonly Change[]): r
   const runtimes = [...new Set(created.flatMap((file) => findRuntimeAround(planned, file) ?? []))];
   const apart = runtimes.filter((runtime) => !outboxes.some((outbox) => isInFolder(runtime, outbox)));
   const hasPackage = given.some(({ file, after }) => created.includes(file) && after?.includes(packageName) === true);
-  for (const folder of runtimes) changes = chain(changes, ignoreInEslint(current(), folder));
+  const unparsable = created
+    .filter((file) => ![...outboxes, ...runtimes].some((folder) => isInFolder(file, folder)))
+    .filter((file) => isOutsideTypedLint(project, file))
+    .map((file) => joinPath(file, '..'));
+  for (const folder of [...runtimes, ...unparsable]) changes = chain(changes, ignoreInEslint(current(), folder));
   for (const folder of [...outboxes, ...apart]) {
     const home = findKnipFolder(planned, folder);
     if (home === null) continue;
@@ -39,6 +45,22 @@ export function planLintIgnores(project: Workspace, given: readonly Change[]): r
       changes = chain(changes, addToKnip(current(), home, 'ignoreDependencies', packageName));
   }
   return changes.filter(({ before, after }) => before !== after);
+}
+
+/**
+ * Typed linting fails on a script that the tsconfig leaves out, such as the first migration. The team has already settled
+ * that for a folder that has files.
+ */
+function isOutsideTypedLint(workspace: Workspace, file: string): boolean {
+  const folder = joinPath(file, '..');
+  if (!/\.[cm]?[jt]s$/.test(file) || filesIn(workspace, folder).length > 0) return false;
+  if (!/\bproject(?:Service)?['"]?\s*:/.test(readEslintConfig(workspace, file) ?? '')) return false;
+  const tsconfig = findTsconfig(workspace, folder);
+  if (tsconfig === null) return false;
+  if (file.endsWith('js') && tsconfig.options['allowJs'] !== true) return true;
+  const { include = [joinPath(tsconfig.file, '..')], exclude = [] } = tsconfig.globs;
+  const covers = (glob: string): boolean => isCoveredBy(file, glob);
+  return !include.some(covers) || exclude.some(covers);
 }
 
 function findKnipFolder(workspace: Workspace, folder: string): string | null {
