@@ -22,7 +22,7 @@ import {
   publishCommand,
   uncommittedProofFiles,
 } from './proof.js';
-import { ANSWERS_TITLE, BEFORE_MERGE_TITLE } from './sections.js';
+import { BEFORE_MERGE_TITLE, MEANINGS_TITLE } from './sections.js';
 import { observedLines, proveCommand } from '../../plan/proof-text.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 
@@ -111,7 +111,7 @@ async function withProof(context: CommandContext, options: ChangeOptions, job: J
       const section = proof === undefined ? missingProofSection(name, earlier, quote) : proofSection(proof, quote);
       const sections = draft.description.sections(quote);
       // It follows the risks that were accepted.
-      return sections.toSpliced(sections.findIndex(({ title }) => title === ANSWERS_TITLE) + 1, 0, section);
+      return sections.toSpliced(sections.findIndex(({ title }) => title === MEANINGS_TITLE) + 1, 0, section);
     },
   };
   if (proof !== undefined) return { ...draft, description, attached: await uncommittedProofFiles(context.cwd, proof) };

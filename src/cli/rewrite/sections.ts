@@ -75,7 +75,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     },
     { title: 'What changes', lines: [...texts.changes, ...changes] },
     defaults(prepared, quote),
-    decisions(prepared, quote, force),
+    ...decisions(prepared, quote, force),
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
   ];
@@ -173,7 +173,7 @@ export function integrationSections(
   return [
     { title: 'What changes', lines: followUps(prepared, quote, 'outage', ...CHANGES) },
     defaults(prepared, quote),
-    decisions(prepared, quote, undefined),
+    ...decisions(prepared, quote, undefined),
     { title: 'Deploy first', lines: first.length > 0 ? first : ['Nothing.'] },
     rollBack(
       `${command} ${shellWord(name)}`,
@@ -245,7 +245,7 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
       ],
     },
     defaults(prepared, quote),
-    decisions(prepared, quote, undefined),
+    ...decisions(prepared, quote, undefined),
     {
       title: 'Deploy first',
       lines: [
@@ -284,19 +284,20 @@ function defaults(prepared: Prepared, quote: Quote): Section {
   return { title: 'Defaults taken', lines: followUps(prepared, quote, 'default') };
 }
 
-export const ANSWERS_TITLE = 'Answers given';
+export const MEANINGS_TITLE = 'What the answers mean';
 export const BEFORE_MERGE_TITLE = 'Before you merge';
 
-function decisions(prepared: Prepared, quote: Quote, force: string | undefined): Section {
+/** A commit records the answers in a line each. Only its pull request has room for what they mean. */
+function decisions(prepared: Prepared, quote: Quote, force: string | undefined): readonly Section[] {
   const { answers = {} } = prepared;
-  return {
-    title: ANSWERS_TITLE,
-    lines: [
-      ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
-      ...Object.entries(answers).map(([id, value]) => `Answer: ${quote(`${id}=${value}`)}`),
-      ...followUps(prepared, quote, 'answer'),
-    ],
-  };
+  const lines = [
+    ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
+    ...Object.entries(answers).map(([id, value]) => `Answer: ${quote(`${id}=${value}`)}`),
+  ];
+  return [
+    { title: 'Answers given', lines },
+    { title: MEANINGS_TITLE, lines: followUps(prepared, quote, 'answer'), isForReview: true },
+  ];
 }
 
 function rollBack(command: string, afterwards: string, quote: Quote): Section {

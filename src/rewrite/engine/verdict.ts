@@ -55,6 +55,7 @@ export class Verdict {
   readonly answered: Record<string, string> = {};
   readonly notes = new Notes();
   private readonly hiddenWork = new Set<Reason>();
+  private readonly explained = new Map<string, Pick<Question, 'id' | 'text'>>();
   private readonly causes = new Map<Reason | Question, string>();
 
   /**
@@ -120,11 +121,17 @@ export class Verdict {
     if (given !== undefined) {
       this.answered[id] = given.value;
       // The stated protection says what the answer about a gap means.
-      if (kindOf(id) !== 'gap')
-        this.notes.add(note('answer', `Answer ${id}=${given.value}: ${given.text} (The question was: ${text})`));
+      if (kindOf(id) !== 'gap') this.noteAnswer(question, given);
     } else if (!this.questions.some((each) => each.id === id)) this.questions.push(question);
     if (cause !== undefined) this.causes.set(question, cause);
     return given?.value ?? question.recommended?.value ?? choices[0].value;
+  }
+
+  /** Only the first question that gets a choice spells out what it means. */
+  private noteAnswer({ id, text }: Question, given: Choice): void {
+    const first = getOrMake(this.explained, given.text, () => ({ id, text }));
+    const meaning = first.id === id && first.text === text ? given.text : 'As above.';
+    this.notes.add(note('answer', `Answer ${id}=${given.value}: ${meaning} (The question was: ${text})`));
   }
 
   /**

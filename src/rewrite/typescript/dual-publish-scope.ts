@@ -76,8 +76,10 @@ function hasOneTransactionAnswer(answers: Readonly<Record<string, string>>): boo
 
 function adviseUpdate({ isJoined }: Code): string {
   const needsRelay = isJoined ? '' : ', and only a relay sends its event after a crash';
-  const command = isJoined ? 'outboxify update --write' : 'outboxify update --join --write';
-  return `This scope is one transaction, which an error rolls back${needsRelay}. For one that changes nothing unless the process dies, run '${command}' first.`;
+  const step = isJoined
+    ? "run 'outboxify update --write' first"
+    : "join the pool first: 'outboxify update --join --write' does that, or says how";
+  return `This scope is one transaction, which an error rolls back${needsRelay}. For one that changes nothing unless the process dies, ${step}.`;
 }
 
 function withNote(result: CodemodResult, text: string): CodemodResult {

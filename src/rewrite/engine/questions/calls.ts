@@ -163,7 +163,7 @@ export function hookQuestion(call: string, what: string): Wording {
 
 export const waitChoice: Choice = {
   value: 'wait',
-  text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If it fails, everything is rolled back and the handler throws, unless it only reads and has a handler for its error.',
+  text: 'The handler waits for it before the commit, and holds its locks that long: for ever, if it never ends. If its promise rejects, everything is rolled back and the handler throws, unless it only reads and has a handler for its error.',
 };
 
 export function callbackQuestion(call: string): Wording {

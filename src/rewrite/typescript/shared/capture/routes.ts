@@ -118,7 +118,7 @@ function placeRoute(
       verdict.notes.addAbout(file.file, (files) =>
         note(
           'task',
-          `${files}: the destination seems to be computed at run time, so the route allows any. Narrow 'destinations' if you can.`,
+          `${files}: outboxify cannot tell the destination from the code, so the route allows any. Narrow 'destinations' if you can.`,
         ),
       );
     plannedFiles(verdict).set(file.file, file.content);

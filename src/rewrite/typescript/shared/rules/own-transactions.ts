@@ -261,6 +261,8 @@ function checkPassedHandle({ code, host, kind, span, verdict }: PlanState): void
     const isPropertyName = ts.isPropertyAccessExpression(parent) && !isInside(node, parent.expression);
     if (isPropertyName) return false;
     const names = node.getText().split(/\??\./);
+    // That is Koa's HTTP session, unless it can be one of MongoDB.
+    if (names.join('.') === 'ctx.session' && code.context.service.database !== 'mongodb') return false;
     return (
       HANDLE.test(names.at(-1) ?? '') &&
       parameterNames.some((text) => text.split(/\W+/).includes(names[0] ?? '')) &&

@@ -124,7 +124,7 @@ function keepsWrite(state: PlanState, [query]: readonly QueryStep[], hasSavepoin
   } as const;
   if (!canKeep) return verdict.decide(decision) === 'keep';
   const stricter = first === FAIL ? " 'roll-back' is the stricter choice." : '';
-  const note = `If ${describe(query.node)} fails, the error stays caught, and the earlier write commits without its event, as today.${stricter}`;
+  const note = `If ${describe(query.node)} fails, the error stays caught. Should that skip the publish, the earlier write commits without its event, as today.${stricter}`;
   return verdict.assume(decision, 'keep', note) === 'keep';
 }
 
