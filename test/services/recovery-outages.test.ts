@@ -111,6 +111,16 @@ describe.skipIf(!redis.available)('on Redis', () => {
     expect([await recover('bullmq', jobResender, queue, delivery), await queue.count()]).toEqual(['sent', 1]);
   });
 
+  it("a job that the queue drops for its id is logged, but not on the service's standard output", async () => {
+    const queue = new Queue(randomUUID(), { connection: open(redis.url) });
+    await queue.add('lent', {}, { jobId: 'mine' });
+    const [output, warn] = [vi.spyOn(process.stdout, 'write'), vi.spyOn(console, 'warn').mockImplementation(ignore)];
+    onTestFinished(() => void vi.restoreAllMocks());
+    expect(await recover('bullmq', jobResender, queue, job(queue, { options: { jobId: 'mine' } }))).toBe('sent');
+    expect(output).not.toHaveBeenCalled();
+    expect([warn.mock.calls.join(), await queue.count()]).toEqual([expect.stringContaining('deduplicated'), 1]);
+  });
+
   it('attempts do not pile up in the offline queue of a client with a timeout', async () => {
     const link = await openLink(redis.url);
     const connection = open(link.url, { commandTimeout: 5_000, retryStrategy: () => 20 });

@@ -123,5 +123,5 @@ function toMessage(route: CapturedRoute, row: RecoveredRow): CapturedOutboxMessa
   const { id, type, aggregateId, payload, traceparent } = row;
   const occurredAt = Date.now() - row.ageSeconds * 1_000;
   const message = { id, type, aggregateId, payload: decryptColumn(payload), occurredAt, lastError: row.note };
-  return { ...message, delivery: withTracedHeaders(route, stored, traceparent, message.payload) };
+  return { ...message, isRecovered: true, delivery: withTracedHeaders(route, stored, traceparent, message.payload) };
 }

@@ -30,9 +30,10 @@ export function idForWindow(
 /** Logs that the broker took a message for a copy of another one. Its row becomes `sent`. */
 export function logDrop(message: OutboxMessage): void {
   if (wasSentByService(message)) return;
-  jsonLog('info', 'deduplicated', {
-    id: message.id,
-    type: message.type,
-    meaning: 'the broker stored nothing, because it has a message with the id or key that the service gave this one',
-  });
+  const { id, type } = message;
+  const meaning =
+    'the broker stored nothing, because it has a message with the id or key that the service gave this one';
+  // A service's standard output may carry its results.
+  if (message.isRecovered === true) console.warn(`outbox: deduplicated '${type}' ${id}: ${meaning}.`);
+  else jsonLog('info', 'deduplicated', { id, type, meaning });
 }

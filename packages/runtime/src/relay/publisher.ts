@@ -15,6 +15,8 @@ export interface OutboxMessage {
   readonly occurredAt?: number;
   /** The row's `last_error`, which at dual-publish tells whether the service has sent it. */
   readonly lastError?: string | null;
+  /** Set if recovery sends it, which runs inside the service. */
+  readonly isRecovered?: boolean;
   /** Where and how the message is sent, if the row was captured. Other rows go by their route. */
   readonly delivery?: Delivery;
 }
