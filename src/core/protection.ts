@@ -25,7 +25,7 @@ export function withSeparateWrites(
 
 /** What a crash can leave, for reports. */
 export const CRASH_LEAVES: Readonly<Record<Protection, string>> = {
-  'all-writes': 'a crash leaves all writes with their event, or none',
+  'all-writes': 'a crash leaves all writes up to the publish with their event, or none',
   'last-write': 'a crash after the last write still delivers the event',
   gap: 'a crash between the last write and the publish still loses the event',
 };

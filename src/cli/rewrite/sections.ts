@@ -93,8 +93,8 @@ const CHANGES: readonly NoteKind[] = ['protection', 'change', 'body-id', 'unreco
 /** Says when the event is stored, by the options that the patch writes. */
 function describeMoment(prepared: Prepared): string {
   if (addsOption(prepared, 'sendFirst')) return ', after it has begun to send';
-  if (prepared.protection !== 'gap')
-    return `, in the same transaction as its ${prepared.protection === 'last-write' ? 'last ' : ''}write`;
+  if (prepared.protection === 'last-write') return ', in the same transaction as its last write before the publish';
+  if (prepared.protection !== 'gap') return ', in the same transaction as its write';
   const isMixed = Object.values(prepared.protections ?? {}).some((each) => each !== 'gap');
   return isMixed
     ? '. Only those before the gap commit with the write'
@@ -259,7 +259,7 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
 }
 
 const FAILS = 'this code fails';
-const NOTHING_STORED = 'each send logs an error and is not protected';
+const NOTHING_STORED = 'no send is protected, and an error is logged';
 
 function isQuiet(prepared: Prepared): boolean {
   return addsOption(prepared, 'quiet') || prepared.changes.some(({ after }) => after?.includes('->quiet(') === true);

@@ -78,7 +78,7 @@ export function describeUseless(gap: string, withdrawal: string, move: string): 
 /** `place` describes the first protected write of `last-write`, or the first call in a `gap`. */
 export function describeProtection(protection: Protection, place: string): Note {
   const meanings = {
-    'all-writes': 'A crash leaves all writes with their event, or none.',
+    'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
     'last-write': `The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
