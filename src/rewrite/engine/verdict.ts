@@ -116,7 +116,7 @@ export class Verdict {
 
   /** Like `ask`, for a whole question. */
   decide({ cause, ...question }: Decision): string {
-    const { id, text, choices } = question;
+    const { id, choices } = question;
     const given = choices.find(({ value }) => value === this.answers[id]);
     if (given !== undefined) {
       this.answered[id] = given.value;
