@@ -5,7 +5,7 @@ import { defineConfig, type Plugin } from 'vitest/config';
 import { compilerFlags, v8Flags } from './scripts/v8-flags.mjs';
 import { servicesPool } from './test/services-pool.js';
 import { SlowestFirst } from './test/slowest-first.js';
-import { endToEnd } from './test/suites.js';
+import { endToEnd, symfonySuite } from './test/suites.js';
 
 const keeper = 'test/services/setup.ts';
 
@@ -38,6 +38,14 @@ const repeated = globSync('test/*/*.test.ts', { cwd: root }).filter((file) =>
   readFileSync(path.join(root, file), 'utf8').includes("'../repetitions.js'"),
 );
 
+/** The suites that need servers. The long tests repeat the Symfony suite on the oldest and the newest version. */
+const serviceSuites = [
+  { name: 'services', symfony: '6.4', include: ['test/services/**/*.test.ts', ...endToEnd] },
+  { name: 'long', symfony: '6.4', include: ['test/long/**/*.test.ts', ...repeated] },
+  { name: 'long-symfony-5.4', symfony: '5.4', include: symfonySuite },
+  { name: 'long-symfony-7.4', symfony: '7.4', include: symfonySuite },
+] as const;
+
 /** The suites of `npm test`, `npm run test:services` and `npm run test:long`; see docs/contributing.md. */
 export default defineConfig({
   test: {
@@ -62,7 +70,7 @@ export default defineConfig({
           provide: { postgres: 'postgres-embedded' },
         },
       },
-      ...['services', 'long'].map((name) => ({
+      ...serviceSuites.map(({ name, symfony, include }) => ({
         plugins: [fromBuild],
         test: {
           name,
@@ -78,9 +86,9 @@ export default defineConfig({
           sequence: { groupOrder: 1 },
           testTimeout: 360_000,
           hookTimeout: 480_000,
-          include: [`test/${name}/**/*.test.ts`, ...(name === 'long' ? repeated : endToEnd)],
+          include: [...include],
           globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper],
-          provide: { postgres: 'postgres' as const, isLong: name === 'long' },
+          provide: { postgres: 'postgres' as const, symfony, isLong: name !== 'services' },
         },
       })),
     ],

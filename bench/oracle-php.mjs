@@ -21,7 +21,7 @@ for (const name of ['count', 'seed', 'shrink']) if (!/^\d+$/.test(values[name]))
 
 const ask = await startKeeper();
 const isQuiet = values.by === 'tool' && values.form === 'default';
-const setting = { hasOutages: isQuiet, php: await ask('php'), serverUrl: await ask('postgres'), by: values.by, form: values.form, shrink: Number(values.shrink) };
+const setting = { hasOutages: isQuiet, php: await ask('symfony-6.4'), serverUrl: await ask('postgres'), by: values.by, form: values.form, shrink: Number(values.shrink) };
 const programs = programsFrom(Number(values.seed), Number(values.count)).map((each) => (isQuiet ? withHazards(each) : each));
 const reports = [];
 for (let first = 0; first < programs.length; first += batchSize) {

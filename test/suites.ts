@@ -13,6 +13,9 @@ export const endToEnd = [
   'test/templates/{javascript-service,lint,relay-command}.test.ts',
 ];
 
+/** The service tests that run PHP. */
+export const symfonySuite = ['test/services/{symfony-*,oracle-php*,doctrine,release-symfony}.test.ts'];
+
 /**
  * These run commands and compilers, so loading and warming up would take most of their time. Tests that run a relay or a
  * broker's client in their own process are left out: only the end of that process stops all that they have started.

@@ -42,6 +42,7 @@ export async function service(
     | 'nats'
     | 'aws'
     | 'php'
+    | 'symfony-5.4'
     | 'chromium'
     | 'postgres-logical'
     | 'mariadb-binlog'
@@ -55,12 +56,18 @@ export async function service(
     | 'jest',
 ): Promise<Service> {
   try {
-    return { available: true, url: (await askPatiently(`/${name === 'postgres' ? inject('postgres') : name}`)).url };
+    return { available: true, url: (await askPatiently(`/${resolveVariant(name)}`)).url };
   } catch (error) {
     if (process.env['CI'] === 'true') throw error;
     console.warn(`\nSKIPPED: these tests need ${name}. ${error instanceof Error ? error.message : String(error)}\n`);
     return { available: false, url: '' };
   }
+}
+
+/** The suite decides which PostgreSQL and which Symfony its tests get. */
+function resolveVariant(name: string): string {
+  if (name === 'php') return `symfony-${inject('symfony')}`;
+  return name === 'postgres' ? inject('postgres') : name;
 }
 
 /** An empty database, dropped when the file's tests are done. Call it at the top of a test file, one per file. */

@@ -8,6 +8,8 @@ declare module 'vitest' {
     readonly keeper: string;
     /** Which PostgreSQL the suite uses: the embedded one needs nothing but npm. */
     readonly postgres: 'postgres' | 'postgres-embedded';
+    /** Which Symfony `service('php')` has. */
+    readonly symfony: '5.4' | '6.4' | '7.4';
   }
 }
 

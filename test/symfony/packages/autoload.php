@@ -4,24 +4,7 @@ declare(strict_types=1);
 
 // Stands in for Composer's autoloader. Debian has Symfony and Doctrine but not the bundles between them; this folder has stand-ins.
 return static function (string $project): void {
-    error_reporting(E_ALL & ~E_DEPRECATED & ~E_USER_DEPRECATED);
-    $debian = [
-        'Doctrine/ORM',
-        'Predis',
-        'Symfony/Bundle/FrameworkBundle',
-        'Symfony/Bridge/Doctrine',
-        'Symfony/Component/Dotenv',
-        'Symfony/Component/Lock',
-        'Symfony/Component/Messenger',
-        'Symfony/Component/Messenger/Bridge/Amqp',
-        'Symfony/Component/Messenger/Bridge/Doctrine',
-        'Symfony/Component/PropertyAccess',
-        'Symfony/Component/Uid',
-    ];
-    $given = getenv('OUTBOXIFY_TEST_PHP_AUTOLOAD');
-    foreach ($given ? [$given] : array_map(static fn (string $package): string => "$package/autoload.php", $debian) as $file) {
-        require_once $file;
-    }
+    require_once __DIR__.'/libraries.php';
 
     $folders = [
         'PhpAmqpLib\\' => dirname((string) stream_resolve_include_path('PhpAmqpLib/autoload.php')),

@@ -1,0 +1,34 @@
+<?php
+
+declare(strict_types=1);
+
+// Loads the Symfony and Doctrine of this PHP's include path, or those of OUTBOXIFY_TEST_PHP_AUTOLOAD.
+(static function (): void {
+    error_reporting(E_ALL & ~E_DEPRECATED & ~E_USER_DEPRECATED);
+    $given = getenv('OUTBOXIFY_TEST_PHP_AUTOLOAD');
+    if ($given) {
+        require_once $given;
+
+        return;
+    }
+    require_once __DIR__.'/Composer/InstalledVersions.php';
+    $packages = [
+        'Doctrine/ORM',
+        'Predis',
+        'Symfony/Bundle/FrameworkBundle',
+        'Symfony/Bridge/Doctrine',
+        'Symfony/Component/Cache',
+        'Symfony/Component/Dotenv',
+        'Symfony/Component/Lock',
+        'Symfony/Component/Messenger',
+        'Symfony/Component/Messenger/Bridge/Amqp',
+        'Symfony/Component/Messenger/Bridge/Doctrine',
+        'Symfony/Component/PropertyAccess',
+        'Symfony/Component/Serializer',
+        'Symfony/Component/Uid',
+        'Symfony/Component/Yaml',
+    ];
+    foreach ($packages as $package) {
+        require_once "$package/autoload.php";
+    }
+})();
