@@ -76,7 +76,8 @@ function useOlderConnection(root: string): void {
   const file = path.join(root, 'bin/console');
   const load = String.raw`
 $source = file_get_contents(stream_resolve_include_path('Symfony/Component/Messenger/Bridge/Amqp/Transport/Connection.php'));
-eval('?>'.preg_replace(['/throw new TransportException\(.*nack.*/', '/\bclear\(\)/'], ['return false;', 'forget()'], $source));`;
+$source = preg_replace('/\$channel->setConfirmCallback\(.*?\n {12}\);/s', '', $source);
+eval('?>'.preg_replace(['/=> throw new TransportException\(.*nack.*/', '/throw new TransportException\(.*nack.*/', '/\bclear\(\)/'], ['=> false', 'return false;', 'forget()'], $source));`;
   writeFileSync(
     file,
     readFileSync(file, 'utf8').replace(/^require.*$/m, (line) => line + load),
@@ -188,6 +189,15 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
     await shop.run(dispatch('storeOnly'), own);
     await eventually(statuses, ([, second]) => second === 'sent 0' || relay.output().includes('refused'));
     expect(await statuses()).toEqual(['sent 0', 'pending 0']);
+  });
+
+  it('marks the row that the broker confirms, and names the refusal of the next', async () => {
+    const { queue, env } = newQueue();
+    const full = { AMQP_DSN: env.AMQP_DSN + limit(queue, 1) };
+    await shop.run(dispatch('storeOnly').repeat(2), full);
+    const { output } = await shop.start(['app:outbox:dispatch', '--once'], full).ended;
+    expect(await statuses()).toEqual(['sent 0', 'pending 0']);
+    expect(output).toContain('RabbitMQ refused the message');
   });
 
   it('marks no refused row with a Messenger that ignores refusals, behind a decorator', async () => {

@@ -11,8 +11,8 @@ use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
 /**
  * Makes a send through Messenger's AMQP transport fail unless RabbitMQ has confirmed that very message. By itself the
- * transport waits only with the option `confirm_timeout`, takes a late confirm for that of the next message, and in
- * many versions ignores a refusal. It has no API for any of this, so the relay lends it a connection of its own.
+ * transport waits only with the option `confirm_timeout`, and many versions take a late confirm for that of the next
+ * message, or ignore a refusal. It has no API for any of this, so the relay lends it a connection of its own.
  */
 final class AmqpConfirms
 {
@@ -41,8 +41,8 @@ final class AmqpConfirms
         return 1 === \count($inner) && $depth < 5 ? self::findTransport(reset($inner), $depth + 1) : null;
     }
 
-    /** @param bool $isDecorated a decorator may leave a message out, and then there is nothing to confirm */
-    public function send(AmqpTransport $transport, bool $isDecorated, \Closure $send): void
+    /** With `confirm_timeout`, Messenger returns only after the broker's answer, and throws if none comes in time. */
+    public function send(AmqpTransport $transport, \Closure $send): void
     {
         $connection = $this->clean[$transport] ?? null;
         unset($this->clean[$transport]);
@@ -51,27 +51,25 @@ final class AmqpConfirms
             $connection = self::connect($transport);
         }
         $channel = $connection->channel();
-        $isConfirmed = null;
-        $channel->setConfirmCallback(
-            static function () use (&$isConfirmed): bool {
-                $isConfirmed = true;
+        $isRefused = false;
+        // For versions that ignore a refusal. Those that replace these callbacks before each wait throw for it.
+        $channel->setConfirmCallback(static fn(): bool => false, static function () use (&$isRefused): bool {
+            $isRefused = true;
 
-                return false;
-            },
-            static function () use (&$isConfirmed): bool {
-                return $isConfirmed = false;
-            },
-        );
-        self::sendOn($connection, $transport, $send);
-        if (null !== $isConfirmed) {
-            $this->clean[$transport] = $connection;
+            return false;
+        });
+        try {
+            self::sendOn($connection, $transport, $send);
+        } catch (TransportException $error) {
+            $isRefused = str_contains($error->getMessage(), 'negative acknowledgment') ?: throw $error;
         }
-        if (false === $isConfirmed) {
-            throw new RefusedException('RabbitMQ refused the message. A queue may be full.');
-        }
-        // Messenger repeats a send on a new channel if the connection breaks, and that channel lacks the callbacks.
-        if (null === $isConfirmed && (!$isDecorated || $channel !== $connection->channel())) {
+        // Messenger repeats a send on a new channel if the connection breaks, and there it may ignore a refusal.
+        if ($channel !== $connection->channel()) {
             throw new TransportException('RabbitMQ has not confirmed the message.');
+        }
+        $this->clean[$transport] = $connection;
+        if ($isRefused) {
+            throw new RefusedException('RabbitMQ refused the message. A queue may be full.');
         }
     }
 

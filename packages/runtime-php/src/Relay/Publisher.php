@@ -83,7 +83,7 @@ final class Publisher
         if (null === $amqp) {
             $sendInSavepoint();
         } else {
-            $this->confirms->send($amqp, $amqp !== $sender, $amqp === $sender ? $send : $sendInSavepoint);
+            $this->confirms->send($amqp, $amqp === $sender ? $send : $sendInSavepoint);
         }
     }
 
