@@ -138,6 +138,25 @@ final class HeldTransaction
         [$this->driver, $this->insertId] = [null, null];
     }
 
+    /** For a driver that has PostgreSQL prepare a statement at once, where an error aborts the transaction. */
+    public function onPrepare(string $sql, \Closure $prepare): mixed
+    {
+        if (null === $this->driver || $this->isInTransaction) {
+            return $prepare();
+        }
+        $kind = StatementKind::of($sql, true);
+        if ($this->isHolding && !$this->accepts($kind)) {
+            $this->commit();
+        }
+        try {
+            return $this->isHolding ? $this->runBesideWrite($prepare) : $prepare();
+        } catch (\Throwable $error) {
+            $this->failedWrites += (int) (StatementKind::WRITE === $kind && !$this->isJoining);
+
+            throw $error;
+        }
+    }
+
     public function onStatement(string $sql, \Closure $run): mixed
     {
         if (null === $this->driver) {

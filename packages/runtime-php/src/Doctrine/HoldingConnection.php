@@ -43,8 +43,12 @@ final class HoldingConnection
             holdsTransactions: !self::isFlushObserved($entityManager),
             holdsDuringReads: !($sql->isMysql() && self::hasReadTimeout($connection)),
         );
+        // PDO prepares a statement when it first executes it.
+        $preparesAtOnce = $sql->isPostgresql() && !($connection->getNativeConnection() instanceof \PDO);
         // Only DBAL keeps the wrapper alive, so that close() and exit() commit through its destructor.
-        $wrapper = \WeakReference::create(self::replace($connection, $driver, self::wrap($driver, $held)));
+        $wrapper = \WeakReference::create(
+            self::replace($connection, $driver, self::wrap($driver, $held, $preparesAtOnce)),
+        );
         try {
             return $work($held);
         } finally {
@@ -111,11 +115,17 @@ final class HoldingConnection
     }
 
     /** The signatures fit both DBAL 3 and 4. */
-    private static function wrap(DriverConnection $driver, HeldTransaction $held): DriverConnection
-    {
-        return new class ($driver, $held) extends AbstractConnectionMiddleware {
-            public function __construct(DriverConnection $driver, private HeldTransaction $held)
-            {
+    private static function wrap(
+        DriverConnection $driver,
+        HeldTransaction $held,
+        bool $preparesAtOnce,
+    ): DriverConnection {
+        return new class ($driver, $held, $preparesAtOnce) extends AbstractConnectionMiddleware {
+            public function __construct(
+                DriverConnection $driver,
+                private HeldTransaction $held,
+                private bool $preparesAtOnce,
+            ) {
                 parent::__construct($driver);
             }
 
@@ -126,7 +136,10 @@ final class HoldingConnection
 
             public function prepare(string $sql): Statement
             {
-                return new class (parent::prepare($sql), $sql, $this->held) extends AbstractStatementMiddleware {
+                $prepare = fn(): Statement => parent::prepare($sql);
+                $statement = $this->preparesAtOnce ? $this->held->onPrepare($sql, $prepare) : $prepare();
+
+                return new class ($statement, $sql, $this->held) extends AbstractStatementMiddleware {
                     public function __construct(Statement $inner, private string $sql, private HeldTransaction $held)
                     {
                         parent::__construct($inner);
