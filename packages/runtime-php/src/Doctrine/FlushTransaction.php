@@ -30,8 +30,8 @@ use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 ]
 final class FlushTransaction
 {
-    /** @var list<object>|null */
-    private ?array $listeners = null;
+    /** @var \WeakMap<object, list<object>> by event manager, since a reset of the entity manager may build a new one */
+    private \WeakMap $listeners;
 
     /** Whether a flush is writing inside the transaction of this class. */
     private bool $isFlushing = false;
@@ -43,7 +43,9 @@ final class FlushTransaction
         private Transactions $transactions,
         private Scopes $scopes,
         private ?ScopeSwitch $switch = null,
-    ) {}
+    ) {
+        $this->listeners = new \WeakMap();
+    }
 
     public function onFlush(OnFlushEventArgs $event): void
     {
@@ -51,10 +53,11 @@ final class FlushTransaction
             return;
         }
         $this->scopes->tracer->beginFlush();
-        if ($this->switch?->isOff() || [] === ($this->listeners ??= $this->takeListeners())) {
+        $events = Transactions::managerOf($event)->getEventManager();
+        if ($this->switch?->isOff() || [] === ($this->listeners[$events] ??= self::takeListeners($events))) {
             return;
         }
-        if (0 === $this->transactions->level() && Transactions::hasScheduledWrites(self::managerOf($event))) {
+        if (0 === $this->transactions->level() && Transactions::hasScheduledWrites(Transactions::managerOf($event))) {
             $this->lackedSavepoints = $this->transactions->enableSavepoints();
             $this->entityManager->getConnection()->beginTransaction();
             $this->isFlushing = true;
@@ -68,7 +71,7 @@ final class FlushTransaction
         }
         $this->scopes->tracer->endFlush();
         $notify = function () use ($event): void {
-            foreach ($this->listeners ?? [] as $listener) {
+            foreach ($this->listeners[Transactions::managerOf($event)->getEventManager()] ?? [] as $listener) {
                 $listener->postFlush($event);
             }
         };
@@ -82,7 +85,7 @@ final class FlushTransaction
         $this->scopes->runBeforeCommit(
             Scope::withoutMessages($this->transactions),
             $notify,
-            fn() => $this->commit(self::managerOf($event)),
+            fn() => $this->commit(Transactions::managerOf($event)),
         );
     }
 
@@ -124,9 +127,8 @@ final class FlushTransaction
     }
 
     /** @return list<object> the marked listeners, which Doctrine then no longer calls */
-    private function takeListeners(): array
+    private static function takeListeners(object $events): array
     {
-        $events = $this->entityManager->getEventManager();
         $taken = [];
         foreach ($events->getListeners(Events::postFlush) as $key => $listener) {
             if (self::isMarked($listener)) {
@@ -159,12 +161,6 @@ final class FlushTransaction
 
     private function isOnOwnConnection(object $event): bool
     {
-        return self::managerOf($event)->getConnection() === $this->entityManager->getConnection();
-    }
-
-    /** ORM 2.13 renamed the getter. */
-    private static function managerOf(object $event): EntityManagerInterface
-    {
-        return method_exists($event, 'getObjectManager') ? $event->getObjectManager() : $event->getEntityManager();
+        return Transactions::managerOf($event)->getConnection() === $this->entityManager->getConnection();
     }
 }

@@ -188,6 +188,12 @@ final class Transactions
         }
     }
 
+    /** Returns the entity manager of a Doctrine event. ORM 2.13 renamed the getter. */
+    public static function managerOf(object $event): EntityManagerInterface
+    {
+        return method_exists($event, 'getObjectManager') ? $event->getObjectManager() : $event->getEntityManager();
+    }
+
     /** Whether the flush that is running has anything to write. */
     public static function hasScheduledWrites(EntityManagerInterface $entityManager): bool
     {

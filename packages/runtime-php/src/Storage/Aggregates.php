@@ -12,6 +12,17 @@ final class Aggregates
     /** @return array{string, string}|null `aggregate_type` and `aggregate_id` */
     public function find(object $message): ?array
     {
+        try {
+            return $this->findBest($message);
+        } catch (\Throwable) {
+            // The aggregate only describes the row, which must be stored all the same.
+            return null;
+        }
+    }
+
+    /** @return array{string, string}|null */
+    private function findBest(object $message): ?array
+    {
         $values = self::valuesOf($message);
         $title = self::shortName($message::class);
         [$ranked, $namespaces] = [[], []];

@@ -4,12 +4,27 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Storage;
 
+use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\Scope\Scopes;
+use App\Outbox\Runtime\Scope\ScopeSwitch;
 use Doctrine\ORM\EntityManagerInterface;
+use Doctrine\ORM\Event\OnFlushEventArgs;
 use Doctrine\ORM\Events;
+use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 use Symfony\Contracts\Service\ResetInterface;
 
-/** @internal what the open transaction writes through the entity manager, as ids by root entity class */
+/**
+ * @internal what the open transaction writes through the entity manager, as ids by root entity class. The container
+ *           registers the listeners, because a reset of the entity manager may build a new event manager
+ */
+#[
+    Autoconfigure(
+        tags: [
+            ['doctrine.event_listener' => ['event' => Events::onFlush, 'priority' => -999_999]],
+            ['doctrine.event_listener' => ['event' => Events::postPersist]],
+        ],
+    ),
+]
 final class WrittenEntities implements ResetInterface
 {
     public const LOADED = 0;
@@ -28,11 +43,11 @@ final class WrittenEntities implements ResetInterface
     /** Whether a message was stored since the last reset. */
     private bool $isSpent = false;
 
-    public function __construct(private EntityManagerInterface $entityManager, private Scopes $scopes)
-    {
-        // store() is called after the flush, too late to start listening.
-        $entityManager->getEventManager()->addEventListener([Events::onFlush, Events::postPersist], $this);
-    }
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Scopes $scopes,
+        private ?ScopeSwitch $switch = null,
+    ) {}
 
     public function reset(): void
     {
@@ -44,9 +59,15 @@ final class WrittenEntities implements ResetInterface
         $this->forgetEarlier(false);
     }
 
-    public function onFlush(): void
+    public function onFlush(OnFlushEventArgs $event): void
     {
+        if ($this->switch?->isOff()) {
+            return;
+        }
         $unit = $this->entityManager->getUnitOfWork();
+        if (Transactions::managerOf($event)->getUnitOfWork() !== $unit) {
+            return;
+        }
         $changed = [
             ...array_values($unit->getScheduledEntityUpdates()),
             ...array_values($unit->getScheduledEntityDeletions()),
@@ -55,13 +76,15 @@ final class WrittenEntities implements ResetInterface
             $this->forgetEarlier($this->isSpent);
         }
         foreach ($changed as $entity) {
-            $this->record($entity, self::CHANGED);
+            $this->tryRecord($entity, self::CHANGED);
         }
     }
 
     public function postPersist(object $event): void
     {
-        $this->record($event->getObject(), self::INSERTED);
+        if (!$this->switch?->isOff()) {
+            $this->tryRecord($event->getObject(), self::INSERTED);
+        }
     }
 
     /**
@@ -104,10 +127,19 @@ final class WrittenEntities implements ResetInterface
         }
     }
 
+    private function tryRecord(object $entity, int $state): void
+    {
+        try {
+            $this->record($entity, $state);
+        } catch (\Throwable) {
+            // The record only describes a row, so it must not fail the flush.
+        }
+    }
+
     private function record(object $entity, int $state): void
     {
         $unit = $this->entityManager->getUnitOfWork();
-        // Entity managers on one connection share their listeners.
+        // Other entity managers call this listener too.
         if (!$unit->isInIdentityMap($entity) && !$unit->isScheduledForDelete($entity)) {
             return;
         }
@@ -120,8 +152,9 @@ final class WrittenEntities implements ResetInterface
         $id = implode(' ', array_map([self::class, 'toText'], $unit->getEntityIdentifier($entity)));
         $this->flushed[$class][$id] ??= $state;
         foreach ($unit->getOriginalEntityData($entity) as $field => $value) {
+            // hasField() is also true for an embeddable, which is no column.
             if (
-                $metadata->hasField($field) &&
+                isset($metadata->fieldMappings[$field]) &&
                 ($metadata->isUniqueField($field) || 'uuid' === $field) &&
                 null !== ($key = self::toText($value))
             ) {
@@ -154,7 +187,11 @@ final class WrittenEntities implements ResetInterface
     public static function toText(mixed $id): ?string
     {
         $id = $id instanceof \BackedEnum ? $id->value : $id;
-
-        return \is_int($id) || \is_string($id) || $id instanceof \Stringable ? (string) $id : null;
+        try {
+            return \is_int($id) || \is_string($id) || $id instanceof \Stringable ? (string) $id : null;
+        } catch (\Throwable) {
+            // __toString() is the application's code.
+            return null;
+        }
     }
 }
