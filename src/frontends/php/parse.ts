@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module';
 import type { Language, Parser, TreeCursor } from 'web-tree-sitter';
 import type { Range } from '../../ir/facts.js';
+import { findPromotedParameters, maskPromotedParameters, restorePromotedParameters } from './promoted-parameters.js';
 import type { PhpNode, PhpTree } from './syntax.js';
 
 interface Grammar {
@@ -58,15 +59,26 @@ async function load(): Promise<void> {
 /** Parses a PHP file. A syntax error does not throw: it is listed in `errors`. */
 export function parsePhp(text: string): PhpTree {
   const tree = parseOnce(text);
-  const masked = tree.errors.length === 0 ? text : maskGrammarGaps(text);
-  return masked === text ? tree : { ...parseOnce(masked), text };
+  if (tree.errors.length === 0) return tree;
+  const promoted = findPromotedParameters(text);
+  const masked = maskGrammarGaps(maskPromotedParameters(text, promoted));
+  if (masked === text) return tree;
+  const repaired = parseOnce(masked);
+  restorePromotedParameters(repaired.root, promoted);
+  return { ...repaired, text };
 }
 
-/** Hides valid PHP that the grammar rejects, without moving anything: a constant named like a keyword, and a cast of `match`. */
+/**
+ * Hides valid PHP that the grammar rejects, without moving anything: a constant named like a keyword, the cast `(void)`, a cast of
+ * `match`, `clone` as a function, and the named argument of `exit`. Names are read from the original text.
+ */
 function maskGrammarGaps(text: string): string {
   return text
     .replace(/(\bconst\s+(?:\??\w+\s+)?)[a-z](?=\w*\s*=)/gi, '$1_')
-    .replace(/\((?:int|float|string|bool|array|object)\)(?=\s*match\b)/gi, (cast) => ' '.repeat(cast.length));
+    .replace(/(?<=\([ \t]*)void(?=[ \t]*\)\s*[\w$\\(@[])/gi, 'bool')
+    .replace(/\((?:int|float|string|bool|array|object)\)(?=\s*match\b)/gi, (cast) => ' '.repeat(cast.length))
+    .replace(/\bclone(?=\s*\()/gi, '_lone')
+    .replace(/\b(exit\s*\(\s*)(status\s*:)(?!:)/gi, (_, call: string, name: string) => call + ' '.repeat(name.length));
 }
 
 function parseOnce(text: string): PhpTree {

@@ -24,6 +24,7 @@ export function phpArrayElements(values: readonly Value[]): Value[] {
 /** Evaluates a call of a built-in or library function, and returns its result. In the facts, function names end with `()`. */
 export function callFunction(state: InterpreterState, frame: Frame, name: string, call: Call): Value {
   const [first = UNKNOWN, ...rest] = call.args;
+  if (name === 'clone()') return first;
   if (name === 'call_user_func()') return runCallable(state, frame, first, { ...call, args: rest });
   if (name === 'call_user_func_array()')
     return runCallable(state, frame, first, { ...call, args: phpArrayElements(rest) });
