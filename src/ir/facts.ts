@@ -217,6 +217,8 @@ export interface FunctionFact extends Range {
 export interface FieldFact {
   readonly name: string;
   readonly type: TypeFact | null;
+  /** The documented type of the items of a list that the code fills. It stands in where those are not known. */
+  readonly itemType?: TypeFact;
   readonly value: Expression | null;
   readonly decorators: readonly DecoratorFact[];
   readonly isStatic: boolean;

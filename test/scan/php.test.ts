@@ -1,7 +1,9 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { otherPublishes } from '../../src/core/finding.js';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
+import { handlersOf } from '../../src/plan/handlers.js';
 import { notReadProblems } from '../../src/plan/not-read.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
@@ -85,8 +87,35 @@ describe('what cannot be read', () => {
     "const TRUE = 'yes';",
     "const string NAMESPACE = 'a';",
     'function a() { return (int) match (1) { 1 => 2 }; }',
+    'function __construct(public private(set) int $a, protected(set) public readonly int $b) {}',
+    'function __construct(readonly public int $a, readonly int $b, #[A] public /* why */ PRIVATE(SET) ?A $c) {}',
+    'function __construct(final public int $a, final int $b, final protected(set) readonly int $c) {}',
+    'function __construct(int $a { set => 1; }, $b = [1, 2] { get => 1; }) {}',
+    "function a() { return [clone($this, ['a' => 1]), clone($this,), clone(object: $this), clone(...$b)]; }",
+    'function a() { (void) $this->b(); for ((void) c(); ; ( VOID ) d()) {} }',
+    'function a() { exit(status: 1); }',
+    'function a() { return new A()->b() |> c(...); }',
   ])('reads valid PHP that the grammar lacks: %s', (member) => {
     expect(scan({ 'src/Tickets.php': `<?php class Tickets { ${member} }` }).skipped).toEqual([]);
+  });
+
+  it.each([
+    'function __construct(public private int $a) {}',
+    'function a(final readonly int $b) {}',
+    'function a() { clone($this, , 1); }',
+  ])('still names a syntax error that resembles new syntax: %s', (member) => {
+    expect(scan({ 'src/Tickets.php': `<?php class Tickets { ${member} }` }).skipped).toHaveLength(1);
+  });
+
+  it('follows the values and keeps the ranges of the syntax of PHP 8.4 and 8.5', () => {
+    const dispatch = "$this->bus->dispatch(clone(new Booked(), ['note' => '(void) clone(a, b)']))";
+    const text = desk(`(void) $this->em->flush(); (void) ${dispatch};`)
+      .replace('private \\Doctrine', 'final public private(set) \\Doctrine')
+      .replace('private \\Symfony', 'readonly \\Symfony');
+    const { findings, skipped } = scan({ 'src/Desk.php': text });
+    expect(skipped).toEqual([]);
+    expect(findings).toMatchObject([{ severity: 'error', publish: { destination: 'Booked' } }]);
+    expect(findings.map(({ publish: { span } }) => text.slice(span.start, span.end))).toEqual([dispatch]);
   });
 
   it('survives classes, traits and constants that refer to themselves', () => {
@@ -246,4 +275,67 @@ describe('a message that names its transport', () => {
     });
     expect(findings).toHaveLength(count);
   });
+});
+
+describe('a postFlush listener that releases the events of its entities', () => {
+  const crossing = `<?php
+namespace Ferry;
+final class Booked {}
+trait Records {
+    /** @var list<object> */
+    private array $events = [];
+    private function record(object $event): void { $this->events[] = $event; }
+    public function releaseEvents(): array { $events = $this->events; $this->events = []; return $events; }
+}
+#[\\Doctrine\\ORM\\Mapping\\Entity]
+class Crossing {
+    use Records;
+    public function book(): void { $this->record(new Booked()); }
+}`;
+  const listener = (type: string, loop: string): string => `<?php
+namespace Ferry;
+use Doctrine\\Bundle\\DoctrineBundle\\Attribute\\AsDoctrineListener;
+#[AsDoctrineListener('onFlush'), AsDoctrineListener('postFlush')]
+final class Announcer {
+    /** @var ${type} */
+    private array $crossings = [];
+    public function __construct(private \\Symfony\\Component\\Messenger\\MessageBusInterface $bus) {}
+    public function onFlush(\\Doctrine\\ORM\\Event\\OnFlushEventArgs $args): void {
+        foreach ($args->getObjectManager()->getUnitOfWork()->getScheduledEntityInsertions() as $entity)
+            if ($entity instanceof Crossing) $this->crossings[] = $entity;
+    }
+    public function postFlush(): void {
+        ${loop} foreach ($crossing->releaseEvents() as $event) $this->bus->dispatch($event);
+    }
+}`;
+  const direct = 'foreach ($this->crossings as $crossing)';
+
+  it.each([
+    ['list<Crossing>', direct],
+    ['Crossing[]', direct],
+    ['array<int, Crossing>', direct],
+    ['array<\\Ferry\\Crossing>', 'while ($crossing = array_shift($this->crossings))'],
+    ['list<Crossing>', '$all = $this->crossings; $this->crossings = []; foreach ($all as $crossing)'],
+  ])('is an error with @var %s and %s', (type, loop) => {
+    const { findings } = scan({ 'src/Crossing.php': crossing, 'src/Announcer.php': listener(type, loop) });
+    expect(findings).toMatchObject([
+      { severity: 'error', handler: { name: 'Announcer.postFlush' }, publish: { destination: 'Booked' } },
+    ]);
+  });
+});
+
+it('lists each event that one scope stores at outbox-only', () => {
+  const work = `$this->em->flush(); foreach ([new Booked(), new Paid()] as $event) $this->bus->dispatch($event);`;
+  const result = scan({
+    'config/packages/messenger.yaml': `${routing}            Ferry\\Paid: crossings\n`,
+    'src/Paid.php': '<?php namespace Ferry; final class Paid {}',
+    'src/Outbox/OutboxInterface.php': readFileSync(
+      'fixtures/release-0.5.0/symfony/project/src/Outbox/OutboxInterface.php',
+      'utf8',
+    ).replace('App\\Outbox', 'Ferry\\Outbox'),
+    'src/Desk.php': desk(
+      `$this->outbox->quiet()->storeOnly([Booked::class, Paid::class], function () { ${work} });`,
+    ).replace('Tickets $tickets', 'Outbox\\OutboxInterface $outbox'),
+  });
+  expect(handlersOf(result, [])).toMatchObject([{ stage: 'outbox-only', events: ['Booked', 'Paid'] }]);
 });

@@ -198,7 +198,13 @@ function addStores(entry: EntryWalk, safe: Map<string, SafePublish>, joined: Rea
     if (effect.isAlsoSent === true) continue;
     if (joined.has(spanKey(effect.span)) || (effect.event !== null && published.has(effect.event))) continue;
     const handler = handlerAt(entry, store.stack, store.stack.length);
-    safe.set(spanKey(effect.span), {
+    // One call may store several types, as in a loop over an aggregate's events.
+    const place = spanKey(effect.span);
+    const first = safe.get(place);
+    const isFurther =
+      first?.reason === 'outbox-store' && first.destination !== null && first.destination !== effect.type;
+    if (isFurther && effect.type === null) continue;
+    safe.set(isFurther ? `${place} ${effect.type}` : place, {
       file: effect.span.file,
       line: effect.line,
       bus: OUTBOX,

@@ -44,7 +44,7 @@ import { asMethod, bound } from './prototypes.js';
 import type { Frame, InterpreterState } from './state.js';
 import { staticMember } from './statics.js';
 import { heldField } from './type-arguments.js';
-import { filledByType } from './typing.js';
+import { filledByType, typeValue } from './typing.js';
 import { foreignHandle, unknownOf } from './unknown-packages.js';
 
 /** Properties in which libraries report the number of rows that a write changed. */
@@ -284,10 +284,29 @@ function instanceMember(
     resolveTransactionField(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
   const own = value.connections?.get(name);
   if (own !== undefined) return mergeWithClassField(state, own, field);
+  if (field.kind === 'array') fillByItemType(state, field, value.ref, name);
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // the entry may have filled another instance's list
   if (isKnown(field)) return asMethod(state, withTransaction(narrowToPassed(field, value), value.transaction), value);
   const base = externalBase(state, value.ref);
   return base === null ? UNKNOWN : externalMember(state, frame, { ...base, transaction: value.transaction }, name);
+}
+
+/** Puts the documented type in place of a list's unknown items, or of those that nobody was seen to add. `list` is the reader's own copy. */
+function fillByItemType(
+  state: InterpreterState,
+  list: Extract<Value, { kind: 'array' }>,
+  ref: ClassRef,
+  name: string,
+): void {
+  const known = list.items.filter(({ kind }) => kind !== 'unknown');
+  const isUnseen = list.items.length === 0 && list.isWhole !== true;
+  if (!isUnseen && known.length === list.items.length) return;
+  for (const cls of chainOf(state, ref)) {
+    const itemType = state.program.classFact(cls).fields.find((field) => field.name === name)?.itemType;
+    if (itemType === undefined) continue;
+    list.items.splice(0, list.items.length, ...known, typeValue(state, cls.file, itemType));
+    return;
+  }
 }
 
 /** Narrows a field's possible functions to those passed to this instance's constructor. */

@@ -7,7 +7,7 @@ import { documented, outerContext, readFunction } from './functions.js';
 import { classNameOf, nameScopeAt } from './names.js';
 import { shortName } from '../../ir/php.js';
 import { childOfType, childrenOfType, docCommentOf, fieldOf, sourceOf, type PhpNode } from './syntax.js';
-import { classType, readDocType, readType } from './types.js';
+import { classType, isVague, readDocType, readType } from './types.js';
 
 /** Returns the fully qualified name that a class, interface, trait or enum declares. */
 export function declaredName({ tree }: FileContext, node: PhpNode): string {
@@ -106,10 +106,13 @@ function readProperties(context: Context, declaration: PhpNode): readonly FieldF
   );
   return childrenOfType(declaration, 'property_element').map((element) => {
     const value = fieldOf(element, 'default_value');
+    // A list that starts empty holds what the code puts there, which says more than its type.
+    const isFilled = value?.type === 'array_creation_expression' && isAppendedTo(context, element);
+    const itemType = isFilled && type?.kind === 'array' && !isVague(type) ? type.args[0] : undefined;
     return {
       name: sourceOf(tree, fieldOf(element, 'name')),
-      // A list that starts empty holds what the code puts there, which says more than its type.
-      type: value?.type === 'array_creation_expression' && isAppendedTo(context, element) ? null : type,
+      type: isFilled ? null : type,
+      ...(itemType !== undefined && { itemType }),
       value: value === undefined || value.type === 'null' ? null : readExpression(context, value),
       decorators: [],
       isStatic: childOfType(declaration, 'static_modifier') !== undefined,

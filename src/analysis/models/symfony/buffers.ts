@@ -1,4 +1,4 @@
-/** Finds code that collects messages in a list for an end-of-request listener to publish. */
+/** Finds code that collects messages in a list for an end-of-request or `postFlush` listener to publish. */
 import type { Expression, FileFacts, FunctionFact } from '../../../ir/facts.js';
 import { SYNTAX } from '../../../ir/php.js';
 import { visitSteps } from '../../../ir/visit.js';
@@ -9,13 +9,13 @@ export const END_EVENT =
   /^(?:kernel\.(?:response|terminate|finish_request)|console\.terminate)$|\\(?:Kernel|Console)Events::(?:RESPONSE|TERMINATE|FINISH_REQUEST)$|^Symfony\\.*\\(?:Response|(?:Console)?Terminate|FinishRequest|WorkerMessageHandled|WorkerRunning)Event$/;
 
 /**
- * Returns the methods that append to a list, `$this->messages[] = $m`, that a publishing `END_EVENT` listener reads directly or through one
+ * Returns the methods that append to a list, `$this->messages[] = $m`, that a publishing `END_EVENT` or `postFlush` listener reads directly or through one
  * call. Their callers reach no publish in the call graph, but must still be analysed.
  */
 export function bufferingMethods(program: Program, publishing: ReadonlySet<FunctionFact>): readonly FunctionFact[] {
   const listening = [...program.files.values()]
     .flatMap(({ functions, classes }) =>
-      functions.some(listensToEnd) || classes.some(hasEndAttribute) ? functions : [],
+      functions.some(listensToEnd) || functions.some(listensToFlush) || classes.some(hasEndAttribute) ? functions : [],
     )
     .filter((fact) => publishing.has(fact));
   if (listening.length === 0) return [];
@@ -38,6 +38,10 @@ function listensToEnd(fact: FunctionFact): boolean {
       isNamed ||= isEndEvent(e);
     });
   return isNamed;
+}
+
+function listensToFlush({ name, parameters }: FunctionFact): boolean {
+  return name === 'postFlush' || parameters[0]?.type?.name.endsWith('\\PostFlushEventArgs') === true;
 }
 
 function hasEndAttribute({ decorators }: Pick<FunctionFact, 'decorators'>): boolean {
