@@ -18,14 +18,15 @@ export async function nextFirstStep(
   if (!hasConfig) return "Next: detect the services and write outboxify.json. Run 'outboxify init'.";
 
   const { hasTableCode } = await import('../scaffold/node/table-code.js');
-  const { hasSymfonyCode } = await import('../scaffold/common/php-application.js');
+  const { findSymfonyObstacle, hasSymfonyCode } = await import('../scaffold/common/php-application.js');
   const { migrationAdvice } = await import('../generate/set-up/command.js');
   const all = resolveServices(workspace, config);
   const services = [...new Set(rewritable.flatMap(({ handler }) => serviceOf(all, handler.file) ?? []))];
   const isSetUp = services.some((each) =>
     (each.orm === 'doctrine' ? hasSymfonyCode : hasTableCode)(workspace, each, 'outbox'),
   );
-  const [service] = services;
+  // `rewrite` names the upgrade that an old application needs, and what works without it.
+  const service = services.find((each) => each.orm !== 'doctrine' || findSymfonyObstacle(workspace, each) === null);
   if (isSetUp || service === undefined)
     return "Next: see which handlers can be rewritten. Run 'outboxify rewrite --all'.";
   return `Next: add the outbox table. ${migrationAdvice({ workspace, config, service, role: 'outbox', tool: null, database: null }, saving)}`;

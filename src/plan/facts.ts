@@ -11,7 +11,7 @@ import { extensionOf, outboxLanguage } from '../scaffold/common/language.js';
 import { readRecovery } from '../scaffold/node/recovery.js';
 import type { RouteEntry } from '../scaffold/node/routes.js';
 import { readServiceRecovery, type ServiceRecovery } from '../generate/relay/service-recovery.js';
-import { hasSymfonyCode } from '../scaffold/common/php-application.js';
+import { findSymfonyObstacle, hasSymfonyCode } from '../scaffold/common/php-application.js';
 import { hasSymfonyRelay } from '../scaffold/symfony/recovery.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
 import { isInFolder, joinPath } from '../workspace/paths.js';
@@ -41,6 +41,8 @@ export interface TableFacts {
 
 export interface ServiceFacts {
   readonly config: ServiceConfig;
+  /** Why the generated PHP would not run in it, as the end of a sentence. */
+  readonly obstacle?: string;
   readonly outbox: TableFacts;
   readonly inbox: TableFacts;
   /** Of its generated code; missing: `.ts`. */
@@ -117,6 +119,7 @@ export function factsOf({
   return {
     services: services.map((service) => ({
       config: service,
+      ...obstacleFacts(workspace, service),
       outbox: tableFacts(workspace, config, { service, role: 'outbox' }),
       inbox: tableFacts(workspace, config, { service, role: 'inbox' }),
       extension: extensionOf(outboxLanguage(workspace, service)),
@@ -160,6 +163,12 @@ export function hasRelay(workspace: Workspace, service: ServiceConfig): boolean 
 function consumerIn(workspace: Workspace, { file, span, forwardsTo }: Subscriber): string | null {
   const text = workspace.read(file) ?? '';
   return [span, forwardsTo?.span ?? span].flatMap(({ start, end }) => findConsumers(text.slice(start, end)))[0] ?? null;
+}
+
+function obstacleFacts(workspace: Workspace, service: ServiceConfig): Pick<ServiceFacts, 'obstacle'> {
+  const lacksCode = service.orm === 'doctrine' && !hasSymfonyCode(workspace, service, 'outbox');
+  const obstacle = lacksCode ? findSymfonyObstacle(workspace, service) : null;
+  return obstacle === null ? {} : { obstacle };
 }
 
 function tableFacts(

@@ -124,6 +124,8 @@ function outboxTableReasons(service: string, facts: ProjectFacts): readonly Reas
   const known = serviceFacts(facts, service);
   const command = `${invocation} migration outbox --service ${shellWord(service)}${known?.migrationFlags ?? ''} ${facts.saving ?? '--write'}`;
   if (known === null) return [gateReason('no-service', 'The handler is not in any service listed in outboxify.json.')];
+  if (known.obstacle !== undefined)
+    return [gateReason('no-outbox', `The outbox of '${service}' cannot be generated: ${known.obstacle}.`)];
   if (!known.outbox.hasCode)
     return [
       gateReason(

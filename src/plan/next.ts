@@ -107,6 +107,7 @@ export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
         services
           .filter(
             (service) =>
+              service.obstacle === undefined &&
               service.handlers.some(({ stage }) => stage === 'legacy') &&
               outboxTable(service.config.name, facts).reasons.length > 0,
           )
@@ -123,7 +124,10 @@ export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
         'inbox-table',
         services
           .filter(
-            (service) => service.subscribers.some((subscriber) => !bearsCopies(subscriber)) && !service.inbox.hasCode,
+            (service) =>
+              service.obstacle === undefined &&
+              service.subscribers.some((subscriber) => !bearsCopies(subscriber)) &&
+              !service.inbox.hasCode,
           )
           .map((service) => forTable(service, 'inbox')),
       ),

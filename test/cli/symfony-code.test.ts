@@ -37,6 +37,10 @@ const base: Files = {
   'config/packages/doctrine.yaml': 'doctrine:\n  dbal:\n    driver: pdo_pgsql\n',
   'src/Kernel.php': '<?php\n\nnamespace App;\n\nclass Kernel\n{\n}\n',
 };
+const autowired: Files = {
+  'config/services.yaml':
+    "services:\n  _defaults:\n    autowire: true\n    autoconfigure: true\n  App\\:\n    resource: '../src/'\n",
+};
 const placed = { root: '.', outbox: 'src/Outbox', runtime: 'src/Outbox/Runtime' };
 
 function project(files: Files = {}) {
@@ -108,6 +112,91 @@ describe('migration', () => {
       stderr: expect.stringContaining(reason),
     });
     expect([shop.has('src/Entity/OutboxMessage.php'), shop.has('src/Outbox')]).toEqual([true, false]);
+  });
+
+  test.each([
+    ['amqp://localhost', false],
+    ['doctrine://default', true],
+  ])('is not the advice on PHP 7.4, where the upgrade is, for %s', async (dsn, hasExplicitForm) => {
+    const shop = project({
+      ...composer({ php: '^7.4' }),
+      ...messenger(`async: '${dsn}'\n    routing:\n      App\\Placed: async`),
+      ...autowired,
+      'src/Placed.php': '<?php\nnamespace App;\nclass Placed {}\n',
+      'src/Till.php': `<?php
+namespace App;
+class Till
+{
+    private \\Doctrine\\ORM\\EntityManagerInterface $em;
+    private \\Symfony\\Component\\Messenger\\MessageBusInterface $bus;
+
+    public function __construct(\\Doctrine\\ORM\\EntityManagerInterface $em, \\Symfony\\Component\\Messenger\\MessageBusInterface $bus)
+    {
+        $this->em = $em;
+        $this->bus = $bus;
+    }
+
+    public function place(): void
+    {
+        $this->em->flush();
+        $this->bus->dispatch(new Placed());
+    }
+}
+`,
+    });
+    await shop.run('init');
+    await shop.run('migration', 'outbox', '--write');
+    const rewrite = ['rewrite', 'Till.place', '--to', 'dual-publish'];
+    const print = (...args: string[]) => shop.run(...args).then(({ stdout, stderr }) => stdout + stderr);
+    const refusal = await print(...rewrite);
+    expect(refusal.match(/PHP 8\.0 or later/g)).toHaveLength(1);
+    expect(refusal.match(/--form explicit/g) ?? []).toHaveLength(hasExplicitForm ? 1 : 0);
+    expect(refusal).not.toMatch(/outboxify migration|OutboxInterface/);
+    expect((await shop.run(...rewrite, '--form', 'explicit')).code).toBe(hasExplicitForm ? 0 : 1);
+    for (const command of ['status', 'scan']) expect(await print(command)).not.toContain('outboxify migration');
+  });
+
+  test('prepares a rewrite that keeps the syntax of PHP 8.4 and 8.5 whole', async () => {
+    const parameters = [
+      'final public private(set) \\Doctrine\\ORM\\EntityManagerInterface $em,',
+      'readonly protected \\Symfony\\Component\\Messenger\\MessageBusInterface $bus,',
+    ];
+    const statements = ['(void) $this->em->flush();', "$this->bus->dispatch(clone($placed, ['id' => 1]));"];
+    const till = (added: readonly string[], body: readonly string[]): string => `    public function __construct(
+        ${[...parameters, ...added].join('\n        ')}
+    ) {
+    }
+
+    public function place(Placed $placed): void
+    {
+        ${body.join('\n        ')}
+    }
+}
+`;
+    const shop = project({
+      ...messenger("async: 'amqp://localhost'\n    routing:\n      App\\Placed: async"),
+      ...autowired,
+      'src/Placed.php': '<?php\nnamespace App;\nfinal class Placed {}\n',
+      'src/Clerk.php': `<?php
+namespace App;
+#[\\Symfony\\Component\\Messenger\\Attribute\\AsMessageHandler]
+class Clerk { public function __invoke(Placed $placed): void {} }
+`,
+      'src/Till.php': `<?php\n\nnamespace App;\n\nclass Till\n{\n${till([], statements)}`,
+    });
+    await shop.run('init');
+    await shop.run('migration', 'outbox', '--write');
+    expect(await shop.run('rewrite', 'Till.place', '--to', 'dual-publish', '--write')).toMatchObject({ code: 0 });
+    expect(shop.read('src/Till.php')).toContain(
+      till(
+        ['private OutboxInterface $outbox,'],
+        [
+          '$this->outbox->quiet(recover: true)->dualPublish([Placed::class], function () use ($placed): void {',
+          ...statements.map((line) => `    ${line}`),
+          '});',
+        ],
+      ),
+    );
   });
 
   test("refuses to build on a class of the project's own, and keeps edits of a generated one", async () => {

@@ -2,6 +2,7 @@
  * What every kind of scope needs to plan a rewrite: it reads the handler, checks the messages to store, and builds the
  * result, with its edits or with a snippet to write by hand.
  */
+import { findSymfonyObstacle } from '../../../../scaffold/common/php-application.js';
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';
 import type { GivenNote } from '../../../../core/note.js';
@@ -117,8 +118,10 @@ export function isBlocked({ verdict }: Plan): boolean {
 }
 
 /** Returns the result of a plan that cannot go ahead. Only a refusal comes with the snippet to write by hand. */
-export function blocked({ verdict: { reasons, questions } }: Plan, snippet: string): CodemodResult {
-  return { kind: 'blocked', reasons, questions, snippet: reasons.length > 0 ? snippet : null };
+export function blocked({ verdict: { reasons, questions }, code }: Plan, snippet: string): CodemodResult {
+  // The snippet calls generated code, which an old application cannot have.
+  const hasSnippet = reasons.length > 0 && findSymfonyObstacle(code.context.workspace, code.context.service) === null;
+  return { kind: 'blocked', reasons, questions, snippet: hasSnippet ? snippet : null };
 }
 
 /** Adds the protection to a result that has edits or only questions. Edits also get a note that explains it. */

@@ -4,6 +4,7 @@
  */
 import { supports } from '../../../../scaffold/api-level.js';
 import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
+import { findCodeObstacle } from '../../../../scaffold/symfony/kernel-needs.js';
 import { isInFolder } from '../../../../workspace/paths.js';
 import { findOuterUsers } from '../../../../workspace/php-sources.js';
 import { checkKernelWiring } from './kernels.js';
@@ -30,8 +31,7 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
       missing,
       `The ${role} needs Doctrine ORM, which was not found in '${service.name}'. Run 'composer require doctrine/orm', and set 'orm' of the service to 'doctrine' in outboxify.json.`,
     );
-  else if (!hasSymfonyCode(workspace, service, role))
-    verdict.refuse(missing, `'${service.outbox}' has no class for the ${role}. ${plan.code.context.advise(role)}`);
+  else if (!hasSymfonyCode(workspace, service, role)) verdict.refuse(missing, explainMissingCode(plan, role));
   else if (isReadCommitted && !supports(workspace, service, 'isolation'))
     verdict.refuse(
       missing,
@@ -39,6 +39,15 @@ export function checkGeneratedCode(plan: Plan, role: 'outbox' | 'inbox', isReadC
     );
   else checkKernelWiring(plan, role);
   checkTenantTables(plan, role);
+}
+
+/** Where the generated PHP would not run, `migration` writes none, so it is no advice. */
+function explainMissingCode({ code: { context } }: Plan, role: 'outbox' | 'inbox'): string {
+  const { workspace, service, advise } = context;
+  const obstacle = findCodeObstacle(workspace, service);
+  return obstacle === null
+    ? `'${service.outbox}' has no class for the ${role}. ${advise(role)}`
+    : `The ${role} of '${service.name}' cannot be generated: ${obstacle}.`;
 }
 
 /** Whether only this service loads the class. Another application would not find this one's generated code. */
