@@ -21,10 +21,19 @@ export const packageRelease: Release = { ...fourthRelease, folder: path.join(fou
 export const fifthRelease: Release = { version: '0.5.0', folder: path.resolve('fixtures/release-0.5.0') };
 export const fifthSymfonyRelease: Release = { ...fifthRelease, folder: path.join(fifthRelease.folder, 'symfony') };
 export const fifthPackageRelease: Release = { ...fifthRelease, folder: path.join(fifthRelease.folder, 'package') };
+export const sixthRelease: Release = { version: '0.6.0', folder: path.resolve('fixtures/release-0.6.0') };
+export const sixthSymfonyRelease: Release = { ...sixthRelease, folder: path.join(sixthRelease.folder, 'symfony') };
+export const sixthPackageRelease: Release = { ...sixthRelease, folder: path.join(sixthRelease.folder, 'package') };
 
 /** The releases of the Node project. Each also has `surface/`. */
-export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease];
-export const symfonyReleases = [symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease];
+export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease];
+export const symfonyReleases = [
+  symfonyRelease,
+  thirdSymfonyRelease,
+  fourthSymfonyRelease,
+  fifthSymfonyRelease,
+  sixthSymfonyRelease,
+];
 
 /** Quiet scopes, which came with 0.5.0, keep the id out of the body. */
 export function hasIdsInHeaders({ version }: Release): boolean {

@@ -11,6 +11,7 @@ import {
   readJson,
   readOriginals,
   readText,
+  sixthRelease,
   type Release,
 } from './fixture.js';
 
@@ -40,7 +41,9 @@ export function describeStoredFiles(release: Release): void {
 
     it('passes check', async () => {
       const hasScopes = release.version === '0.2.0' && !release.folder.endsWith('symfony');
-      const problems = [...(hasScopes ? ['pool-not-joined'] : []), 'runtime-outdated'].map((rule) => ({
+      // The runtime for Node is still that of 0.6.0. Remove this exception with its next change.
+      const outdated = release === sixthRelease ? [] : ['runtime-outdated'];
+      const problems = [...(hasScopes ? ['pool-not-joined'] : []), ...outdated].map((rule) => ({
         rule,
         severity: 'warning',
       }));

@@ -12,6 +12,7 @@ import {
   readCutOver,
   readOriginals,
   readText,
+  sixthSymfonyRelease,
   symfonyRelease as release,
   thirdSymfonyRelease,
 } from './fixture.js';
@@ -24,6 +25,7 @@ describe.each([
   ['0.3.0', 'as it is', thirdSymfonyRelease],
   ['0.4.0', 'as it is', fourthSymfonyRelease],
   ['0.5.0', 'as it is', fifthSymfonyRelease],
+  ['0.6.0', 'as it is', sixthSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });

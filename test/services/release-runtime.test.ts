@@ -15,6 +15,7 @@ import {
   restoreDatabase,
   secondRelease,
   sharedRelease,
+  sixthRelease,
   thirdRelease,
   type Release,
 } from '../release/fixture.js';
@@ -38,7 +39,7 @@ async function start(release: Release, folder: string): Promise<RunningService> 
   return running;
 }
 
-const releases = [...repetitions(thirdRelease, fourthRelease), fifthRelease];
+const releases = [...repetitions(thirdRelease, fourthRelease, fifthRelease), sixthRelease];
 
 for (const release of releases) describeJsonOutput(release, database);
 
@@ -96,7 +97,7 @@ describe.skipIf(!database.available).each(releases)('the project of $version aft
 
 it
   .skipIf(!database.available)
-  .each([...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease), fourthRelease])(
+  .each([...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease, sixthRelease), fourthRelease])(
   'the project of $version with every form of rewrite compiles after update, and its events arrive once',
   async (release) => {
     const folder = copyProject({ release, isRewritten: true });

@@ -1,4 +1,4 @@
-import { fifthRelease, fourthRelease, secondRelease, thirdRelease } from '../release/fixture.js';
+import { fifthRelease, fourthRelease, secondRelease, sixthRelease, thirdRelease } from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
 import { describeStoredFiles } from '../release/stored-files.js';
 import { describeStoredRows } from '../release/stored-rows.js';
@@ -6,7 +6,7 @@ import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 
-for (const release of [...repetitions(secondRelease, thirdRelease, fourthRelease), fifthRelease]) {
+for (const release of [...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease), sixthRelease]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {
     lastError: 'The message is too large.',

@@ -9,12 +9,14 @@ import { resolveServices } from '../../src/workspace/services.js';
 import { run } from '../release/command-line.js';
 import {
   copyProject,
+  editFile,
   evidenceFile,
   fifthSymfonyRelease,
   fourthSymfonyRelease,
   query,
   readCutOver,
   restoreDatabase,
+  sixthSymfonyRelease,
   symfonyRelease,
   symfonyReleases,
   thirdSymfonyRelease,
@@ -25,6 +27,8 @@ import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
 
 const [php, rabbitmq, database] = await Promise.all([service('php'), service('rabbitmq'), freshDatabase()]);
+/** Up to 0.6.0, the runtime misses the confirms of a current Messenger, so without `update` it runs on the Symfony of its time. */
+const oldPhp = await service('symfony-5.4');
 const exchange = `release_${database.name}`;
 
 async function countRows(condition: string): Promise<number> {
@@ -40,16 +44,21 @@ async function readEffects(): Promise<string[]> {
   return rows.map(({ effect }) => effect).sort();
 }
 
-async function openApp(release = symfonyRelease, dump?: string, isRewritten = false): Promise<SymfonyApp> {
+async function openApp(
+  release = symfonyRelease,
+  { dump = 'database.sql', isRewritten = false, phpPath = php.url } = {},
+): Promise<SymfonyApp> {
   await restoreDatabase(database.url, release, dump);
   onTestFinished(() =>
     withChannel((channel) => Promise.all([channel.deleteQueue(exchange), channel.deleteExchange(exchange)])).then(
       () => undefined,
     ),
   );
-  return new SymfonyApp(copyProject({ release, isRewritten }), php.url, {
+  return new SymfonyApp(copyProject({ release, isRewritten }), phpPath, {
     DATABASE_URL: database.url,
     MESSENGER_TRANSPORT_DSN: `${rabbitmq.url.replace(/\/$/, '')}/%2f/${exchange}`,
+    // The backlog of 0.6.0 names the server that it was stored for.
+    OUTBOX_SAME_SERVERS: `127.0.0.1:42337=${new URL(rabbitmq.url).host}`,
   });
 }
 
@@ -78,60 +87,60 @@ async function deliver(app: SymfonyApp): Promise<number> {
 /** The effects of the two pending rows that the legacy publish missed. It has delivered the other three. */
 const missed = ['guest 4 welcome', 'room 4'];
 
-const lacksServices = !php.available || !rabbitmq.available || !database.available;
+const lacksServices = !php.available || !oldPhp.available || !rabbitmq.available || !database.available;
 
 describe
   .skipIf(lacksServices)
-  .each([...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease), fifthSymfonyRelease])(
-  'the Symfony project of $version',
-  (release) => {
-    it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
-      const app = await openApp(release);
-      await app.outboxify('check', '--db', database.url);
-      await app.outboxify(
-        'rewrite',
-        'GuestController.changeEmail',
-        '--to',
-        'dual-publish',
-        '--answer',
-        'gap:src/Controller/GuestController.php:GuestController.changeEmail=close',
-        '--write',
-      );
-      await app.outboxify('inbox', 'WarnOfEmailChange.__invoke', '--write');
-      await app.deploy();
-      const before = await readEffects();
-      await (await app.serve()).post('/guests/1/email', { email: 'zoe@example.org' });
-      expect(await deliver(app)).toBe(5 + 2);
-      expect(await readEffects()).toEqual(
-        [...before, ...missed, 'guest 1 confirm_email', 'guest 1 email_changed'].sort(),
-      );
-    });
+  .each([
+    ...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease),
+    sixthSymfonyRelease,
+  ])('the Symfony project of $version', (release) => {
+  it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
+    const app = await openApp(release, { phpPath: oldPhp.url });
+    await app.outboxify('check', '--db', database.url);
+    await app.outboxify(
+      'rewrite',
+      'GuestController.changeEmail',
+      '--to',
+      'dual-publish',
+      '--answer',
+      'gap:src/Controller/GuestController.php:GuestController.changeEmail=close',
+      '--write',
+    );
+    await app.outboxify('inbox', 'WarnOfEmailChange.__invoke', '--write');
+    await app.deploy();
+    const before = await readEffects();
+    await (await app.serve()).post('/guests/1/email', { email: 'zoe@example.org' });
+    expect(await deliver(app)).toBe(5 + 2);
+    expect(await readEffects()).toEqual(
+      [...before, ...missed, 'guest 1 confirm_email', 'guest 1 email_changed'].sort(),
+    );
+  });
 
-    it('runs after update: old and new handlers note their sends, and each old and new event has its effect once', async () => {
-      const app = await openApp(release);
-      await app.outboxify('update', '--write');
-      await app.outboxify('rewrite', 'GuestController.changeEmail', '--to', 'dual-publish', '--write');
-      await app.deploy();
-      const before = await readEffects();
-      const countNoted = (): Promise<number> => countRows("last_error = 'legacy publish: sent'");
-      const noted = await countNoted();
-      const server = await app.serve();
-      await server.post('/guests', { name: 'Ada', email: 'ada@example.com' });
-      await server.post('/rooms/5/closure', { reason: 'painting' });
-      await eventually(countNoted, (count) => count === noted + 2);
-      expect(await deliver(app)).toBe(5 + 2 * 2);
-      expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
-      const left = await countNoted();
-      await server.post('/guests/1/email', { email: 'zoe@example.org' });
-      await eventually(countNoted, (count) => count === left + 1);
-    });
-  },
-);
+  it('runs after update: old and new handlers note their sends, and each old and new event has its effect once', async () => {
+    const app = await openApp(release);
+    await app.outboxify('update', '--write');
+    await app.outboxify('rewrite', 'GuestController.changeEmail', '--to', 'dual-publish', '--write');
+    await app.deploy();
+    const before = await readEffects();
+    const countNoted = (): Promise<number> => countRows("last_error = 'legacy publish: sent'");
+    const noted = await countNoted();
+    const server = await app.serve();
+    await server.post('/guests', { name: 'Ada', email: 'ada@example.com' });
+    await server.post('/rooms/5/closure', { reason: 'painting' });
+    await eventually(countNoted, (count) => count === noted + 2);
+    expect(await deliver(app)).toBe(5 + 2 * 2);
+    expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
+    const left = await countNoted();
+    await server.post('/guests/1/email', { email: 'zoe@example.org' });
+    await eventually(countNoted, (count) => count === left + 1);
+  });
+});
 
 it.skipIf(lacksServices).each(repetitions(...symfonyReleases))(
   'the Symfony project of $version with every form of rewrite runs after update',
   async (release) => {
-    const app = await openApp(release, undefined, true);
+    const app = await openApp(release, { isRewritten: true });
     await app.outboxify('update', '--write');
     await app.deploy();
     const before = await readEffects();
@@ -142,6 +151,17 @@ it.skipIf(lacksServices).each(repetitions(...symfonyReleases))(
     expect(await readEffects()).toEqual([...before, ...missed, 'guest 5 welcome', 'room 5'].sort());
   },
 );
+
+it.skipIf(lacksServices)('a worker sends the backlog of the Symfony project of 0.6.0 after update', async () => {
+  const app = await openApp(sixthSymfonyRelease, { dump: 'database-backlog.sql' });
+  await app.outboxify('update', '--write');
+  editFile(app.root, 'src/Outbox/RecoverySettings.php', (text) => text.replace("MODE = 'relay'", "MODE = 'recover'"));
+  await app.deploy();
+  expect(await countRows("last_error LIKE '%; waits for %'")).toBe(2);
+  await app.console('messenger:consume', 'async', '--limit=2', '--time-limit=120', '--sleep=0.05');
+  expect(await readEffects()).toEqual(['guest 1 welcome', 'room 1']);
+  expect(await countRows("status = 'sent' AND last_error = 'recovered'")).toBe(2);
+});
 
 describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   it('reads its old rows and queued messages after the move of its run time', async () => {
@@ -181,7 +201,7 @@ describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   });
 
   it('keeps its old rows pending at the cut-over, and the updated relay sends them after --unnoted deliver', async () => {
-    const app = await openApp(symfonyRelease, 'database-before-cut-over.sql');
+    const app = await openApp(symfonyRelease, { dump: 'database-before-cut-over.sql' });
     rmSync(path.join(app.root, evidenceFile));
     await app.outboxify('update', '--write');
     await run(app.root, ['ops', 'cut-over', '--db', database.url, '--write']);

@@ -1,22 +1,26 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import amqp from 'amqplib';
 import mongoose from 'mongoose';
 import mysql from 'mysql2/promise';
 import { globSync } from 'tinyglobby';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import type { Finding } from '../../src/index.js';
+import { tarball } from '../cli/tarball.js';
 import { run } from '../pack/install.js';
 import { temporaryProject } from '../project.js';
-import { runOk } from '../release/command-line.js';
+import { run as runCommand, runOk } from '../release/command-line.js';
 import {
   copyProject,
   fifthPackageRelease,
   packageRelease,
   query,
   readCutOver,
+  readText,
   restoreDatabase,
+  sixthPackageRelease,
 } from '../release/fixture.js';
 import { repetitions } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
@@ -252,6 +256,69 @@ it.skipIf(!released.available || !redis.available)(
     expect((await readBills()).map((row) => row.order_id)).toEqual([1, 2, 3]);
     const inOneTransaction = 'SELECT id FROM orders JOIN order_lines ON orders.xmin = order_lines.xmin WHERE id = 3';
     expect(await query(released.url, inOneTransaction)).toEqual([]);
+  },
+);
+
+it('opens the answers and protections of 0.6.0, and replaces its tarball', async () => {
+  const root = copyProject({ release: sixthPackageRelease });
+  const orders = readText(root, 'src/orders.js');
+  await runOk(root, ['check']);
+  const { findings } = JSON.parse((await runCommand(root, ['scan'])).stdout) as {
+    findings: (Pick<Finding, 'handler' | 'publish' | 'stage'> & { rewrite: { protection: string } })[];
+  };
+  expect(
+    findings
+      .map((each) => `${each.handler.name} ${each.publish.destination} ${each.stage} ${each.rewrite.protection}`)
+      .sort(),
+  ).toEqual([
+    'giveOrder orders legacy all-writes',
+    'importOrder orders dual-publish all-writes',
+    'importOrder reports dual-publish gap',
+    'placeOrder orders dual-publish last-write',
+    'repeatOrder orders dual-publish all-writes',
+  ]);
+  // Without the stored answer `only-reads`, this would ask about the gap.
+  expect(await runOk(root, ['rewrite', 'giveOrder', '--to', 'dual-publish'])).toMatchObject({
+    outcome: 'dry-run',
+  });
+  await runOk(root, ['update', '--write']);
+  // Git does not have the old tarball here, so it stays.
+  expect(globSync('*.tgz', { cwd: root }).sort()).toEqual(['outboxify-runtime-0.6.0.tgz', tarball]);
+  expect(readText(root, 'package.json')).toContain(`file:${tarball}`);
+  expect(readText(root, 'src/orders.js')).toBe(orders);
+});
+
+it.skipIf(!released.available || !redis.available)(
+  'gives the service of 0.6.0 this package, whose recovery sends the old backlog in order',
+  async () => {
+    const root = copyProject({ release: sixthPackageRelease });
+    unpack(root);
+    for (const name of ['bullmq', 'ioredis', 'knex', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    writeFileSync(path.join(root, 'node_modules/order-stats.js'), 'exports.summarize = async () => {};');
+    await restoreDatabase(released.url, sixthPackageRelease);
+    expect(await query(released.url, "SELECT 1 FROM outbox WHERE last_error LIKE '%; waits for %'")).toHaveLength(2);
+    const broker = await ownBroker('redis');
+    onTestFinished(() => broker.remove());
+    const env = {
+      DATABASE_URL: released.url,
+      REDIS_URL: broker.url,
+      // The old rows name the server that they were stored for.
+      OUTBOX_SAME_SERVERS: `127.0.0.1:42779=${new URL(broker.url).host}`,
+    };
+    const script = `const orders = require('./src/orders');
+orders.startWorker();
+orders.queue.waitUntilReady().then(require('./src/outbox').recoverOnce).then(() => orders.importOrder(4));`;
+    const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const readBills = () => query<{ order_id: number }>(released.url, 'SELECT order_id FROM bills ORDER BY ctid');
+    await eventually(readBills, ({ length }) => length === 4, 60_000);
+    expect((await readBills()).map((row) => row.order_id)).toEqual([1, 2, 3, 4]);
+    await eventually(
+      () => query(released.url, "SELECT 1 FROM outbox WHERE status <> 'sent'"),
+      ({ length }) => length === 0,
+      60_000,
+    );
   },
 );
 

@@ -284,7 +284,7 @@ function instanceMember(
     resolveTransactionField(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));
   const own = value.connections?.get(name);
   if (own !== undefined) return mergeWithClassField(state, own, field);
-  if (field.kind === 'array') fillByItemType(state, field, value.ref, name);
+  if (field.kind === 'array') fillByItemType(state, field, { ref: value.ref, name });
   if (field.kind === 'array' && value.hasOwnLists !== true) return { ...field, isWhole: false }; // the entry may have filled another instance's list
   if (isKnown(field)) return asMethod(state, withTransaction(narrowToPassed(field, value), value.transaction), value);
   const base = externalBase(state, value.ref);
@@ -295,8 +295,7 @@ function instanceMember(
 function fillByItemType(
   state: InterpreterState,
   list: Extract<Value, { kind: 'array' }>,
-  ref: ClassRef,
-  name: string,
+  { ref, name }: { readonly ref: ClassRef; readonly name: string },
 ): void {
   const known = list.items.filter(({ kind }) => kind !== 'unknown');
   const isUnseen = list.items.length === 0 && list.isWhole !== true;
