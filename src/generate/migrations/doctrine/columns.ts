@@ -47,6 +47,27 @@ function collationOf({ type }: ColumnSpec, dialect: Dialect): DoctrineColumn['co
   return charset === undefined || collation === undefined ? null : [charset, collation];
 }
 
+export const currentTimestampClass = 'Doctrine\\DBAL\\Schema\\DefaultExpression\\CurrentTimestamp';
+
+/**
+ * Returns the character set of a table in which a column has its own, and null for other tables. Doctrine compares a
+ * column's character set relative to its table's, so the database and the mapping must agree on that too.
+ */
+export function findTableCollation(columns: readonly DoctrineColumn[]): DoctrineColumn['collation'] {
+  return columns.some(({ collation }) => collation !== null) ? ['utf8mb4', 'utf8mb4_unicode_ci'] : null;
+}
+
+/** Returns the `options` of the table's mapping. */
+export function toTableOptions(
+  columns: readonly DoctrineColumn[],
+  collationKeys: readonly string[],
+): Readonly<Record<string, string>> | null {
+  const found = findTableCollation(columns);
+  if (found === null) return null;
+  const [charset, collation] = found;
+  return { charset, ...Object.fromEntries(collationKeys.map((key) => [key, collation])) };
+}
+
 /** Returns the `options` of a column's mapping. */
 export function optionsOf({
   type,
@@ -56,6 +77,7 @@ export function optionsOf({
   return {
     ...(type.name === 'binary' && type.sql.mysql.startsWith('BINARY') ? { fixed: true } : {}),
     ...(fallback === null ? {} : { default: fallback }),
-    ...(collation === null ? {} : { charset: collation[0], collation: collation[1] }),
+    // The character set is the table's. If the column repeated it, ORM 2 would find a difference.
+    ...(collation === null ? {} : { collation: collation[1] }),
   };
 }

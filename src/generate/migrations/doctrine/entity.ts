@@ -1,6 +1,6 @@
 import { indexColumns, type NewTable } from '../../../sql/create.js';
 import { indexName, type TableRole } from '../../../sql/tables.js';
-import { optionsOf, type DoctrineColumn } from './columns.js';
+import { currentTimestampClass, optionsOf, type DoctrineColumn } from './columns.js';
 import { quoted } from './php.js';
 import { mappedName, mappedSchema } from './statements.js';
 
@@ -19,6 +19,9 @@ export interface EntityInput {
   /** Class of ids to import; null: a text. */
   readonly uuidClass: string | null;
   readonly isUnderscored: boolean;
+  readonly tableOptions: Readonly<Record<string, string>> | null;
+  /** Whether the default of a time is a `CurrentTimestamp` instead of a string. */
+  readonly hasDefaultExpressions: boolean;
 }
 
 export interface EntityStyle {
@@ -33,6 +36,7 @@ export interface EntityStyle {
 export function entityText(input: EntityInput, { opening, indent, isTyped }: EntityStyle): string {
   const { table, columns, kind, uuidClass } = input;
   const imports = [
+    ...(kind === 'attributes' && input.hasDefaultExpressions ? [currentTimestampClass] : []),
     ...(kind === 'xml' ? [] : ['Doctrine\\ORM\\Mapping as ORM']),
     ...(uuidClass === null ? [] : [uuidClass]),
   ];
@@ -59,24 +63,26 @@ export function entityText(input: EntityInput, { opening, indent, isTyped }: Ent
   ].join('\n');
 }
 
-function classHead({ table: { spec, options }, kind }: EntityInput): readonly string[] {
+function classHead({ table: { spec, options }, kind, tableOptions }: EntityInput): readonly string[] {
   const index = indexName(spec, options.name);
   const keys = indexColumns(spec, options);
   const [name, schema] = [mappedName(options.name), mappedSchema(options.schema)];
   const words = `${purpose[spec.role]} Index and key are declared because a diff drops what is not.`;
   if (kind === 'xml') return ['/**', ` * ${purpose[spec.role]}`, ' */'];
   if (kind === 'attributes') {
+    const extra = tableOptions === null ? '' : `, options: ${attributed(tableOptions)}`;
     return [
       '/**',
       ` * ${words}`,
       ' */',
       '#[ORM\\Entity]',
-      `#[ORM\\Table(name: ${quoted(name)}${schema === null ? '' : `, schema: ${quoted(schema)}`})]`,
+      `#[ORM\\Table(name: ${quoted(name)}${schema === null ? '' : `, schema: ${quoted(schema)}`}${extra})]`,
       ...(index === null
         ? []
         : [`#[ORM\\Index(name: ${quoted(mappedName(index))}, columns: [${keys.map(quoted).join(', ')}])]`]),
     ];
   }
+  const extra = tableOptions === null ? '' : `, options=${annotated(tableOptions)}`;
   const indexes =
     index === null
       ? ''
@@ -86,7 +92,7 @@ function classHead({ table: { spec, options }, kind }: EntityInput): readonly st
     ` * ${words}`,
     ' *',
     ' * @ORM\\Entity',
-    ` * @ORM\\Table(name="${name}"${schema === null ? '' : `, schema="${schema}"`}${indexes})`,
+    ` * @ORM\\Table(name="${name}"${schema === null ? '' : `, schema="${schema}"`}${indexes}${extra})`,
     ' */',
   ];
 }
@@ -94,7 +100,8 @@ function classHead({ table: { spec, options }, kind }: EntityInput): readonly st
 /** Types that Doctrine takes from the property's own. */
 const inferred: readonly string[] = ['string', 'integer', 'datetime_immutable'];
 
-function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, hasTypes: boolean): readonly string[] {
+function property(column: DoctrineColumn, input: EntityInput, hasTypes: boolean): readonly string[] {
+  const { kind, isUnderscored, hasDefaultExpressions } = input;
   const { name, property: own, type, isKey, isNullable, default: fallback } = column;
   const options = optionsOf(column);
   // Before version 4, DBAL reads a binary column as a stream.
@@ -137,17 +144,21 @@ function property(column: DoctrineColumn, { kind, isUnderscored }: EntityInput, 
       declaration,
     ];
   }
-  const text = settings.map(([key, value]) => `${key}: ${attributed(value)}`).join(', ');
+  const text = settings.map(([key, value]) => `${key}: ${attributed(value, hasDefaultExpressions)}`).join(', ');
   const mapped =
     kind === 'xml' ? [] : [...(isKey ? ['#[ORM\\Id]'] : []), `#[ORM\\Column${text === '' ? '' : `(${text})`}]`];
   return [...(documented === null ? [] : [`/** @var ${documented} */`]), ...mapped, declaration];
 }
 
-function attributed(value: string | number | boolean | Readonly<Record<string, string | number | boolean>>): string {
+function attributed(
+  value: string | number | boolean | Readonly<Record<string, string | number | boolean>>,
+  hasDefaultExpressions = false,
+): string {
+  if (hasDefaultExpressions && value === 'CURRENT_TIMESTAMP') return 'new CurrentTimestamp()';
   if (typeof value === 'string') return quoted(value);
   return typeof value === 'object'
     ? `[${Object.entries(value)
-        .map(([key, item]) => `${quoted(key)} => ${attributed(item)}`)
+        .map(([key, item]) => `${quoted(key)} => ${attributed(item, hasDefaultExpressions)}`)
         .join(', ')}]`
     : String(value);
 }

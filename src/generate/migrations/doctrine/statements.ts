@@ -1,7 +1,7 @@
 import { indexColumns, storageText, type NewTable } from '../../../sql/create.js';
 import { dropRotation, partitionClause, partitionStatements } from '../../../sql/partitions.js';
 import { indexName, isMysql, type Dialect } from '../../../sql/tables.js';
-import type { DoctrineColumn } from './columns.js';
+import { findTableCollation, type DoctrineColumn } from './columns.js';
 
 /** A name as Doctrine writes it in SQL: it quotes what its mapping quotes. */
 export function sqlName(name: string, dialect: Dialect): string {
@@ -45,7 +45,7 @@ export function doctrineStatements(
       : [];
   return {
     up: [
-      `CREATE TABLE ${name} (\n${[...lines, `PRIMARY KEY (${spec.primaryKey.columns.join(', ')})`].map((line) => `  ${line}`).join('\n')}\n)${tableOptions(table)}`,
+      `CREATE TABLE ${name} (\n${[...lines, `PRIMARY KEY (${spec.primaryKey.columns.join(', ')})`].map((line) => `  ${line}`).join('\n')}\n)${tableOptions(table, columns)}`,
       ...(index === null
         ? []
         : [`CREATE INDEX ${sqlName(index, dialect)} ON ${name} (${indexColumns(spec, options).join(', ')})`]),
@@ -57,10 +57,13 @@ export function doctrineStatements(
 }
 
 /** PostgreSQL keeps the storage parameters of a partitioned table with each partition. */
-function tableOptions({ spec, options }: NewTable): string {
+function tableOptions({ spec, options }: NewTable, columns: readonly DoctrineColumn[]): string {
   const partitions = options.partitions == null ? null : partitionClause(options);
   if (options.dialect === 'postgresql') return partitions ?? storageText(spec, options);
-  return options.dialect === 'sqlite' ? '' : ` ENGINE=InnoDB${partitions ?? ''}`;
+  if (options.dialect === 'sqlite') return '';
+  const collation = findTableCollation(columns);
+  const charset = collation === null ? '' : ` DEFAULT CHARACTER SET ${collation[0]} COLLATE ${collation[1]}`;
+  return `${charset} ENGINE=InnoDB${partitions ?? ''}`;
 }
 
 function declaration(

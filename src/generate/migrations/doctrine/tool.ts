@@ -5,7 +5,7 @@ import { isInFolder, joinPath } from '../../../workspace/paths.js';
 import type { Change } from '../../../workspace/sink.js';
 import { nextName } from '../names.js';
 import type { FoundTool, MigrationSource, MigrationTool, ModelPlan, NewMigration, ToolProject } from '../tool.js';
-import { doctrineColumns, type DoctrineColumn } from './columns.js';
+import { doctrineColumns, toTableOptions, type DoctrineColumn } from './columns.js';
 import { entityClasses, entityText } from './entity.js';
 import { findMapping, type Mapping } from './mapping.js';
 import { classStyleOf, classText } from './migration-class.js';
@@ -136,7 +136,16 @@ function entityFiles(
   { kind, classes, directory, isUnderscored, files }: Mapping,
   { types, columns }: Mapped,
 ): readonly Change[] {
-  const input = { table, columns, kind, namespace: classes.namespace, uuidClass: types.uuidClass, isUnderscored };
+  const input = {
+    table,
+    columns,
+    kind,
+    namespace: classes.namespace,
+    uuidClass: types.uuidClass,
+    isUnderscored,
+    tableOptions: toTableOptions(columns, types.collationKeys),
+    hasDefaultExpressions: types.defaultExpressions.includes(kind),
+  };
   const name = entityClasses[table.spec.role];
   const beside = files.filter(({ file }) => file.endsWith('.php'));
   const isTyped =

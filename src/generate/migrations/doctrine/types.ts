@@ -21,6 +21,10 @@ export interface DoctrineTypes {
   /** Class of ids to import; null: a text. */
   readonly uuidClass: string | null;
   readonly hasComments: boolean;
+  /** The names of the table option for a collation. */
+  readonly collationKeys: readonly string[];
+  /** The kinds of mapping in which a default can be a `CurrentTimestamp`. Its string is deprecated since DBAL 4.4. */
+  readonly defaultExpressions: readonly ('attributes' | 'annotations' | 'xml')[];
   readonly of: (column: ColumnSpec) => DoctrineType;
 }
 
@@ -56,11 +60,15 @@ export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineT
   const uuid = uuidType(project, dialect);
   const [major, minor] = dbalVersion(project);
   const hasPlainJson = major > 3 || (major === 3 && minor >= 7);
+  const settings = toObject(bundleSettings(project, 'doctrine')?.content['dbal']);
+  // DBAL knows only `collate` before 3.3, and until 4 the connection's `collate` overrides a table's `collation`.
+  const isBeforeCollation = major < 3 || (major === 3 && minor < 3);
+  const usesCollate = isBeforeCollation || (major === 3 && 'collate' in toObject(settings['default_table_options']));
   return {
     uuidClass: uuid.uuidClass,
-    hasComments:
-      major < 4 &&
-      toObject(toObject(bundleSettings(project, 'doctrine')?.content)['dbal'])['disable_type_comments'] !== true,
+    hasComments: major < 4 && settings['disable_type_comments'] !== true,
+    collationKeys: usesCollate ? ['collate', 'collation'] : ['collation'],
+    defaultExpressions: findDefaultExpressions(project),
     of({ type: types }) {
       const { postgresql } = types;
       if (postgresql === 'uuid') return uuid.type;
@@ -82,6 +90,17 @@ export function doctrineTypes(project: ToolProject, dialect: Dialect): DoctrineT
       return type.name === 'json' && !hasPlainJson ? { ...type, sql: { ...type.sql, mariadb: 'LONGTEXT' } } : type;
     },
   };
+}
+
+function findDefaultExpressions(project: ToolProject): DoctrineTypes['defaultExpressions'] {
+  if (!isLockedAtLeast(project, 'doctrine/dbal', [4, 4])) return [];
+  return isLockedAtLeast(project, 'doctrine/orm', [3, 6]) ? ['attributes', 'xml'] : ['attributes'];
+}
+
+/** Without composer.lock the minor version is unknown, and a class that is missing is worse than a deprecation. */
+function isLockedAtLeast({ workspace, root }: ToolProject, name: string, least: readonly [number, number]): boolean {
+  const [major, minor] = composerVersion(workspace, root, name) ?? [0, 0];
+  return major > least[0] || (major === least[0] && Number.isFinite(minor) && minor >= least[1]);
 }
 
 /** ORM 3 runs on DBAL 3 and 4: new projects have the later one. */

@@ -1,6 +1,6 @@
 import { indexColumns } from '../../../sql/create.js';
 import { indexName } from '../../../sql/tables.js';
-import { optionsOf, type DoctrineColumn } from './columns.js';
+import { currentTimestampClass, optionsOf, type DoctrineColumn } from './columns.js';
 import { entityClasses, type EntityInput } from './entity.js';
 import { mappedName, mappedSchema } from './statements.js';
 
@@ -9,7 +9,7 @@ const usual =
 
 /** The mapping of an entity as XML; its root element is that of a file beside it. */
 export function xmlText(
-  { table: { spec, options }, columns, namespace }: Pick<EntityInput, 'table' | 'columns' | 'namespace'>,
+  { table: { spec, options }, columns, namespace, tableOptions, hasDefaultExpressions }: EntityInput,
   beside: string | null,
 ): string {
   const root = /<doctrine-mapping[^>]*>/.exec(beside ?? '')?.[0] ?? usual;
@@ -26,7 +26,16 @@ export function xmlText(
           `  <index name="${mappedName(index)}" columns="${indexColumns(spec, options).join(',')}"/>`,
           ' </indexes>',
         ]),
-    ...columns.toSorted((a, b) => Number(b.isKey) - Number(a.isKey)).flatMap(element),
+    ...(tableOptions === null
+      ? []
+      : [
+          ' <options>',
+          ...Object.entries(tableOptions).map(([key, value]) => `  <option name="${key}">${value}</option>`),
+          ' </options>',
+        ]),
+    ...columns
+      .toSorted((a, b) => Number(b.isKey) - Number(a.isKey))
+      .flatMap((column) => element(column, hasDefaultExpressions)),
     '</entity>',
   ];
   return [
@@ -38,16 +47,20 @@ export function xmlText(
   ].join('\n');
 }
 
-function element(column: DoctrineColumn): readonly string[] {
+function element(column: DoctrineColumn, hasDefaultExpressions: boolean): readonly string[] {
   const { name, property, type, isKey, isNullable } = column;
   const tag = isKey ? 'id' : 'field';
   const head = `<${tag} name="${property}" column="${name}" type="${type.name}"${type.length === null ? '' : ` length="${type.length}"`}${isNullable ? ' nullable="true"' : ''}`;
   const options = Object.entries(optionsOf(column));
   if (options.length === 0) return [` ${head}/>`];
+  const content = (value: string | number | boolean): string =>
+    hasDefaultExpressions && value === 'CURRENT_TIMESTAMP'
+      ? `<object class="${currentTimestampClass}"/>`
+      : String(value);
   return [
     ` ${head}>`,
     '  <options>',
-    ...options.map(([key, value]) => `   <option name="${key}">${value}</option>`),
+    ...options.map(([key, value]) => `   <option name="${key}">${content(value)}</option>`),
     '  </options>',
     ` </${tag}>`,
   ];
