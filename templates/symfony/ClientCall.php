@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** The arguments of a publish that does not go through Messenger. Stored rows name this class, so keep its name. */
+#[Exclude]
 final class ClientCall
 {
     // These classes need not be installed.

@@ -390,6 +390,13 @@ test('no class of the templates has a line of more than 120 characters', () => {
   expect(long.map(([file]) => file)).toEqual([]);
 });
 
+test('each class with a private constructor is excluded from the container, which Symfony 7.4 no longer does itself', () => {
+  const registered = [...readTree('templates/symfony'), ...readTree('packages/runtime-php/src')].filter(
+    ([, text]) => text.includes('private function __construct') && !text.includes('#[Exclude]'),
+  );
+  expect(registered.map(([file]) => file)).toEqual([]);
+});
+
 describe('a project that stores OrderPlaced', () => {
   const php = (code: string): string => `<?php\n\nnamespace App;\n\n${code}\n`;
   const handler = (body: string): string =>

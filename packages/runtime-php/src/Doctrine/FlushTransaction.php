@@ -122,7 +122,7 @@ final class FlushTransaction
     {
         $this->transactions->rollBack();
         if ($this->lackedSavepoints) {
-            $this->entityManager->getConnection()->setNestTransactionsWithSavepoints(false);
+            $this->transactions->disableSavepoints();
         }
     }
 

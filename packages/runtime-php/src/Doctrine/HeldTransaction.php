@@ -8,11 +8,13 @@ use Doctrine\DBAL\Driver\Connection as DriverConnection;
 use Doctrine\DBAL\Driver\Exception as DriverException;
 use Doctrine\DBAL\Driver\PDO\PDOException;
 use Doctrine\DBAL\Driver\ServerInfoAwareConnection;
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /**
  * @internal delays the commit of one write, so that outbox rows can join it. It works below DBAL, whose nesting level
  *           stays what it is without a scope
  */
+#[Exclude]
 final class HeldTransaction
 {
     public const TRANSACTION_ABORTED = '25P02';

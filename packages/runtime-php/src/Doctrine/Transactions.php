@@ -221,6 +221,18 @@ final class Transactions
         return $wereOff;
     }
 
+    /** Undoes enableSavepoints(). DBAL 3's setter reports a deprecation, although this only restores the setting. */
+    public function disableSavepoints(): void
+    {
+        $connection = $this->entityManager->getConnection();
+        if (Connection::class === $connection::class && !$connection->isTransactionActive()) {
+            \Closure::bind(fn() => ($this->nestTransactionsWithSavepoints = false), $connection, Connection::class)();
+        } else {
+            // A wrapper class may keep the setting elsewhere.
+            $connection->setNestTransactionsWithSavepoints(false);
+        }
+    }
+
     private function inTransaction(Connection $connection, callable $work, bool $readCommitted): mixed
     {
         $lacksSavepoints = $this->enableSavepoints();
@@ -247,7 +259,7 @@ final class Transactions
         } finally {
             $this->begin = null;
             if ($lacksSavepoints && !$connection->isTransactionActive()) {
-                $connection->setNestTransactionsWithSavepoints(false);
+                $this->disableSavepoints();
             }
         }
     }

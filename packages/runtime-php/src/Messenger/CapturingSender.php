@@ -4,10 +4,12 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Messenger;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
 /** @internal stands in for a transport while a scope is open, or for a stored envelope */
+#[Exclude]
 final class CapturingSender implements SenderInterface
 {
     private function __construct(private \Closure $capture, public SenderInterface $transport) {}

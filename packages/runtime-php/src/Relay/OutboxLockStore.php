@@ -8,6 +8,7 @@ use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\EventId;
 use App\Outbox\StorageSettings;
 use Doctrine\DBAL\Connection;
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
 use Symfony\Component\Lock\Exception\LockConflictedException;
 use Symfony\Component\Lock\Key;
 use Symfony\Component\Lock\PersistingStoreInterface;
@@ -17,6 +18,7 @@ use Symfony\Component\Lock\PersistingStoreInterface;
  * it needs neither a table nor a session, and works in a transaction. Nobody can take the lock until that transaction
  * ends.
  */
+#[Exclude]
 final class OutboxLockStore implements PersistingStoreInterface
 {
     private const TABLE = StorageSettings::OUTBOX_TABLE;

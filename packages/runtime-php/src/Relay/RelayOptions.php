@@ -5,7 +5,9 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\RecoveryMode;
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
+#[Exclude]
 final class RelayOptions
 {
     /** Only the first failure of an outage is logged. */

@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Scope;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** @internal a call of a transport or port that waits for the commit */
+#[Exclude]
 final class DeferredSend
 {
     /** @var array<array-key, string|null> */

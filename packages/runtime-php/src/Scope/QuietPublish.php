@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Scope;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** @internal one dispatch, or one call of a port, in a quiet scope */
+#[Exclude]
 final class QuietPublish
 {
     /** @var array<array-key, string> the rows that were stored, with the keys of $messages */

@@ -4,10 +4,13 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Scope;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /**
  * A scope that rolls nothing back. Each listed message is stored with the latest write, which then commits, and is sent
  * where it is dispatched. Outbox::quiet() returns one, and describes its options.
  */
+#[Exclude]
 final class QuietScope
 {
     /** @param class-string[] $afterFlush */

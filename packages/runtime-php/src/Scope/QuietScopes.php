@@ -78,6 +78,9 @@ final class QuietScopes
             return;
         }
         $this->store($publish);
+        if ($this->hasFailedFlush($publish->scope)) {
+            $publish->send = $publish->directSend;
+        }
         $isTogether = $publish->scope->quiet->together;
         if (null !== $publish->postpone) {
             $this->postpone($publish);
@@ -154,6 +157,7 @@ final class QuietScopes
     {
         [$result, $error] = [null, null];
         $scope->level = $this->transactions->level();
+        $scope->followsFailedFlush = 0 === $scope->level && !$this->entityManager->isOpen();
         array_unshift($this->scopes->quiet, $scope);
         try {
             $result = $held->run($scope->quiet->hold, $work);
@@ -230,7 +234,19 @@ final class QuietScopes
     {
         $isExpected = 0 === $publish->scope->level || $publish->scope->quiet->inTransaction;
 
-        return $isExpected && $this->transactions->level() > 0 && $publish->isStored();
+        return $isExpected &&
+            $this->transactions->level() > 0 &&
+            $publish->isStored() &&
+            !$this->hasFailedFlush($publish->scope);
+    }
+
+    /**
+     * With savepoints, a transaction outlives a failed flush, but its last flush then fails too. The work has caught the
+     * error, and a message may tell of that, so it must not wait for the commit.
+     */
+    private function hasFailedFlush(Scope $scope): bool
+    {
+        return $this->transactions->level() > 0 && !$this->entityManager->isOpen() && !$scope->followsFailedFlush;
     }
 
     /** The work has gone on as if the message were sent, so a failure is logged and left to the relay. */

@@ -5,8 +5,10 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Scope;
 
 use App\Outbox\Runtime\Doctrine\Transactions;
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /** @internal the state of one call of dualPublish(), storeOnly(), transactional() or handleOnce() */
+#[Exclude]
 final class Scope
 {
     /** @var list<DeferredSend> */
@@ -20,6 +22,9 @@ final class Scope
 
     /** The transaction nesting level at which the work runs. */
     public int $level = 0;
+
+    /** Of a quiet scope: whether it began outside a transaction, with a closed entity manager. */
+    public bool $followsFailedFlush = false;
 
     /** Fails the scope, even if the work catches it. */
     public ?\Throwable $storeError = null;

@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Storage;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** Where a stored message goes: to transports of Messenger, or to a method of one of the application's ports. */
+#[Exclude]
 final class Destination
 {
     /** The addresses of the transports' brokers, as Servers describes them. */

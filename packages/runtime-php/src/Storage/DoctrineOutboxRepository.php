@@ -101,7 +101,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             throw $error;
         } finally {
             if ($lackedSavepoints && !$connection->isTransactionActive()) {
-                $connection->setNestTransactionsWithSavepoints(false);
+                $this->transactions->disableSavepoints();
             }
         }
     }

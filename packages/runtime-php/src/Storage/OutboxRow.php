@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Storage;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** A row of the outbox. It is no entity: rows are written through DBAL, which also works during a flush. */
+#[Exclude]
 final class OutboxRow
 {
     /** What the row is inserted with in `last_error`: see LegacyNotes. */

@@ -6,8 +6,10 @@ namespace App\Outbox\Runtime\Trace;
 
 use App\Outbox\Runtime\Scope\ScopeSwitch;
 use Psr\Log\LoggerInterface;
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /** @internal the folder that `OUTBOX_TRACE` names */
+#[Exclude]
 final class TraceFolder
 {
     private const CRASH_FILE = 'drop-sends.json';

@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Trace;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** @internal what one call of a scope did */
+#[Exclude]
 final class TraceRecord
 {
     /** @var list<array{text: string, site: string, isWrite: bool}> */

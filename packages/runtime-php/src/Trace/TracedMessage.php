@@ -4,7 +4,10 @@ declare(strict_types=1);
 
 namespace App\Outbox\Runtime\Trace;
 
+use Symfony\Component\DependencyInjection\Attribute\Exclude;
+
 /** @internal a message to one destination, in the records of the scopes around its dispatch */
+#[Exclude]
 final class TracedMessage
 {
     /** @var (\Closure(): string)|null reads its row back; null if it has none */
