@@ -20,7 +20,7 @@ const { values: options } = parseArgs({ options: { count: { type: 'string', defa
 const count = Number(options.count);
 const run = promisify(execFile);
 const inRepository = (file) => path.resolve(import.meta.dirname, '..', file);
-const php = (await findPhp()).url;
+const php = (await findPhp('5.4')).url;
 const root = mkdtempSync(path.join(tmpdir(), 'outboxify-bench-'));
 const queue = `bench_${process.pid}`;
 

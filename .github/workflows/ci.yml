@@ -14,6 +14,16 @@ concurrency:
   group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
+env:
+  # The runners have Ubuntu, so the tests use its Symfony. The three stacks of test/README.md need Debian 12.
+  OUTBOXIFY_TEST_PHP: /usr/bin/php
+  PHP_PACKAGES: >-
+    phpunit php-cli php-pgsql php-mysql php-sqlite3 php-xml php-mbstring php-amqp php-amqplib php-predis
+    php-doctrine-orm php-doctrine-annotations php-symfony-framework-bundle php-symfony-cache php-symfony-console
+    php-symfony-doctrine-bridge php-symfony-dotenv php-symfony-lock php-symfony-uid php-symfony-yaml
+    php-symfony-messenger php-symfony-amqp-messenger php-symfony-doctrine-messenger php-symfony-serializer
+    php-symfony-property-access php-symfony-property-info
+
 jobs:
   test:
     runs-on: ubuntu-latest
@@ -33,7 +43,7 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       # PostgreSQL and Docker are there; these are not, and the tests have no image of them.
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends pgbouncer prometheus php-cli php-pgsql php-mysql php-sqlite3 php-xml php-doctrine-orm php-doctrine-annotations php-symfony-cache php-symfony-doctrine-bridge php-symfony-uid
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends pgbouncer prometheus $PHP_PACKAGES
       - run: .ci/run
 
   long:
@@ -50,7 +60,8 @@ jobs:
         with:
           node-version: '22'
           cache: npm
-      - run: npm ci && npm run test:long
+      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends $PHP_PACKAGES
+      - run: npm ci && npx vitest run --project long
 
   demo:
     runs-on: ubuntu-latest

@@ -28,7 +28,7 @@ const libraries = ['PhpAmqpLib', 'Predis', 'Doctrine/ORM', 'Doctrine/Common/Anno
  * Returns the path of a PHP whose include path has this version of Symfony, and the Doctrine of its time.
  * @param {'5.4' | '6.4' | '7.4'} symfony
  */
-export async function findPhp(symfony = '6.4') {
+export async function findPhp(symfony) {
   const url = process.env.OUTBOXIFY_TEST_PHP || (await (symfony === '5.4' ? findSystemPhp() : findUnpackedPhp(symfony)));
   return { url, stop: async () => {} };
 }

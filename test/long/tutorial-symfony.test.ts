@@ -5,7 +5,8 @@ import { installVendor } from '../symfony/vendor.js';
 import { freshDatabase, service } from '../services/service.js';
 import { TutorialReader } from '../services/tutorial-reader.js';
 
-const [php, rabbitmq, database] = await Promise.all([service('php'), service('rabbitmq'), freshDatabase()]);
+// The reader installs what the hotel's composer.json requires.
+const [php, rabbitmq, database] = await Promise.all([service('symfony-5.4'), service('rabbitmq'), freshDatabase()]);
 
 test.skipIf(!php.available || !rabbitmq.available || !database.available)(
   'the tutorial for Symfony prints what its page shows',

@@ -6,6 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { repetitions } from '../repetitions.js';
+import { findInstalledPackages } from '../symfony/vendor.js';
 import { service } from './service.js';
 import { isHere, mariadb, postgres, target, type Target } from './target.js';
 import { outboxify } from '../cli/in-process.js';
@@ -18,9 +19,17 @@ const script = path.resolve('test/services/doctrine/console.php');
 
 type Kind = 'attribute' | 'annotation' | 'xml';
 
+interface Project {
+  readonly root: string;
+  readonly at: Target;
+  readonly mapping: Kind;
+  /** The character set of the connection, which Doctrine also takes for that of its tables. */
+  readonly charset?: string | undefined;
+}
+
 /** Doctrine's console on a project and its database; its exit code and what it prints. */
 async function doctrine(
-  { root, at, mapping }: { readonly root: string; readonly at: Target; readonly mapping: Kind },
+  { root, at, mapping, charset }: Project,
   ...args: readonly string[]
 ): Promise<{ readonly code: number; readonly output: string }> {
   const url = at.dialect === 'sqlite' ? null : new URL(at.url);
@@ -34,6 +43,7 @@ async function doctrine(
           user: url.username,
           password: url.password,
           dbname: url.pathname.slice(1),
+          charset,
         };
   const env = { ...process.env, OUTBOXIFY_TEST_DOCTRINE: JSON.stringify({ root, mapping, connection }) };
   const output = ({ stdout, stderr }: { readonly stdout: string; readonly stderr: string }): string =>
@@ -44,10 +54,8 @@ async function doctrine(
   );
 }
 
-const version = JSON.parse(php.available ? (await run(php.url, [script, 'version'])).stdout : '{}') as {
-  readonly dbal?: string;
-  readonly hasAnnotations?: boolean;
-};
+const installed = php.available ? findInstalledPackages(php.url) : [];
+const hasAnnotations = installed.some(({ name, version }) => name === 'doctrine/orm' && version.startsWith('2.'));
 
 function symfonyProject(mapping: Kind, uuids = 'symfony/uid'): string {
   return temporaryProject({
@@ -56,7 +64,7 @@ function symfonyProject(mapping: Kind, uuids = 'symfony/uid'): string {
       require: { 'doctrine/doctrine-bundle': '*', 'doctrine/doctrine-migrations-bundle': '*', [uuids]: '*' },
       autoload: { 'psr-4': { 'App\\': 'src/' } },
     }),
-    'composer.lock': JSON.stringify({ packages: [{ name: 'doctrine/dbal', version: version.dbal }] }),
+    'composer.lock': JSON.stringify({ packages: installed }),
     'config/packages/doctrine_migrations.yaml':
       "doctrine_migrations:\n    migrations_paths:\n        'DoctrineMigrations': '%kernel.project_dir%/migrations'\n",
     'config/packages/doctrine.yaml': `doctrine:
@@ -86,9 +94,7 @@ describe.skipIf(!php.available)('Doctrine', () => {
     ...repetitions(['mysql', 'symfony/uid', ['attribute', 'xml']]),
     ...repetitions(['sqlite', 'symfony/uid', ['attribute']]),
   ] as const)('on %s with %s', (dialect, uuids, mappings) => {
-    it
-      .skipIf(!databases[dialect])
-      .each(mappings.filter((mapping) => mapping !== 'annotation' || version.hasAnnotations === true))(
+    it.skipIf(!databases[dialect]).each(mappings.filter((mapping) => mapping !== 'annotation' || hasAnnotations))(
       'by %s: up, down, up again, and nothing is left for a diff',
       async (mapping) => {
         const project = { root: symfonyProject(mapping, uuids), at: await target(dialect), mapping };
@@ -127,6 +133,24 @@ describe.skipIf(!php.available)('Doctrine', () => {
       },
     );
   });
+
+  it
+    .skipIf(!databases.mariadb)
+    .each([
+      ['latin1', 'utf8mb4', 'attribute'],
+      ['utf8mb4', 'utf8', 'xml'],
+      ...repetitions(['latin1', undefined, 'attribute'], ['utf8mb4', 'utf8mb4', 'attribute']),
+    ] as const)(
+    'leaves no diff for the inbox in a %s database with a %s connection, by %s',
+    async (stored, charset, mapping) => {
+      const project = { root: symfonyProject(mapping), at: await target('mariadb'), mapping, charset };
+      await project.at.run(`ALTER DATABASE CHARACTER SET ${stored}`);
+      await outboxify(['migration', 'inbox', '--database', 'mariadb', '--write'], { cwd: project.root });
+      expect(await doctrine(project, 'migrate', 'up')).toEqual({ code: 0, output: '' });
+      expect(await project.at.tables()).toEqual(['inbox']);
+      expect(await doctrine(project, 'orm:validate-schema')).toEqual(clean);
+    },
+  );
 
   it.skipIf(!databases.postgresql)('would say so if the entity did not have the index', async () => {
     const project = {

@@ -55,6 +55,8 @@ async function openApp(
     ),
   );
   return new SymfonyApp(copyProject({ release, isRewritten }), phpPath, {
+    // Released code raises deprecations that today's does not.
+    OUTBOXIFY_TEST_DEPRECATIONS: '',
     DATABASE_URL: database.url,
     MESSENGER_TRANSPORT_DSN: `${rabbitmq.url.replace(/\/$/, '')}/%2f/${exchange}`,
     // The backlog of 0.6.0 names the server that it was stored for.

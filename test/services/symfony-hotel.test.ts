@@ -29,6 +29,8 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
   /** Every effect that has to exist by now, once. */
   const expected: string[] = [];
   let cutOverAt = '';
+  /** PHPUnit's result before any change. Its versions count the expectations of a mock differently. */
+  let originalSummary: string | undefined;
 
   afterAll(() =>
     withChannel((channel) => Promise.all([channel.deleteQueue(exchange), channel.deleteExchange(exchange)])),
@@ -46,7 +48,9 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
   async function deploy(): Promise<void> {
     await app.deploy();
     await Promise.all([app.console('doctrine:schema:validate'), app.console('lint:container')]);
-    expect(await runPhpunit(php.url, app.root)).toBe('OK (3 tests, 6 assertions)');
+    const summary = await runPhpunit(php.url, app.root);
+    expect(summary).toMatch(/^OK \(3 tests, \d+ assertions\)$/);
+    expect(summary).toBe((originalSummary ??= summary));
   }
 
   /** By default it leaves the rows to the relays, whose copies the tests count. */

@@ -29,8 +29,10 @@ describe.skipIf(!php.available)("a Symfony project's own tests", () => {
     });
     installVendor(shop.folder);
     const original = shop.files();
-    const expectGreen = async (): Promise<void> =>
-      expect(await runPhpunit(php.url, shop.folder)).toBe('OK (6 tests, 28 assertions)');
+    // Each version of PHPUnit counts the expectations of a mock in its own way.
+    const summary = await runPhpunit(php.url, shop.folder);
+    expect(summary).toMatch(/^OK \(6 tests, \d+ assertions\)$/);
+    const expectGreen = async (): Promise<void> => expect(await runPhpunit(php.url, shop.folder)).toBe(summary);
 
     for (const name of handlers) expect((await shop.rewrite(name, 'dual-publish')).reasons).toEqual([]);
     expect((await shop.rewrite('PublishingConsumer.__invoke', 'inbox')).reasons).toEqual([]);

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -23,14 +22,6 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)(
           flags: { outbox: ['--partitions', 'procedure'], relay: ['--with', 'leader,low-priority'] },
           migrates: true,
           prepare: (root) => {
-            const installed = execFileSync(php.url, ['test/services/doctrine/console.php', 'version'], {
-              encoding: 'utf8',
-            });
-            const { dbal } = JSON.parse(installed) as { readonly dbal: string };
-            writeFileSync(
-              path.join(root, 'composer.lock'),
-              JSON.stringify({ packages: [{ name: 'doctrine/dbal', version: dbal }] }),
-            );
             const file = path.join(root, 'composer.json');
             writeFileSync(file, readFileSync(file, 'utf8').replace('"require": {', '$& "symfony/lock": "5.4.*",'));
           },

@@ -9,7 +9,7 @@ import { runOk } from '../release/command-line.js';
 import { accountFiles, onMariadb } from '../symfony/accounts.js';
 import { cases, Shop, shopFiles } from '../symfony/rewrites.js';
 import { closing, FLUSH, php as inService, SEND } from '../symfony/rules.js';
-import { installVendor } from '../symfony/vendor.js';
+import { installStack } from '../symfony/vendor.js';
 import { freshDatabase, service } from './service.js';
 import { isHere, target, type Target } from './target.js';
 
@@ -61,7 +61,7 @@ describe.skipIf(!php.available || !database.available)('the rewritten shapes', (
     for (const role of ['outbox', 'inbox']) await runOk(shop.folder, ['migration', role, '--write'], database.url);
     for (const { name, stages, wishes } of cases)
       for (const stage of stages) expect((await shop.rewrite(name, stage, wishes)).reasons, name).toEqual([]);
-    installVendor(shop.folder);
+    installStack(shop.folder, php.url);
     writeFileSync(path.join(shop.folder, 'calls.php'), SCRIPT);
     run('bin/console', 'lint:container');
     run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');
@@ -204,7 +204,7 @@ describe.each(['postgresql', 'mariadb'] as const)('writes that share a transacti
           new RegExp(`function ${method}\\((?:(?!public function)[^])*\\$this->(?:out|in)box`),
         );
       }
-      installVendor(shop.folder);
+      installStack(shop.folder, php.url);
       writeFileSync(path.join(shop.folder, 'src/Service/Legacy.php'), bank('Legacy'));
       writeFileSync(path.join(shop.folder, 'call.php'), CALL);
       await run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');

@@ -8,7 +8,7 @@ import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vit
 import { runOk } from '../release/command-line.js';
 import { onMariadb } from '../symfony/accounts.js';
 import { Shop } from '../symfony/rewrites.js';
-import { installVendor } from '../symfony/vendor.js';
+import { installStack } from '../symfony/vendor.js';
 import { collectorFiles, workshopFiles } from '../symfony/workshop.js';
 import { repetitions } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
@@ -99,7 +99,7 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten han
       shop.write(Object.entries(collectorFiles).map(([file, after]) => ({ file, before: null, after })));
       await runOk(shop.folder, ['update', '--write'], url);
       await rewrite('Collector.postFlush', 'wait');
-      installVendor(shop.folder);
+      installStack(shop.folder, php.url);
       writeFileSync(path.join(shop.folder, 'call.php'), CALL);
       await run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');
       await run('bin/console', 'messenger:setup-transports', 'local');

@@ -7,7 +7,7 @@ import { temporaryProject } from '../project.js';
 import { runOk } from '../release/command-line.js';
 import type { Started } from '../services/example-app.js';
 import { eventually, freePort } from '../services/relay-kit.js';
-import { installVendor, phpString } from './vendor.js';
+import { installStack, phpString } from './vendor.js';
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -28,7 +28,7 @@ export class SymfonyApp {
     env: Variables,
   ) {
     cpSync(path.resolve('fixtures/apps', name), this.root, { recursive: true });
-    installVendor(this.root);
+    installStack(this.root, php);
     this.env = { ...process.env, APP_ENV: 'prod', ...env };
   }
 

@@ -6,7 +6,7 @@ import { symfonyRuntimeChanges } from '../../../src/scaffold/symfony/whitelist.j
 import { openWorkspace } from '../../../src/workspace/disk.js';
 import { outboxify } from '../../cli/in-process.js';
 import { temporaryProject } from '../../project.js';
-import { installVendor, phpString } from '../../symfony/vendor.js';
+import { installStack, phpString } from '../../symfony/vendor.js';
 import { service } from '../service.js';
 import { target, type Dialect, type Target } from '../target.js';
 
@@ -77,7 +77,7 @@ export class Shop {
     const { flags, prepare, finish, migrates, recovers } = options;
     const shop = new Shop(await target(dialect, options.server));
     cpSync(path.resolve('test/services/symfony-runtime/app'), shop.root, { recursive: true });
-    installVendor(shop.root);
+    installStack(shop.root, php.url);
     await prepare?.(shop.root, shop.database);
     for (const role of ['outbox', 'inbox'] as const)
       await shop.outboxify('migration', role, '--database', dialect, ...(flags?.[role] ?? []), '--write');

@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 // Stands in for Composer's autoloader. Debian has Symfony and Doctrine but not the bundles between them; this folder has stand-ins.
 return static function (string $project): void {
-    require_once __DIR__.'/libraries.php';
+    (require __DIR__.'/libraries.php')($project);
 
     $folders = [
         'PhpAmqpLib\\' => dirname((string) stream_resolve_include_path('PhpAmqpLib/autoload.php')),

@@ -3,8 +3,13 @@
 declare(strict_types=1);
 
 // Loads the Symfony and Doctrine of this PHP's include path, or those of OUTBOXIFY_TEST_PHP_AUTOLOAD.
-(static function (): void {
+return static function (?string $project): void {
     error_reporting(E_ALL & ~E_DEPRECATED & ~E_USER_DEPRECATED);
+    $log = getenv('OUTBOXIFY_TEST_DEPRECATIONS');
+    if ($log && null !== $project) {
+        require_once __DIR__.'/Deprecations.php';
+        Outboxify\Test\Deprecations::watch($project, $log);
+    }
     $given = getenv('OUTBOXIFY_TEST_PHP_AUTOLOAD');
     if ($given) {
         require_once $given;
@@ -31,4 +36,4 @@ declare(strict_types=1);
     foreach ($packages as $package) {
         require_once "$package/autoload.php";
     }
-})();
+};

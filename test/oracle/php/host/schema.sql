@@ -47,6 +47,15 @@ EXCEPTION WHEN OTHERS THEN
   RETURN NEW;
 END $$;
 
+-- DBAL 4 reads a new id with lastval(), which the sequences of these triggers would answer.
+CREATE SEQUENCE last_item_id;
+CREATE FUNCTION restore_last_id() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+  PERFORM nextval('last_item_id');
+  PERFORM setval('last_item_id', NEW.id);
+  RETURN NEW;
+END $$;
+
 CREATE FUNCTION fail_outbox() RETURNS trigger LANGUAGE plpgsql AS $$
 BEGIN
   IF current_setting('oracle.fault', true) = 'outbox ' || (NEW.payload -> 'message' ->> 'step') THEN RAISE 'the store fails'; END IF;
@@ -59,4 +68,6 @@ CREATE CONSTRAINT TRIGGER fail_commit AFTER INSERT OR UPDATE ON item DEFERRABLE 
   FOR EACH ROW WHEN (NEW.label <> 'seed') EXECUTE FUNCTION fail_item('commit');
 CREATE TRIGGER keep_history AFTER INSERT OR UPDATE ON item FOR EACH ROW WHEN (NEW.label <> 'seed')
   EXECUTE FUNCTION keep_history();
+CREATE TRIGGER restore_last_id AFTER INSERT ON item FOR EACH ROW WHEN (NEW.label <> 'seed')
+  EXECUTE FUNCTION restore_last_id();
 CREATE TRIGGER fail_store BEFORE INSERT ON outbox FOR EACH ROW EXECUTE FUNCTION fail_outbox();

@@ -1,0 +1,43 @@
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { takeDeprecations } from '../symfony/deprecations.js';
+import { php, Shop } from './symfony-runtime/shop.js';
+import { isHere } from './target.js';
+
+describe.skipIf(!php.available || !isHere.postgresql)('deprecations', () => {
+  let shop: Shop;
+  beforeAll(async () => {
+    shop = await Shop.create('postgresql', { flags: { relay: ['--with', 'low-priority'] } });
+  });
+
+  it("are reported for a project's code, whether PHP, Symfony or Doctrine raises them", async () => {
+    writeFileSync(
+      path.join(shop.root, 'src/outdated.php'),
+      String.raw`<?php
+      strlen(null);
+      trigger_deprecation('acme/shop', '1.0', 'Of Symfony.');
+      Doctrine\Deprecations\Deprecation::trigger('acme/shop', 'link', 'Of Doctrine.');`,
+    );
+    await shop.run("require 'src/outdated.php';");
+    expect(takeDeprecations()).toEqual([
+      expect.stringMatching(/^strlen\(\): Passing null .* \(src\/outdated.php:2\)$/),
+      'Since acme/shop 1.0: Of Symfony. (src/outdated.php:3)',
+      'Of Doctrine. (src/outdated.php:4)',
+    ]);
+  });
+
+  it("are not raised by a generated class under the debug mode's class loader", async () => {
+    const byClass = (await shop.run(String.raw`
+      $loader = new Symfony\Component\ErrorHandler\DebugClassLoader('strlen');
+      $files = new RecursiveIteratorIterator(new RecursiveDirectoryIterator('src/Outbox', FilesystemIterator::SKIP_DOTS));
+      $found = [];
+      foreach (new RegexIterator($files, '/\.php$/') as $file) {
+        $class = new ReflectionClass('Acme\Shop'.strtr(substr($file, 3, -4), '/', '\\'));
+        $found[$class->name] = $loader->checkAnnotations($class, $class->name);
+      }
+      return $found;`)) as Record<string, string[]>;
+    expect(Object.keys(byClass)).toContain('Acme\\Shop\\Outbox\\Runtime\\Outbox');
+    expect(Object.values(byClass).flat()).toEqual([]);
+  });
+});
