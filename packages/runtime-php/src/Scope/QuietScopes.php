@@ -241,8 +241,8 @@ final class QuietScopes
     }
 
     /**
-     * With savepoints, a transaction outlives a failed flush, but its last flush then fails too. The work has caught the
-     * error, and a message may tell of that, so it must not wait for the commit.
+     * With savepoints, a transaction outlives a failed flush, but its last flush then fails too. The work has caught
+     * the error, and a message may tell of that, so it must not wait for the commit.
      */
     private function hasFailedFlush(Scope $scope): bool
     {
