@@ -194,6 +194,12 @@ final class Transactions
         return method_exists($event, 'getObjectManager') ? $event->getObjectManager() : $event->getEntityManager();
     }
 
+    /** Whether a transaction is open in which no flush can succeed. With savepoints it outlives a failed flush. */
+    public function hasFailedFlush(): bool
+    {
+        return $this->level() > 0 && !$this->entityManager->isOpen();
+    }
+
     /** Whether the flush that is running has anything to write. */
     public static function hasScheduledWrites(EntityManagerInterface $entityManager): bool
     {

@@ -240,13 +240,10 @@ final class QuietScopes
             !$this->hasFailedFlush($publish->scope);
     }
 
-    /**
-     * With savepoints, a transaction outlives a failed flush, but its last flush then fails too. The work has caught
-     * the error, and a message may tell of that, so it must not wait for the commit.
-     */
+    /** The work has caught the error, and a message may tell of that. It must not wait for a commit that will fail. */
     private function hasFailedFlush(Scope $scope): bool
     {
-        return $this->transactions->level() > 0 && !$this->entityManager->isOpen() && !$scope->followsFailedFlush;
+        return $this->transactions->hasFailedFlush() && !$scope->followsFailedFlush;
     }
 
     /** The work has gone on as if the message were sent, so a failure is logged and left to the relay. */

@@ -314,6 +314,14 @@ final class Scopes
     public function sendUncommitted(): void
     {
         while (!$this->isOpen() && null !== ($scope = array_shift($this->waiting))) {
+            // A savepoint has kept the rows, but the work that they belong to has failed.
+            if ($scope->transactions->hasFailedFlush()) {
+                foreach ($scope->sends as $send) {
+                    $send->undo();
+                }
+
+                continue;
+            }
             $this->send([...$scope->sends, ...$scope->transactions->level() > 0 ? $scope->fallbacks : []], [], false);
         }
     }
