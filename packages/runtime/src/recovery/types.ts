@@ -9,6 +9,11 @@ export interface Resender {
   identify?(client: unknown): unknown;
   /** Tells an outage by the broker's own errors. A lost connection is known without this. */
   isOutage?(error: unknown): boolean;
+  /**
+   * Which sends may start together. With `connection` all do, because the client keeps their order. With `key`, one for each
+   * key does. Without it, messages that have no key are sent one by one.
+   */
+  readonly order?: 'connection' | 'key';
   /** Resolves when the broker has the message. */
   send(client: unknown, message: CapturedOutboxMessage, route: CapturedRoute): Promise<unknown>;
 }

@@ -71,6 +71,15 @@ export function onConnection(name: string, publisher: Publisher): Publisher {
 /** The broker is down, not the message: no attempt is counted and the relay waits. */
 export class BrokerFault extends Error {}
 
+/**
+ * An outage for certain: the client has not handed the message over, or the broker's code says that it takes none. After any other
+ * `BrokerFault`, the message may be the cause, so a later one is tried in its place.
+ */
+export class BrokerDown extends BrokerFault {}
+
+/** No further attempt can help, so the row becomes `failed` at once. */
+export class Undeliverable extends Error {}
+
 /** The broker works, but this message's queue or stream has no room: no attempt is counted, and only its message type waits. */
 export class DestinationFull extends BrokerFault {}
 
