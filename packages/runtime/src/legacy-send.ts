@@ -126,9 +126,12 @@ function callClient(client: object, method: string, args: readonly unknown[], on
     Reflect.apply(Reflect.get(client, name) as () => unknown, client, given);
   const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
   const last = args[args.length - 1];
+  const isConfirmed = has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method);
+  const findRefusal =
+    isConfirmed && has('on') ? watchRefusal(client as Channel, method === 'publish' ? args[0] : '') : null;
   const confirm = (error: unknown, answer: unknown): void => {
     if (error === null || error === undefined) report(answer, onSent);
-    else onSent.fail?.(error);
+    else onSent.fail?.(findRefusal?.() ?? error);
   };
   if (typeof last === 'function') {
     const callback = (...answer: unknown[]): unknown => {
@@ -138,7 +141,7 @@ function callClient(client: object, method: string, args: readonly unknown[], on
     return call(method, [...args.slice(0, -1), callback]);
   }
   // An AMQP confirm channel takes a callback after its options.
-  if (has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method))
+  if (isConfirmed)
     return call(method, [...Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]), confirm]);
   const kafka = has('sendBatch') && /^send(?:Batch)?$/.test(method) ? watchKafkaRecord(args[0]) : null;
   if (kafka !== null) return watchKafkaResult(call(method, [kafka.record, ...args.slice(1)]), kafka, onSent);
@@ -280,6 +283,28 @@ interface Channel extends NodeJS.EventEmitter {
   _rpc(method: number, fields: object, expected: number, callback: (error: unknown) => void): void;
 }
 
+/** Unlike a listener of 'error', one of this event leaves an unhandled error unhandled. */
+const { errorMonitor } = EventEmitter as unknown as { readonly errorMonitor: symbol };
+
+/** Why RabbitMQ has closed each confirm channel, or null while it has not. */
+const refusals = new WeakMap<Channel, Error | null>();
+
+/**
+ * amqplib tells a confirm's callback only "channel closed", and the channel's listeners why. Returns a function that gives that
+ * reason, unless it names another exchange than this message's.
+ */
+function watchRefusal(channel: Channel, exchange: unknown): () => Error | null {
+  if (!refusals.has(channel)) {
+    refusals.set(channel, null);
+    channel.on(errorMonitor, (error: Error) => refusals.set(channel, error));
+  }
+  return () => {
+    const refusal = refusals.get(channel) ?? null;
+    const named = /exchange '(.*)' in vhost/.exec(refusal?.message ?? '')?.[1];
+    return named === undefined || named === (exchange || 'amq.default') ? refusal : null;
+  };
+}
+
 interface Unanswered {
   /** Oldest first. */
   readonly sends: OnSent[];
@@ -322,8 +347,7 @@ function watchChannel(channel: Channel): Unanswered {
   const unanswered: Unanswered = { sends: [], isAsking: false };
   let hasFailed = false;
   const onError = (error?: unknown): void => void (hasFailed ||= error !== undefined);
-  // Unlike a listener of 'error', this leaves an unhandled error unhandled.
-  channel.on((EventEmitter as unknown as { readonly errorMonitor: symbol }).errorMonitor, onError);
+  channel.on(errorMonitor, onError);
   channel.once('close', () => {
     // A connection closes its channels first, and tells its own error right after.
     channel.connection.once('close', onError);

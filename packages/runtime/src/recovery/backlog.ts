@@ -1,12 +1,11 @@
 // The backlog of a destination: the rows whose send failed in an outage, and those that were stored behind them.
 import { performance } from 'perf_hooks';
 import type { Delivery } from '../delivery.js';
-import { toCallFault } from '../relay/call-fault.js';
-import { BrokerFault } from '../relay/publisher.js';
 import type { Handle } from '../run.js';
 import { backlogNote } from '../send-notes.js';
 import type { OutboxRow } from '../types.js';
 import type { Backlog } from '../under-way.js';
+import { isOutageOfSend } from './faults.js';
 import type { Settings } from './options.js';
 import { canSend, recoveredRoutes } from './routes.js';
 import type { RecoveredRoute } from './routes.js';
@@ -71,8 +70,7 @@ export function findBacklog(rows: readonly OutboxRow[], { settings, isPolling, w
 
 /** False if the broker has rejected this very message. */
 export function isOutage({ way }: RecoveredRoute, error: unknown): boolean {
-  if (error instanceof BrokerFault || toCallFault(error) instanceof BrokerFault) return true;
-  return 'client' in way && way.resender.isOutage?.(error) === true;
+  return isOutageOfSend('client' in way ? way.resender : undefined, error, []);
 }
 
 /** It has only ASCII, so that a connection's character set cannot change it. */

@@ -1,30 +1,94 @@
-import { BrokerFault, reasonOf } from './publisher.js';
+// Sorts the error of any client. Its code and class come before its text, which can quote the user's names.
+import { BrokerDown, BrokerFault, reasonOf } from './publisher.js';
+import { safeReasonOf } from './safe-reason.js';
 
 type Fields = Readonly<Record<string, unknown>>;
+
+/** `down` is an outage for certain. With `unsure`, the message may be the cause. */
+type Verdict = 'down' | 'unsure' | 'rejected';
+
+type Signs = readonly (readonly [sign: RegExp, verdict: Verdict])[];
+
+/** The codes of Node, PostgreSQL, NATS and Service Bus. */
+const codes: Signs = [
+  [/^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(?:HOST|NET)(?:UNREACH|DOWN)|57P0[1-3])$/, 'down'],
+  [/^(?:CONNECTION_(?:CLOSED|DRAINING|REFUSED)|ServiceBusy|ServiceCommunicationProblem)$/, 'down'],
+  [/^(?:ECONNRESET|ECONNABORTED|EPIPE|ETIMEDOUT|TIMEOUT|DISCONNECT|ServiceTimeout)$/, 'unsure'],
+  [/^(?:MAX_PAYLOAD_EXCEEDED|BAD_SUBJECT|PERMISSIONS_VIOLATION)$/, 'rejected'],
+  [/^(?:MessageSizeExceeded|MessagingEntity(?:NotFound|Disabled)|UnauthorizedAccess)$/, 'rejected'],
+];
+
+/** The classes of amqplib, ioredis, node-redis, NATS, kafkajs and JavaScript itself. */
+const classes: Signs = [
+  [/^(?:IllegalOperation|MaxRetriesPerRequest|ClientClosed|ClientOffline|ClosedConnection)Error$/, 'down'],
+  [/^(?:Type|Range|Syntax|Reference|KafkaJSSASLAuthentication)Error$/, 'rejected'],
+];
+
+/** The fixed beginnings of errors that have neither a code nor a class of their own. gRPC begins with its status. */
+const beginnings: Signs = [
+  [/^(?:Stream isn't writeable|The producer is disconnect|14 UNAVAILABLE: )/, 'down'],
+  [/^(?:fetch failed|Connection is closed\.|[Cc]hannel closed)$/, 'unsure'],
+  [/^(?:4 DEADLINE_EXCEEDED|8 RESOURCE_EXHAUSTED|10 ABORTED|13 INTERNAL): /, 'unsure'],
+  [/^(?:3 INVALID_ARGUMENT|5 NOT_FOUND|7 PERMISSION_DENIED|9 FAILED_PRECONDITION): /, 'rejected'],
+  [/^(?:The size of job |Invalid (?:topic|messages? ))/, 'rejected'],
+];
 
 const connectionWords =
   /\bE(?:CONN|PIPE|TIMEDOUT|NOTFOUND|HOST|NET|AI_)|connect|closed|channel ended|socket|timed? ?out|unavailable|fetch failed|DEADLINE_EXCEEDED|RESOURCE_EXHAUSTED|max retries per request|offline|\b57P0[1-3]\b/i;
 
-/** Besides 5xx, the HTTP statuses after which the same message can pass later. */
-const transientStatuses: readonly number[] = [401, 407, 408, 425, 429];
+/** Besides 429 and 5xx, the HTTP statuses after which the same message can pass later. */
+const transientStatuses: readonly number[] = [401, 407, 408, 425];
 
 const maxCauses = 5;
 
-/** Returns a `BrokerFault` for an outage, and a plain error if the message is at fault. An HTTP status counts before the wording. */
-export function toCallFault(error: unknown): Error {
+/**
+ * Returns a `BrokerDown` for a certain outage, a `BrokerFault` for a likely one, and a plain error if the message is at fault.
+ * `names` are the user's own words, such as a topic, which say nothing about the broker.
+ */
+export function toCallFault(error: unknown, names: readonly string[] = []): Error {
   const chain: unknown[] = [error];
   // The loop also visits the causes that it adds.
   for (const each of chain) {
-    const { cause } = fieldsOf(each);
+    // Nest's RabbitMQ client has the cause in `err`.
+    const { err, cause = err } = fieldsOf(each);
     if (cause !== undefined && cause !== null && chain.length <= maxCauses) chain.push(cause);
   }
-  const reason = Array.from(new Set(chain.map(reasonOf))).join(': ');
+  const reason = Array.from(new Set(chain.map(safeReasonOf))).join(': ');
+  const ownCodes = chain.map((each) => String(fieldsOf(each)['code']));
+  const verdict =
+    judgeStatus(chain) ??
+    judge(codes, ownCodes) ??
+    judge(beginnings, chain.map(reasonOf)) ??
+    judge(classes, listClasses(chain[chain.length - 1])) ??
+    (connectionWords.test([withoutNames(reason, names), ...ownCodes].join(' ')) ? 'unsure' : 'rejected');
+  if (verdict === 'rejected') return new Error(reason);
+  return verdict === 'down' ? new BrokerDown(reason) : new BrokerFault(reason);
+}
+
+function judge(signs: Signs, texts: readonly string[]): Verdict | undefined {
+  return signs.find(([sign]) => texts.some((text) => sign.test(text)))?.[1];
+}
+
+function judgeStatus(chain: readonly unknown[]): Verdict | undefined {
   const status = chain.map(statusOf).find((each) => each !== undefined);
-  const isOutage =
-    status === undefined
-      ? connectionWords.test([reason, ...chain.map((each) => String(fieldsOf(each)['code']))].join(' '))
-      : status >= 500 || transientStatuses.includes(status);
-  return isOutage ? new BrokerFault(reason) : new Error(reason);
+  if (status === undefined) return undefined;
+  if (status === 429) return 'down';
+  return status >= 500 || transientStatuses.includes(status) ? 'unsure' : 'rejected';
+}
+
+/** node-redis leaves `name` as it is, and amqplib has no class of the same name. */
+function listClasses(error: unknown): string[] {
+  const { name, constructor } = fieldsOf(error);
+  return [String(name), String(fieldsOf(constructor)['name'])];
+}
+
+/** A name counts only as a whole word: a queue 'on' must not change "connection". */
+function withoutNames(text: string, names: readonly string[]): string {
+  const escape = (name: string): string => name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  return names
+    .filter((name) => name !== '')
+    .sort((one, other) => other.length - one.length)
+    .reduce((rest, name) => rest.replace(new RegExp(`(?<!\\w)${escape(name)}(?!\\w)`, 'g'), ''), text);
 }
 
 /** Svix has the status in `code`, and Inngest only in its message. */

@@ -3,6 +3,8 @@ const messageFaults: readonly unknown[] = [
   'MESSAGE_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
   'INVALID_RECORD',
+  // kafkajs calls it retriable, but it also answers a message without a key for a compacted topic.
+  'CORRUPT_MESSAGE',
   'INVALID_TIMESTAMP',
   'POLICY_VIOLATION',
 ];
@@ -22,6 +24,15 @@ export function refusalIn(error: unknown): { readonly message: string; readonly 
     : refusalIn(cause);
 }
 
+/** True if the error is of kafkajs, and blames the message or its topic. */
+export function isKafkaRefusal(error: unknown): boolean {
+  return isOfKafkajs(error) && refusalIn(error) !== null;
+}
+
+function isOfKafkajs(error: unknown): boolean {
+  return error instanceof Error && error.name.startsWith('KafkaJS');
+}
+
 /** True if kafkajs says that the same message can pass later, as while a partition has no leader or too few replicas. */
 export function isKafkaOutage(error: unknown): boolean {
   const isRetriable = (each: unknown): boolean => {
@@ -29,5 +40,5 @@ export function isKafkaOutage(error: unknown): boolean {
     // Version 1 has its own name for the cause.
     return each instanceof Error && (retriable === true || isRetriable(cause ?? originalError));
   };
-  return refusalIn(error) === null && isRetriable(error);
+  return isOfKafkajs(error) && refusalIn(error) === null && isRetriable(error);
 }

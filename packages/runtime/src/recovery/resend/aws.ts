@@ -1,7 +1,8 @@
 import { hasMethod, propertyOf } from '../../driver-types.js';
-import { notOfMessage, toCapturedAwsEntry } from '../../relay/aws-entry.js';
+import { toCapturedAwsEntry } from '../../relay/aws-entry.js';
 import { bytesOf, delayOf, optionsOf, without } from '../../relay/captured.js';
 import type { Fields } from '../../relay/captured.js';
+import { BrokerFault } from '../../relay/publisher.js';
 import type { CapturedOutboxMessage } from '../../relay/publisher.js';
 import type { Resender } from '../types.js';
 
@@ -16,10 +17,14 @@ interface Producer {
 
 const maxDelaySeconds = 900;
 
+/** Too many calls, or credentials that the SDK renews. A wrong key is not among them, since it does not mend itself. */
+const passingCodes = /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Expired/;
+
 /** Sends through a client of SQS, a Producer of sqs-producer, or the SqsService of @ssut/nestjs-sqs. */
 export function sqsResender(command?: Command): Resender {
   return {
     isOutage,
+    order: 'key',
     fits(client, message) {
       if (listProducers(client) !== null) return isInRegion(propertyOf(findProducer(client, message), 'sqs'), message);
       // Clients of both versions may have one name. Only version 3 has `send`, which needs the command.
@@ -52,6 +57,7 @@ export function sqsResender(command?: Command): Resender {
 export function snsResender(command?: Command): Resender {
   return {
     isOutage,
+    order: 'key',
     fits: isInRegion,
     send(client, message) {
       const { target = 'TopicArn' } = optionsOf(message.delivery) as { readonly target?: string };
@@ -67,6 +73,7 @@ export function snsResender(command?: Command): Resender {
 export function eventBridgeResender(command?: Command): Resender {
   return {
     isOutage,
+    order: 'key',
     fits: isInRegion,
     async send(client, message) {
       const { destination, name } = message.delivery;
@@ -81,14 +88,17 @@ export function eventBridgeResender(command?: Command): Resender {
       const { ErrorCode: code, ErrorMessage: reason } = Object(
         propertyOf(propertyOf(answer, 'Entries'), '0'),
       ) as Fields;
-      if (typeof code === 'string') throw Object.assign(new Error(`${code}: ${String(reason)}`), { code });
+      if (typeof code !== 'string') return;
+      const text = `${code}: ${String(reason)}`;
+      // An entry has no status that would tell a fault of the server.
+      throw code.startsWith('Internal') ? new BrokerFault(text) : Object.assign(new Error(text), { code });
     },
   };
 }
 
 /** AWS answers throttling and expired credentials with the status 400. Version 2 has the name of the error in `code`. */
 function isOutage(error: unknown): boolean {
-  return ['name', 'code'].some((field) => notOfMessage.test(String(propertyOf(error, field))));
+  return ['name', 'code'].some((field) => passingCodes.test(String(propertyOf(error, field))));
 }
 
 /** Version 3 tells its region through a function. */

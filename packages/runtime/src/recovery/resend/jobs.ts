@@ -2,7 +2,7 @@ import { redisOfQueue } from '../../buses/redis-server.js';
 import { propertyOf } from '../../driver-types.js';
 import { addCapturedJob } from '../../relay/captured-jobs.js';
 import type { Resender } from '../types.js';
-import { assertUsable, isRedisOutage } from './redis-client.js';
+import { assertUsable } from './redis-client.js';
 
 type Queue = Parameters<typeof addCapturedJob>[0];
 
@@ -12,7 +12,6 @@ export const jobResender: Resender = {
     const own = propertyOf(propertyOf(queue, 'opts'), 'prefix') ?? propertyOf(queue, 'keyPrefix') ?? 'bull';
     return propertyOf(queue, 'name') === destination && own === prefix;
   },
-  isOutage: isRedisOutage,
   async send(queue, message, route) {
     const client = route.transport === 'bull' ? propertyOf(queue, 'client') : redisOfQueue(queue);
     assertUsable(client, message.delivery, route);

@@ -1,12 +1,10 @@
 import { watchSend } from '../../legacy-send.js';
 import { optionsOf } from '../../relay/captured.js';
-import { isKafkaOutage } from '../../relay/kafka-fault.js';
 import { toCapturedKafkaMessage } from '../../relay/kafka-message.js';
 import type { Resender } from '../types.js';
 
 /** Sends through a producer of kafkajs, or of Confluent's KafkaJS API. */
 export const kafkaResender: Resender = {
-  isOutage: isKafkaOutage,
   async send(producer, message) {
     const { compression, partition = 'for this message' } = optionsOf(message.delivery);
     const topic = message.delivery.destination;

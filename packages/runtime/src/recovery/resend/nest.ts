@@ -3,7 +3,6 @@ import { NatsHeaders } from '../../buses/nats-headers.js';
 import { propertyOf } from '../../driver-types.js';
 import { headersOf, optionsOf, storedKeyOf, valueOf } from '../../relay/captured.js';
 import type { Fields } from '../../relay/captured.js';
-import { isKafkaOutage } from '../../relay/kafka-fault.js';
 import type { CapturedOutboxMessage } from '../../relay/publisher.js';
 import type { Resender } from '../types.js';
 
@@ -15,7 +14,6 @@ interface Client {
 /** Emits through a ClientProxy of Nest. */
 export const nestResender: Resender = {
   identify: (client) => [propertyOf(client, 'constructor'), propertyOf(client, 'options'), propertyOf(client, 'port')],
-  isOutage: isKafkaOutage,
   async send(client, message) {
     const isFirstUse = propertyOf(client, 'initialized') === null;
     try {

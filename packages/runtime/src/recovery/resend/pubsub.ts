@@ -9,6 +9,7 @@ interface Topic {
 
 /** Publishes to a Topic of Google Cloud Pub/Sub. */
 export const pubSubResender: Resender = {
+  order: 'key',
   fits(topic, { delivery: { destination, project } }) {
     const { name } = topic as Topic;
     if (destination.includes('/')) return name === destination;

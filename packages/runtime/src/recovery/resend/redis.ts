@@ -1,7 +1,7 @@
 import { hasMethod, propertyOf } from '../../driver-types.js';
 import { capturedCommand } from '../../relay/redis-stream.js';
 import type { Resender } from '../types.js';
-import { assertUsable, isRedisOutage } from './redis-client.js';
+import { assertUsable } from './redis-client.js';
 
 interface Redis {
   publish(...args: unknown[]): unknown;
@@ -16,7 +16,6 @@ export const redisResender: Resender = {
     const isStream = delivery.options !== undefined;
     return !isStream || (prefix as string | Buffer).toString() === (delivery.prefix ?? '');
   },
-  isOutage: isRedisOutage,
   async send(client, message, route) {
     const redis = (propertyOf(client, 'redisPublisher') ?? client) as Redis;
     assertUsable(redis, message.delivery, route);

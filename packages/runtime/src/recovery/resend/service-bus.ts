@@ -8,6 +8,7 @@ interface Sender {
 
 /** Sends through a sender of Azure Service Bus. */
 export const serviceBusResender: Resender = {
+  order: 'key',
   fits: (sender, { delivery }) => (sender as Sender).entityPath === delivery.destination,
   send: (sender, message) =>
     (sender as Sender).sendMessages({
