@@ -73,7 +73,7 @@ export async function retryFailed(
   options: BatchOptions,
 ): Promise<number> {
   // Recovery finds its rows by the start of this note, and sends them whatever their age.
-  const note = `CASE WHEN ${isUnconfirmed} THEN '${sendNotes.retried}' END`;
+  const note = `CASE WHEN ${isUnconfirmed} THEN '${sendNotes.retried}' ELSE '${sendNotes.retriedForRelay}' END`;
   const statement = `UPDATE ${table.name} SET status = 'pending', attempts = 0, last_error = ${note}, available_at = ${table.words.now}`;
   return changeRows(table, { statement, ...retryable(table, selection) }, options);
 }

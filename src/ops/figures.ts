@@ -67,6 +67,8 @@ export const cutOverMark = 'delivered by the legacy publish';
 export const sendNotes = {
   notConfirmed: 'legacy publish: not confirmed',
   retried: 'legacy publish: not confirmed; retried',
+  /** Like `retried`, for any other row. After either note, a message is sent with its whole lifetime. */
+  retriedForRelay: 'retried',
   sent: 'legacy publish: sent',
 } as const;
 

@@ -136,7 +136,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     const now = await database.rows<object>(
       `SELECT status, attempts, last_error AS error, CASE WHEN available_at <= ${database.ago(0)} THEN 1 ELSE 0 END AS due FROM outbox WHERE id = ${database.id(first)}`,
     );
-    expect(now).toEqual([{ status: 'pending', attempts: 0, error: null, due: 1 }]);
+    expect(now).toEqual([{ status: 'pending', attempts: 0, error: 'retried', due: 1 }]);
     const unknown = randomUUID();
     expect(await ops({ action: 'retry', ids: [first, second, unknown], write: true }, 1)).toMatchObject({
       rows: 1,

@@ -156,7 +156,7 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
         setting(outbox, {
           status: 'pending',
           attempts: 0,
-          last_error: { $cond: [isUnconfirmed, sendNotes.retried, null] },
+          last_error: { $cond: [isUnconfirmed, sendNotes.retried, sendNotes.retriedForRelay] },
           available_at: '$$NOW',
         }),
         options,

@@ -4,6 +4,7 @@ import type { Route } from '../route-types.js';
 import { untraced } from '../trace-context.js';
 import type { ClaimedRow } from './claimed-row.js';
 import { compactJson } from './compact-json.js';
+import { withLifetimeLeft, withRouteLifetimeLeft } from './lifetime.js';
 import type { OutboxMessage, Publisher } from './publisher.js';
 import { compareServers } from './same-server.js';
 import { withTrace, withTracedHeaders } from './traced-route.js';
@@ -64,18 +65,15 @@ function findDestination(route: Route, publishers: readonly Publisher[]): Destin
     throw new Error(`the route is not resolved (${route.note}); say where the legacy publish sends it.`);
   for (const publisher of publishers) {
     const broker = publisher.brokerOf(route);
-    if (broker !== null)
-      return {
-        broker,
-        publisher,
-        deliver: (message) =>
-          untraced(() =>
-            publisher.publish(withTrace(route, message.traceparent), {
-              ...message,
-              payload: compactJson(message.payload),
-            }),
-          ),
-      };
+    if (broker === null) continue;
+    const deliver = async (message: OutboxMessage): Promise<void> => {
+      const left = withRouteLifetimeLeft(route, message);
+      if (left === null) return;
+      await untraced(() =>
+        publisher.publish(withTrace(left, message.traceparent), { ...message, payload: compactJson(message.payload) }),
+      );
+    };
+    return { broker, publisher, deliver };
   }
   throw new Error(`no publisher in publishers.ts serves the transport '${route.transport}'.`);
 }
@@ -85,13 +83,16 @@ function findCapturedDestination(route: CapturedRoute, publishers: readonly Publ
     const broker = publisher.brokerOfCaptured?.(route) ?? null;
     const publishCaptured = publisher.publishCaptured?.bind(publisher);
     if (broker === null || publishCaptured === undefined) continue;
-    const deliver = (message: OutboxMessage): Promise<void> =>
-      untraced(() =>
+    const deliver = async (message: OutboxMessage): Promise<void> => {
+      const left = withLifetimeLeft(route.transport, deliveryOf(message), message);
+      if (left === null) return;
+      await untraced(() =>
         publishCaptured(route, {
           ...message,
-          delivery: withTracedHeaders(route, deliveryOf(message), message.traceparent, message.payload),
+          delivery: withTracedHeaders(route, left, message.traceparent, message.payload),
         }),
       );
+    };
     return { broker, publisher, route, deliver, server: publisher.server?.() };
   }
   const named = route.connection === undefined ? '' : ` on the connection '${route.connection}'`;
