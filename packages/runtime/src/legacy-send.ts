@@ -211,8 +211,8 @@ interface KafkaTopic {
 interface KafkaSend {
   /** A copy, to be sent in place of the record. */
   readonly record: { readonly acks?: unknown };
-  /** Whether the producer's answer covers every message. */
-  readonly isAcknowledged: (answer: unknown) => boolean;
+  /** Returns the messages that the producer's answer does not cover. */
+  readonly findMissing: (answer: unknown) => readonly unknown[];
 }
 
 /**
@@ -220,7 +220,7 @@ interface KafkaSend {
  * Its retry skips the brokers that have already answered, so it drops the messages whose leader has moved to one of them. It also
  * skips a partition that the topic lacks. Both times it resolves, with the partitions that were acknowledged.
  */
-function watchKafkaRecord(given: unknown): KafkaSend | null {
+export function watchKafkaRecord(given: unknown): KafkaSend | null {
   const record = Object(given) as { readonly topicMessages?: unknown };
   const isBatch = Array.isArray(record.topicMessages);
   const parts = (isBatch ? record.topicMessages : [record]) as readonly KafkaTopic[];
@@ -228,19 +228,22 @@ function watchKafkaRecord(given: unknown): KafkaSend | null {
   const topics = mergeTopics(parts).map(watchPlacements);
   const watched = topics.map(({ part }) => part);
   const isSingle = topics.length === 1 && watched[0]?.messages.length === 1;
-  const isAcknowledged = (answer: unknown): boolean => {
-    if (!Array.isArray(answer)) return true;
+  const findMissing = (answer: unknown): readonly unknown[] => {
+    if (!Array.isArray(answer)) return [];
     const acknowledged = answer as readonly { readonly topicName?: unknown; readonly partition?: unknown }[];
-    return topics.every(({ part, placements }) =>
-      Array.from(placements.values()).every((partitions) => {
-        if (isSingle) return acknowledged.length > 0;
-        // A message without a key gets another partition in each attempt, whose answer may be that of an earlier attempt.
-        if (partitions.size > 1) return false;
-        return acknowledged.some((each) => each.topicName === part.topic && partitions.has(String(each.partition)));
-      }),
+    const isAcknowledged = (topic: unknown, partitions: ReadonlySet<string>): boolean => {
+      if (isSingle) return acknowledged.length > 0;
+      // A message without a key gets another partition in each attempt, whose answer may be that of an earlier attempt.
+      if (partitions.size > 1) return false;
+      return acknowledged.some((each) => each.topicName === topic && partitions.has(String(each.partition)));
+    };
+    return topics.flatMap(({ part, placements }) =>
+      Array.from(placements)
+        .filter(([, partitions]) => !isAcknowledged(part.topic, partitions))
+        .map(([message]) => message),
     );
   };
-  return { record: (isBatch ? { ...record, topicMessages: watched } : watched[0]) as object, isAcknowledged };
+  return { record: (isBatch ? { ...record, topicMessages: watched } : watched[0]) as object, findMissing };
 }
 
 /** kafkajs would do the same, with lists that nothing watches. */
@@ -268,11 +271,11 @@ function watchPlacements(part: KafkaTopic): { part: KafkaTopic; placements: Map<
   return { part, placements };
 }
 
-function watchKafkaResult(result: unknown, { record, isAcknowledged }: KafkaSend, onSent: OnSent): unknown {
+function watchKafkaResult(result: unknown, { record, findMissing }: KafkaSend, onSent: OnSent): unknown {
   if (!types.isPromise(result)) return watchResult('send', result, onSent);
   return watchPromise(result, onSent, (answer) => {
     if (record.acks === 0) onSent.assume?.();
-    else if (isAcknowledged(answer)) onSent();
+    else if (findMissing(answer).length === 0) onSent();
     else onSent.fail?.();
   });
 }

@@ -24,6 +24,9 @@ const lateAfterMs = 1_000;
 /** For each queue, the last addition under each of the caller's ids. The next one has to see its job. */
 const additions = new WeakMap<JobQueue, Map<string, Promise<void>>>();
 
+/** For each queue, resolves when its client has been given every job so far. */
+const turns = new WeakMap<JobQueue, Promise<unknown>>();
+
 /** Adds the job of a row, so that the caller's own ids drop no job that they would have let through at the time of its publish. */
 export async function addCapturedJob(queue: JobQueue, name: string, message: CapturedOutboxMessage): Promise<void> {
   const options = jobOptionsOf(message.delivery);
@@ -31,20 +34,43 @@ export async function addCapturedJob(queue: JobQueue, name: string, message: Cap
   // The queue may have dropped the service's job, or the service may have cancelled it. No inbox would know of either.
   const isSent = wasSentByService(message);
   if (isSent && (deduplicationOf(options) !== undefined || options['delay'] !== undefined)) return;
-  if (isSent || key === undefined) return void (await queue.add(name, valueOf(message), options));
+  if (isSent || key === undefined) return addInTurn(queue, name, message, Promise.resolve({}));
   const last = additions.get(queue) ?? new Map<string, Promise<void>>();
   additions.set(queue, last);
-  const add = async (): Promise<void> => {
-    const ids = { ...(await lateJobId(queue, message)), ...(await lateDeduplication(queue, message)) };
-    await queue.add(name, valueOf(message), { ...jobOptionsOf(message.delivery), ...ids });
-  };
-  const adding = (last.get(key) ?? Promise.resolve()).then(add, add);
+  const findIds = async (): Promise<Fields> => ({
+    ...(await lateJobId(queue, message)),
+    ...(await lateDeduplication(queue, message)),
+  });
+  const adding = addInTurn(queue, name, message, (last.get(key) ?? Promise.resolve()).then(findIds, findIds));
   last.set(key, adding);
   try {
     await adding;
   } finally {
     if (last.get(key) === adding) last.delete(key);
   }
+}
+
+/** Keeps the order of the calls although some jobs first look up their ids. It does not wait for the answer to an earlier job. */
+async function addInTurn(
+  queue: JobQueue,
+  name: string,
+  message: CapturedOutboxMessage,
+  ids: Promise<Fields>,
+): Promise<void> {
+  const before = turns.get(queue);
+  const given = Promise.all([ids, before]).then(([found]) => ({
+    answer: queue.add(name, valueOf(message), { ...jobOptionsOf(message.delivery), ...found }),
+  }));
+  turns.set(
+    queue,
+    given.then(
+      (): undefined => undefined,
+      () => before,
+    ),
+  );
+  await (
+    await given
+  ).answer;
 }
 
 function ownJobId({ id, delivery }: CapturedOutboxMessage): string | undefined {

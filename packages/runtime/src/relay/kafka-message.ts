@@ -12,6 +12,9 @@ export interface KafkaMessage {
   readonly timestamp?: string;
 }
 
+/** A broker takes about 1 MB at once, unless configured. */
+export const kafkaLimits = { count: 10_000, bytes: 900_000 };
+
 /** What the legacy publish sent, with the id in the headers. */
 export function toKafkaMessage(route: Extract<Route, { transport: 'kafka' }>, message: OutboxMessage): KafkaMessage {
   return {

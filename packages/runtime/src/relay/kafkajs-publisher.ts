@@ -7,7 +7,7 @@ import { Connection } from './connection.js';
 import { Gathering } from './gathering.js';
 import type { Answer, Outgoing } from './gathering.js';
 import { refusalIn } from './kafka-fault.js';
-import { toCapturedKafkaMessage, toKafkaMessage } from './kafka-message.js';
+import { kafkaLimits, toCapturedKafkaMessage, toKafkaMessage } from './kafka-message.js';
 import type { KafkaMessage } from './kafka-message.js';
 import { BrokerFault, reasonOf } from './publisher.js';
 import type { CapturedOutboxMessage, OutboxMessage, Publisher } from './publisher.js';
@@ -23,9 +23,6 @@ interface Placement {
   readonly partition: number;
   readonly exists: boolean;
 }
-
-/** A broker takes about 1 MB at once, unless configured. */
-const limits = { count: 10_000, bytes: 900_000 };
 
 const gzip = 1;
 
@@ -46,7 +43,7 @@ export class KafkajsPublisher implements Publisher {
   private readonly placements = new WeakMap<object, Placement>();
   private last: Promise<unknown> = Promise.resolve();
   private readonly gathering = new Gathering<Sending>({
-    limits,
+    limits: kafkaLimits,
     isOrdered: () => true,
     send: (items) => this.sendInTurn(items),
   });

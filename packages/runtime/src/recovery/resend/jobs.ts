@@ -8,6 +8,7 @@ type Queue = Parameters<typeof addCapturedJob>[0];
 
 /** Adds a job to a Queue of BullMQ or Bull. */
 export const jobResender: Resender = {
+  order: 'connection',
   fits(queue, { delivery: { destination, prefix = '' } }) {
     const own = propertyOf(propertyOf(queue, 'opts'), 'prefix') ?? propertyOf(queue, 'keyPrefix') ?? 'bull';
     return propertyOf(queue, 'name') === destination && own === prefix;

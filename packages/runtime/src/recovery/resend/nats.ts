@@ -13,6 +13,7 @@ interface Client {
 
 /** Sends through a connection of NATS, or through a JetStream client, which has no `flush`. */
 export const natsResender: Resender = {
+  order: 'connection',
   fits: (client, { delivery }) => hasMethod(client, 'flush') !== (optionsOf(delivery)['jetStream'] === true),
   async send(given, message) {
     const [client, { delivery }] = [given as Client, message];

@@ -13,6 +13,8 @@ interface Client {
 
 /** Emits through a ClientProxy of Nest. */
 export const nestResender: Resender = {
+  // Only a message for Kafka has a key, and only its producer keeps no order among concurrent calls.
+  order: 'key',
   identify: (client) => [propertyOf(client, 'constructor'), propertyOf(client, 'options'), propertyOf(client, 'port')],
   async send(client, message) {
     const isFirstUse = propertyOf(client, 'initialized') === null;

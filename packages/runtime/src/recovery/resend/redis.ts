@@ -11,6 +11,7 @@ interface Redis {
 
 /** Sends through a client of ioredis or node-redis, or a RedisPubSub of graphql-redis-subscriptions. */
 export const redisResender: Resender = {
+  order: 'connection',
   fits(client, { delivery }) {
     const prefix = propertyOf(propertyOf(client, 'options'), 'keyPrefix') ?? propertyOf(client, '_keyPrefix') ?? '';
     const isStream = delivery.options !== undefined;
