@@ -313,7 +313,6 @@ describe('outboxify relay', () => {
       'created src/outbox/relay/aws-answers.ts',
       'created src/outbox/relay/aws-entry.ts',
       'created src/outbox/relay/aws-regions.ts',
-      'created src/outbox/relay/late-ids.ts',
       'created src/outbox/relay/sqs-publisher.ts',
       'modified src/outbox/.generated.json',
       'modified src/outbox/relay/publishers.ts',
