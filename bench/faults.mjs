@@ -9,6 +9,7 @@
 //   node bench/faults.mjs --point cut-over             only the broker's outage at dual-publish, and the cut-over after it
 //   node bench/faults.mjs --point recovery             only recovery: three replicas at dual-publish, without inbox or relay
 //   node bench/faults.mjs --point outage               only the broker's outage of a minute, on services that the command line has rewritten
+//   node bench/faults.mjs --point 'outage: KafkaJS' --down 10      one of those, with an outage of ten seconds
 // First it shows that it would notice: without the outbox events are lost, and without the inbox effects come twice. Settings of the
 // relay are taken from the environment (OUTBOX_…). With OUTBOXIFY_TEST_POSTGRES_URL and the like it uses those servers, and leaves out
 // the runs that stop one.
@@ -25,7 +26,7 @@ import { runOnce } from './faults/run.mjs';
 import { createServers } from './faults/servers.mjs';
 
 const { values: options } = parseArgs({
-  options: { quick: { type: 'boolean' }, write: { type: 'boolean' }, point: { type: 'string' }, database: { type: 'string' }, broker: { type: 'string' }, runs: { type: 'string' }, events: { type: 'string' }, seed: { type: 'string' }, keep: { type: 'string' } },
+  options: { quick: { type: 'boolean' }, write: { type: 'boolean' }, point: { type: 'string' }, database: { type: 'string' }, broker: { type: 'string' }, runs: { type: 'string' }, events: { type: 'string' }, seed: { type: 'string' }, keep: { type: 'string' }, down: { type: 'string' } },
 });
 const events = Number(options.events ?? (options.quick ? 300 : 10_000));
 const seed = Number(options.seed ?? 1);
@@ -113,20 +114,31 @@ async function recover() {
   writeBlock('recovery', ['| Fault | Injected | Events | Recovered | Lost | Duplicates |', '|---|--:|--:|--:|--:|--:|', ...rows.map(line)].join('\n'));
 }
 
-/** No request may fail, and no event may be lost or overtaken. Only a send that was under way may be repeated. */
+/** No request may fail, and no event may be lost or overtaken. Only a send that was under way may be repeated. The backlog must end soon. */
 async function sitOutOutages() {
   const rows = [];
+  const shorter = options.down === undefined ? {} : { downMs: 1_000 * Number(options.down) };
   for (const outage of outages.filter(({ point, broker }) => point.includes(options.point ?? '') && !shared[broker])) {
-    const result = await runOutage({ servers, outage });
-    const { requests, failed, recovered, lost, lostOtherwise, overtaken, twice, needlessly, stuck, catchUpSeconds, hasCaughtUp } = result;
-    console.log(`${outage.point.padEnd(80)} ${requests} requests, ${failed} failed; ${recovered} recovered, ${lost} lost (${lostOtherwise} not under way), ${overtaken} overtaken, ${twice} twice (${needlessly} not under way), ${stuck} stuck; caught up in ${catchUpSeconds} s`);
-    rows.push(`| ${[outage.title, ...[requests, failed, recovered, lost, overtaken, twice].map((figure) => figure.toLocaleString('en')), outage.isLegacy ? '' : `${catchUpSeconds} s`].join(' | ')} |`);
-    const isRight = outage.isLegacy ? failed > 0 && lost > 0 : failed + (outage.mayLose ? lostOtherwise : lost) + overtaken + needlessly + stuck === 0 && hasCaughtUp;
-    if (!isRight) wrong.push(outage.point);
+    const result = await runOutage({ servers, outage: { ...shorter, ...outage } });
+    const { requests, rate, failed, recovered, lost, lostOtherwise, overtaken, twice, needlessly, stuck, catchUpSeconds, recoveryRate, relayRate } = result;
+    const hasBacklog = !outage.isLegacy && !outage.holds;
+    const drain = hasBacklog ? [`${catchUpSeconds} s`, recoveryRate, relayRate ?? 0, (recoveryRate / relayRate).toFixed(2)] : ['', '', '', ''];
+    console.log(`${outage.point.padEnd(60)} ${requests} requests at ${rate}/s, ${failed} failed; ${recovered} recovered, ${lost} lost (${lostOtherwise} not under way), ${overtaken} overtaken, ${twice} twice (${needlessly} not under way), ${stuck} stuck${hasBacklog ? `; caught up in ${catchUpSeconds} s, at ${recoveryRate} rows/s, the relay at ${relayRate}` : ''}`);
+    rows.push(`| ${[outage.title, requests, failed, recovered, lost, overtaken, twice, ...drain].map((figure) => figure.toLocaleString('en')).join(' | ')} |`);
+    const checks = outage.isLegacy ? { 'the bench does not see failures and losses': failed > 0 && lost > 0 } : {
+      'the load was not kept up': result.isSteady,
+      'requests failed': failed === 0,
+      'events were lost or are stuck': (outage.mayLose ? lostOtherwise : lost) + stuck === 0,
+      'events were overtaken': overtaken === 0,
+      'events were repeated': needlessly === 0,
+      'the handlers did not send by themselves within 30 s': result.hasCaughtUp && catchUpSeconds <= 30,
+      "recovery had less than 0.7 of the relay's rate": !hasBacklog || (relayRate > 0 && recoveryRate >= 0.7 * relayRate),
+    };
+    for (const [fault, isRight] of Object.entries(checks)) if (!isRight) wrong.push(`${outage.point}: ${fault}`);
     if (outage.mayLose && lost > 0) known.push(`\nExcept: ${lost} lost that RabbitMQ got just before its kill, on a channel without confirms.`);
   }
   if (!options.write || rows.length < outages.length) return;
-  writeBlock('outage', ['| Client | Requests | Failed | Recovered | Lost | Overtaken | Duplicates | Caught up after |', '|---|--:|--:|--:|--:|--:|--:|--:|', ...rows].join('\n'));
+  writeBlock('outage', ['| Client | Requests | Failed | Recovered | Lost | Overtaken | Duplicates | Caught up after | Recovery, rows/s | Relay, rows/s | Ratio |', `|---${'|--:'.repeat(10)}|`, ...rows].join('\n'));
 }
 
 /** The cluster runs only the points that name it. A producer does not use the broker, so one broker is enough for its points. */

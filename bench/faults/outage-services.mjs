@@ -6,7 +6,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 
 const repository = path.resolve(import.meta.dirname, '../..');
-const tools = createRequire(path.join(repository, 'test/tools/package.json'));
+const tools = createRequire(path.join(repository, 'test/tools/mongodb-7/package.json'));
 
 const bullmq = (options) => `const { Queue } = require('bullmq');
 
@@ -57,18 +57,35 @@ async function announce(change) {
   'bullmq-failing': bullmq(', enableOfflineQueue: false'),
 };
 
-const sources = {
-  'src/db.js': `const { Pool } = require('pg');
+/** Each database's package, the file that connects, and the handler's write. */
+const stores = {
+  postgresql: {
+    driver: 'pg',
+    connect: "const { Pool } = require('pg');\n\nconst db = new Pool({ connectionString: process.env.DATABASE_URL });",
+    write: "db.query('INSERT INTO prices (sku, version) VALUES ($1, $2)', [sku, version])",
+  },
+  mariadb: {
+    driver: 'mysql2',
+    connect: "const mysql = require('mysql2/promise');\n\nconst db = mysql.createPool(process.env.DATABASE_URL);",
+    write: "db.query('INSERT INTO prices (sku, version) VALUES (?, ?)', [sku, version])",
+  },
+  mongodb: {
+    driver: 'mongodb',
+    connect: "const { MongoClient } = require('mongodb');\n\nconst client = new MongoClient(process.env.DATABASE_URL);\nconst db = client.db();",
+    write: "db.collection('prices').insertOne({ sku, version })",
+  },
+};
 
-const pool = new Pool({ connectionString: process.env.DATABASE_URL });
+const toSources = ({ connect, write }) => ({
+  'src/db.js': `${connect}
 
-module.exports = { pool };
+module.exports = { db };
 `,
   'src/prices.js': `const { announce } = require('./bus');
-const { pool } = require('./db');
+const { db } = require('./db');
 
 async function changePrice(sku, version) {
-  await pool.query('INSERT INTO prices (sku, version) VALUES ($1, $2)', [sku, version]);
+  await ${write};
   await announce({ sku, version });
 }
 
@@ -87,11 +104,11 @@ const server = createServer((request, response) => {
 server.listen(0, '127.0.0.1', () => process.send(server.address().port));
 process.on('disconnect', () => process.exit());
 `,
-};
+});
 
 /** Writes the service into a folder. */
-export function writeService(folder, client) {
-  const packages = ['pg', client.replace('-failing', '')];
+export function writeService(folder, client, dialect) {
+  const packages = [stores[dialect].driver, client.replace('-failing', '')];
   const dependencies = {};
   for (const name of ['src', 'node_modules']) mkdirSync(path.join(folder, name), { recursive: true });
   for (const name of packages) {
@@ -99,11 +116,15 @@ export function writeService(folder, client) {
     dependencies[name] = JSON.parse(readFileSync(path.join(home, 'package.json'), 'utf8')).version;
     symlinkSync(home, path.join(folder, 'node_modules', name), 'junction');
   }
-  const files = { ...sources, 'src/bus.js': `${clients[client]}\nmodule.exports = { announce };\n`, 'package.json': JSON.stringify({ name: 'prices', dependencies }) };
+  const files = { ...toSources(stores[dialect]), 'src/bus.js': `${clients[client]}\nmodule.exports = { announce };\n`, 'package.json': JSON.stringify({ name: 'prices', dependencies }) };
   for (const [file, text] of Object.entries(files)) writeFileSync(path.join(folder, file), text);
 }
 
-export async function rewriteService(folder) {
-  const commands = ['init', 'migration outbox --write --tool sql --database postgresql', 'rewrite changePrice --to dual-publish --write'];
-  for (const command of commands) await promisify(execFile)(process.execPath, [path.join(repository, 'bin/outboxify.js'), ...command.split(' ')], { cwd: folder });
+export async function rewriteService(folder, dialect) {
+  const tool = dialect === 'mongodb' ? '' : ` --tool sql --database ${dialect}`;
+  for (const command of ['init', `migration outbox --write${tool}`, 'rewrite changePrice --to dual-publish --write']) await outboxify(folder, command);
+}
+
+export function outboxify(cwd, command) {
+  return promisify(execFile)(process.execPath, [path.join(repository, 'bin/outboxify.js'), ...command.split(' ')], { cwd });
 }

@@ -1,77 +1,140 @@
-// The broker is down for a minute, under load. Two replicas run from the start, and a third starts during the outage.
+// The broker is down for a minute, under a load that goes on. Two replicas run from the start, and a third starts during the outage.
+// Afterwards the relay sends the same backlog under the same load, for comparison.
 import { fork } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { request } from 'node:http';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withConnection } from '../../dist/src/check/schema/connection.js';
+import { freePort } from '../../scripts/services/system.mjs';
+import { openLink } from './link.mjs';
+import { createDatabase } from './outage-databases.mjs';
 import { destinations } from './outage-destinations.mjs';
-import { rewriteService, writeService } from './outage-services.mjs';
+import { startLoad } from './outage-load.mjs';
+import { outboxify, rewriteService, writeService } from './outage-services.mjs';
 
-const [downMs, catchUpMs, keys, pauseMs] = [60_000, 180_000, 10, 1_000];
+const [roundTripMs, warmUpMs, catchUpMs] = [25, 3_000, 45_000];
 /** A send on a plain channel is still under way when its request has ended. */
 const answerMs = 1_000;
+/** The backlog has ended if recovery has sent nothing for this long, and less than a second's requests are unsent. */
+const [quietMs, fewRows] = [3_000, 200];
 
 /**
  * `mayLose`: without confirms, nothing tells whether RabbitMQ has written the messages that it read just before a kill.
+ * `holds`: the client keeps its sends, so the requests wait, and there is no backlog.
  * `isLegacy`: the service is not rewritten, which shows that the run would notice.
  */
 export const outages = [
   { title: 'amqplib, plain channel; RabbitMQ stops cleanly', client: 'amqplib', broker: 'rabbitmq', how: 'stop' },
-  { title: 'amqplib, plain channel', client: 'amqplib', broker: 'rabbitmq', mayLose: true },
   { title: 'KafkaJS', client: 'kafkajs', broker: 'kafka' },
-  { title: 'BullMQ, which holds its sends', client: 'bullmq', broker: 'redis' },
   { title: 'BullMQ without its offline queue', client: 'bullmq-failing', broker: 'redis' },
-  { title: 'for comparison, amqplib before the rewrite', client: 'amqplib', broker: 'rabbitmq', isLegacy: true },
+  { title: 'MariaDB, BullMQ without its offline queue', client: 'bullmq-failing', broker: 'redis', dialect: 'mariadb' },
+  { title: 'MongoDB, amqplib, plain channel', client: 'amqplib', broker: 'rabbitmq', dialect: 'mongodb', mayLose: true },
+  { title: 'BullMQ, which holds its sends; 3 s', client: 'bullmq', broker: 'redis', downMs: 3_000, holds: true },
+  { title: 'for comparison, BullMQ before the rewrite; 3 s', client: 'bullmq-failing', broker: 'redis', downMs: 3_000, isLegacy: true },
 ].map((outage) => ({ ...outage, point: `outage: ${outage.title}` }));
 
-export async function runOutage({ servers, outage: { client, broker, how = 'kill', isLegacy = false } }) {
+export async function runOutage({ servers, outage }) {
+  const { client, broker, dialect = 'postgresql', isLegacy = false, holds = false } = outage;
   const name = `outage_${randomBytes(4).toString('hex')}`;
-  const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-outage-'));
-  const [database, server] = await Promise.all([servers.createDatabase('postgresql', name), servers[broker]()]);
-  const select = (statement) => withConnection(database.url, (connection) => connection.query(statement));
-  const count = async (condition) => Number((await select(`SELECT COUNT(*) AS n FROM outbox WHERE ${condition}`))[0].n);
-  const replicas = [];
-  const env = { DATABASE_URL: database.url, BROKER_URL: server.url, DESTINATION: name };
-  const addReplica = async () => replicas.push(await startReplica(folder, env));
-  const load = createLoad(replicas);
+  const root = mkdtempSync(path.join(tmpdir(), 'outboxify-outage-'));
+  const folder = path.join(root, 'service');
+  /** What to undo, last first. */
+  const ends = [() => rmSync(root, { recursive: true })];
+  const keep = (value, method) => (ends.unshift(() => value[method]()), value);
   try {
-    writeService(folder, client);
-    if (!isLegacy) await rewriteService(folder);
-    await withConnection(database.url, (connection) => connection.execute('CREATE TABLE prices (sku text, version int)'), { isWriting: true });
-    await destinations[broker].create(server.url, name);
-    await Promise.all([addReplica(), addReplica()]);
-    await sleep(3_000);
-    load.start();
-    await sleep(5_000);
-    const killing = performance.now();
-    await server[how]();
-    const killed = performance.now();
-    await Promise.all([sleep(downMs), sleep(downMs / 3).then(addReplica)]);
-    await server.start();
-    const back = performance.now();
-    const isBehind = async () => load.oldestOpen() < back || (await count("status <> 'sent' AND occurred_at < now() - interval '1 second'")) > 0;
-    while (performance.now() - back < catchUpMs && (await isBehind())) await sleep(500);
-    const catchUpSeconds = Math.round((performance.now() - back) / 1_000);
-    await sleep(5_000);
-    await load.end();
-    for (let waited = 0; waited < 60_000 && (await count("status <> 'sent'")) > 0; waited += 500) await sleep(500);
-    const wasUnderWay = ({ began, ended }) => began <= killed && ended >= killing - answerMs;
-    return {
-      ...judge(load.requests, await select('SELECT sku, version FROM prices'), await destinations[broker].read(server.url, name), wasUnderWay),
-      recovered: await count("last_error = 'recovered'"),
-      stuck: await count("status <> 'sent'"),
-      catchUpSeconds,
-      hasCaughtUp: catchUpSeconds * 1_000 < catchUpMs,
+    writeService(folder, client, dialect);
+    const [far] = await Promise.all([reachBroker(servers, broker), servers[dialect](), isLegacy || rewriteService(folder, dialect)]);
+    keep(far.link, 'cut');
+    await destinations[broker].create(far.url, name);
+    const startService = async (suffix) => {
+      const database = keep(await createDatabase(servers, dialect, name + suffix, folder), 'drop');
+      const replicas = [];
+      const env = { DATABASE_URL: database.url, BROKER_URL: far.url, DESTINATION: name };
+      const addReplica = async () => replicas.push(keep(await startReplica(folder, env), 'kill'));
+      await Promise.all([addReplica(), addReplica()]);
+      await sleep(1_500);
+      return { database, replicas, addReplica, startLoad: () => keep(startLoad(replicas), 'end') };
     };
+    const service = await startService('');
+    const result = await sitOut(service, far, outage, () => destinations[broker].read(far.url, name));
+    if (isLegacy || holds || result.stuck > 0) return result;
+    await Promise.all(service.replicas.map((replica) => replica.kill()));
+    const [other, relayFolder] = await Promise.all([startService('_load'), writeRelay(folder), service.database.reopen()]);
+    await other.addReplica();
+    other.startLoad();
+    await sleep(warmUpMs / 2);
+    const addresses = { AMQP_URL: far.url, KAFKA_BROKERS: far.url, REDIS_URL: far.url };
+    const env = { ...addresses, DATABASE_URL: service.database.url, DESTINATION: name, OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z', OUTBOX_MONITORING_PORT: '0' };
+    keep(startProcess('src/outbox/relay/main.js', relayFolder, env), 'kill');
+    await waitUntilSent(service.database);
+    return { ...result, relayRate: toRate(await service.database.listSent()) };
   } finally {
-    await Promise.all([load.end(), ...replicas.map((replica) => replica.kill())]);
-    await database.drop();
-    rmSync(folder, { recursive: true });
+    for (const end of ends) await end();
   }
+}
+
+/** The broker behind a link. A client of Kafka goes where the broker tells it to, so that has to name the link. */
+async function reachBroker(servers, broker) {
+  const port = await freePort();
+  let target = 0;
+  const link = await openLink(port, () => target, roundTripMs);
+  const server = await (broker === 'kafka' ? servers.kafkaBehind(port) : servers[broker]());
+  target = Number(/:(\d+)\/?$/.exec(server.url)[1]);
+  return { server, link, url: server.url.replace(`:${target}`, `:${port}`) };
+}
+
+async function sitOut({ database, addReplica, startLoad }, { server, link }, { how = 'kill', downMs = 60_000 }, readArrived) {
+  const load = startLoad();
+  await sleep(warmUpMs);
+  const killing = Date.now();
+  await server[how]();
+  link.cut();
+  const killed = Date.now();
+  // The broker starts behind the cut link, so that its start does not lengthen the outage.
+  await Promise.all([sleep(downMs), sleep(downMs / 2).then(server.start), addReplica()]);
+  await link.mend();
+  const back = Date.now();
+  let [recovered, changedAt, hasCaughtUp] = [0, back, false];
+  while (!hasCaughtUp && Date.now() - back < catchUpMs) {
+    await sleep(1_000);
+    const [count, unsent] = [await database.countRecovered(), await database.countUnsent()];
+    if (count !== recovered || unsent > fewRows) [recovered, changedAt] = [count, Date.now()];
+    hasCaughtUp = Date.now() - changedAt >= quietMs;
+  }
+  const pace = await load.end();
+  await waitUntilSent(database);
+  const times = (await database.listRecovered()).filter((at) => at >= back);
+  const wasUnderWay = ({ began, ended }) => began <= killed && ended >= killing - answerMs;
+  return {
+    ...pace,
+    ...judge(load.requests, await database.listPrices(), await readArrived(), wasUnderWay),
+    recovered: await database.countRecovered(),
+    stuck: await database.countUnsent(),
+    hasCaughtUp,
+    catchUpSeconds: Math.round(((times.at(-1) ?? back) - back) / 100) / 10,
+    recoveryRate: toRate(times),
+  };
+}
+
+async function waitUntilSent(database) {
+  for (let waited = 0; waited < catchUpMs && (await database.countUnsent()) > 0; waited += 500) await sleep(500);
+}
+
+/** Rows a second, between the first tenth and the last: a sender's start and a backlog's last rows say nothing about its speed. */
+function toRate(times) {
+  const [from, to] = [0.1, 0.9].map((share) => times[Math.floor(share * times.length)]);
+  const count = times.filter((at) => at > from && at <= to).length;
+  return count === 0 ? 0 : Math.round((1_000 * count) / (to - from));
+}
+
+/** In a copy, since a service that has a relay recovers differently. */
+async function writeRelay(folder) {
+  const copy = `${folder}-relay`;
+  cpSync(folder, copy, { recursive: true });
+  await outboxify(copy, 'relay --write');
+  return copy;
 }
 
 /** Order is judged by each event's first arrival. */
@@ -97,39 +160,18 @@ function judge(requests, written, arrived, wasUnderWay) {
   };
 }
 
-async function startReplica(cwd, env) {
-  const child = fork('src/main.js', { cwd, env, execArgv: [], stdio: 'ignore' });
+function startProcess(script, cwd, env) {
+  const child = fork(script, { cwd, env, execArgv: [], stdio: process.env.BENCH_DEBUG ? 'inherit' : 'ignore' });
   const ended = once(child, 'exit');
+  const kill = () => (child.kill('SIGKILL'), ended);
+  // A relay does not notice that the bench has gone.
+  process.once('exit', kill);
+  void ended.then(() => process.removeListener('exit', kill));
+  return { child, ended, kill };
+}
+
+async function startReplica(cwd, env) {
+  const { child, ended, kill } = startProcess('src/main.js', cwd, env);
   const [port] = await Promise.race([once(child, 'message'), ended.then(() => Promise.reject(new Error('A replica did not start.')))]);
-  return { port, kill: () => (child.kill('SIGKILL'), ended) };
-}
-
-/** Each key has one request at a time, and takes the replicas in turn. */
-function createLoad(replicas) {
-  const requests = new Map();
-  let isOver = false;
-  let running = [];
-  const changeAgainAndAgain = async (key) => {
-    await sleep((key * pauseMs) / keys);
-    for (let version = 1; !isOver; version += 1) {
-      const [id, sent] = [`sku-${key}/${version}`, { began: performance.now() }];
-      requests.set(id, sent);
-      sent.isOk = await post(replicas[(key + version) % replicas.length].port, id);
-      sent.ended = performance.now();
-      await sleep(pauseMs);
-    }
-  };
-  return {
-    requests,
-    start: () => (running = Array.from({ length: keys }, (_, key) => changeAgainAndAgain(key))),
-    oldestOpen: () => [...requests.values()].find(({ ended }) => ended === undefined)?.began ?? Infinity,
-    end: () => ((isOver = true), Promise.all(running)),
-  };
-}
-
-function post(port, id) {
-  const options = { host: '127.0.0.1', port, path: `/${id}`, method: 'POST', agent: false, signal: globalThis.AbortSignal.timeout(downMs + catchUpMs) };
-  return new Promise((resolve) => {
-    request(options, (response) => resolve(response.resume().statusCode === 200)).on('error', () => resolve(false)).end();
-  });
+  return { port, kill };
 }

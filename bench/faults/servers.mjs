@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { startKafka, startKafkaCluster } from '../../scripts/services/kafka.mjs';
 import { startMariadb } from '../../scripts/services/mariadb.mjs';
+import { startMongodb } from '../../scripts/services/mongodb.mjs';
 import { startPostgres } from '../../scripts/services/postgres.mjs';
 import { startBroker } from '../../scripts/services/rabbitmq.mjs';
 import { startRedis } from '../../scripts/services/redis.mjs';
@@ -27,9 +28,12 @@ export function createServers(shared, settings = {}) {
   const servers = {
     postgresql: () => once('postgresql', startPostgres),
     mariadb: () => once('mariadb', startMariadb),
+    mongodb: () => once('mongodb', startMongodb),
     rabbitmq: () => once('rabbitmq', startBroker),
     redis: () => once('redis', startRedis),
     kafka: () => once('kafka', startKafka),
+    /** A Kafka that sends its clients to this port. */
+    kafkaBehind: (port) => once(`kafka:${port}`, (home) => startKafka(home, { 'advertised.listeners': `PLAINTEXT://127.0.0.1:${port}` })),
     'kafka-cluster': () => once('kafka-cluster', startKafkaCluster),
     /** A database with the generated tables and those of the business. */
     async createDatabase(dialect, name) {

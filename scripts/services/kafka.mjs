@@ -17,10 +17,10 @@ export async function sharedKafka(directory) {
   return given ? { url: given, stop: async () => {}, remove: async () => {} } : startKafka(directory);
 }
 
-/** A broker that one test has for itself: it may be stopped, killed and started again with its data. */
-export async function startKafka(directory) {
+/** A broker that one test has for itself: it may be stopped, killed and started again with its data. `overrides` are settings of Kafka. */
+export async function startKafka(directory, overrides = {}) {
   const runtime = await findRuntime();
-  if (runtime !== null) return startNode(runtime, directory, await newCluster());
+  if (runtime !== null) return startNode(runtime, directory, await newCluster(overrides));
   if (await hasCompose()) return startContainer();
   throw new Error('Kafka is not here: install Java 17 and Maven, or Docker Compose, or set OUTBOXIFY_TEST_KAFKA to host:port');
 }
