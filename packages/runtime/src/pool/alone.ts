@@ -5,6 +5,7 @@ import { isTestRun } from '../mocks.js';
 import { processWide } from '../process-wide.js';
 import type { Handle } from '../run.js';
 import { noteSent } from '../send-notes.js';
+import { allowsReadCommitted, noteRefusedLevel } from './mysql-traits.js';
 import { ignore, limits } from './pool.js';
 import type { Connection, Pool } from './pool.js';
 
@@ -59,11 +60,12 @@ async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatem
   const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
   let isBroken = true;
   try {
-    if (needsTransaction) await connection.begin(true);
+    if (needsTransaction) await connection.begin(await allowsReadCommitted(pool, connection));
     await work(connection.handle);
     if (needsTransaction) await connection.commit();
     isBroken = false;
   } catch (error) {
+    noteRefusedLevel(pool, error);
     // A missing table leaves the connection intact, and Knex logs each connection that it has to drop.
     isBroken = !hasCode(error, /^(?:42P01|ER_NO_SUCH_TABLE)$/);
     if (needsTransaction) await connection.rollBack().catch(() => (isBroken = true));

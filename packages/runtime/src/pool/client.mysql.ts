@@ -180,9 +180,17 @@ function send(route: Route<Raw>, like: Raw, name: Method, args: readonly unknown
   const key = command.onResult === undefined ? '_callback' : 'onResult';
   const onResult = command[key];
   if (onResult === undefined) return stream(route, command);
+  // The driver runs a command only once, and a write that MySQL has refused for its level is sent again.
+  const unsent = statement.kind === 'write' ? [command, copyCommand(command)] : [command];
   const sendCommand = (raw: Raw): Promise<unknown[]> =>
-    new Promise((resolve, reject): void => void raw.query(Object.assign(command, { [key]: settler(resolve, reject) })));
+    new Promise((resolve, reject) => {
+      raw.query(Object.assign(unsent.shift() ?? command, { [key]: settler(resolve, reject) }));
+    });
   return answer(new EventEmitter(), onResult, run(sendCommand));
+}
+
+function copyCommand(command: Command): Command {
+  return Object.assign(Object.create(Object.getPrototypeOf(command) as object) as Command, command);
 }
 
 /** A pool releases its connection at the event 'end'. */

@@ -1,8 +1,9 @@
-import { hasCode, isConflict, isFromServer, repeat } from '../conflicts.js';
+import { isConflict, isFromServer, repeat } from '../conflicts.js';
 import { propertyOf } from '../driver-types.js';
 import type { EarlyReason } from '../scope-reports.js';
 import { nameOf } from '../scope.js';
 import type { Work } from './alone.js';
+import { allowsReadCommitted, noteRefusedLevel } from './mysql-traits.js';
 import { limits } from './pool.js';
 import type { Batched, Connection, Send, Statement } from './pool.js';
 import { findTraits, readTraits } from './postgres-traits.js';
@@ -23,9 +24,6 @@ const savepoint = 'SAVEPOINT outbox_kept';
 
 /** Checks deferred constraints as the write's own commit did. It cannot precede the write, whose triggers may count on the deferral. */
 const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
-
-/** With a binary log of statements, MySQL refuses to begin a write at READ COMMITTED. */
-const levelIsRefused = /^1665$/;
 
 /** By the name of a scope: how many transactions it has begun, or -Infinity once it has read in one. */
 const withoutReads = new Map<string, number>();
@@ -119,7 +117,8 @@ export class QuietTransaction<Real extends Connection> {
       // Outside a transaction, MongoDB itself begins again after a conflict. Inside one, it leaves that to the client.
       return await (dialect === 'mongodb' ? repeat(hold, isConflict) : hold());
     } catch (error) {
-      if (hasCode(error, levelIsRefused)) return autocommit('isolation');
+      // MySQL has refused the write before it began, so nothing of it is repeated.
+      if (noteRefusedLevel(this.shared.pool, error)) return autocommit('isolation');
       // MongoDB has refused the transaction whole. Without one it allows more, and `insertMany` keeps its first documents.
       if (dialect === 'mongodb' && isRefusal(error)) return autocommit('statement');
       throw error;
@@ -133,7 +132,7 @@ export class QuietTransaction<Real extends Connection> {
     send: Send<Real, T>,
     traits: Traits | null,
   ): Promise<T> {
-    await this.begin(statement, traits);
+    await this.begin(statement, connection, traits);
     try {
       const result = await this.sendInTransaction(statement, connection, send);
       await this.keep(connection, traits?.hasDeferrable === true);
@@ -144,11 +143,12 @@ export class QuietTransaction<Real extends Connection> {
     }
   }
 
-  private begin(statement: Statement, traits: Traits | null): Promise<void> {
+  private async begin(statement: Statement, connection: Real, traits: Traits | null): Promise<void> {
     const { shared } = this;
     const isMysql = shared.pool.dialect === 'mysql';
     // MySQL locks the rows that a write reads only above READ COMMITTED.
-    shared.isReadCommitted = isMysql && this.mayRead() && statement.readsRows !== true;
+    const wantsReadCommitted = isMysql && this.mayRead() && statement.readsRows !== true;
+    shared.isReadCommitted = wantsReadCommitted && (await allowsReadCommitted(shared.pool, connection));
     this.hasSnapshot = traits?.level === 'repeatable read';
     this.isReadCommitted = shared.isReadCommitted || !isMysql;
     return shared.begin();
@@ -274,11 +274,13 @@ export class QuietTransaction<Real extends Connection> {
     const { shared } = this;
     const connection = await shared.connect();
     if (connection.resumeTransaction?.() === true) return work(connection.handle);
-    await shared.begin(() => connection.begin(true));
+    const isReadCommitted = await allowsReadCommitted(shared.pool, connection);
+    await shared.begin(() => connection.begin(isReadCommitted));
     try {
       if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout()]);
       await shared.commit(work);
     } catch (error) {
+      noteRefusedLevel(shared.pool, error);
       await shared.rollBack();
       throw error;
     }
