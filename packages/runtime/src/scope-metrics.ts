@@ -1,3 +1,4 @@
+import { metricSources } from './metric-sources.js';
 import { processWide } from './process-wide.js';
 
 const counters = processWide(
@@ -18,12 +19,12 @@ export function addToCounter(
   counters.set(name, { help, series: series.set(key, (series.get(key) ?? 0) + amount) });
 }
 
-/** Early commits and unstored messages of this process, in Prometheus' text format: add it to your metrics endpoint. */
+/** The metrics of this process's scopes and recovery, in Prometheus' text format: add it to your metrics endpoint. */
 export function scopeMetrics(): string {
   const lines = Array.from(counters).flatMap(([name, { help, series }]) => [
     `# HELP ${name} ${help}`,
     `# TYPE ${name} counter`,
     ...Array.from(series, ([key, count]) => `${name}{${key}} ${count}`),
   ]);
-  return lines.map((line) => `${line}\n`).join('');
+  return lines.map((line) => `${line}\n`).join('') + metricSources.recoveryText();
 }

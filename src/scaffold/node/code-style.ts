@@ -82,7 +82,7 @@ export function forLibraries(template: string, { metrics, tracing, hasPostgresJs
   if (hasMysql === true && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
     return template.replace('mysql2', 'mysql');
   if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
-  const library = /\bmetrics\.ts$/.test(template)
+  const library = /(?:relay\/|-)metrics\.ts$/.test(template)
     ? metrics
     : template.endsWith('/trace-context.ts')
       ? tracing

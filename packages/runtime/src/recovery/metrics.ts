@@ -7,5 +7,5 @@ const state = processWide<{ metrics?: RecoveryMetrics }>('recovery metrics', {})
 
 /** Returns recovery's gauges and counters. They are made on first use, so a service without recovery exports none. */
 export function recoveryMetrics(): RecoveryMetrics {
-  return (state.metrics ??= new RelayMetrics());
+  return (state.metrics ??= new RelayMetrics('recovery'));
 }

@@ -1,4 +1,6 @@
 import { metrics } from '@opentelemetry/api';
+import { readGauge, recordGauge } from '../metric-sources.js';
+import type { MetricSource } from '../metric-sources.js';
 
 const gauges = {
   outbox_pending_seconds: 'Age of the oldest message that waits for the relay.',
@@ -27,17 +29,16 @@ const latency = {
 export class RelayMetrics {
   private readonly meter = metrics.getMeter('outbox-relay');
   private readonly histogram = this.meter.createHistogram('outbox_publish_latency_seconds', latency);
-  private readonly values = new Map<keyof typeof gauges, number>();
   private readonly counters = new Map(
     Object.entries(counters).map(([name, description]) => [name, this.meter.createCounter(name, { description })]),
   );
+  private readonly source: MetricSource;
 
-  constructor() {
+  constructor(source: MetricSource = 'relay') {
+    this.source = source;
     for (const [name, description] of Object.entries(gauges) as [keyof typeof gauges, string][]) {
       this.set(name, 0);
-      this.meter
-        .createObservableGauge(name, { description })
-        .addCallback((result) => result.observe(this.values.get(name) ?? 0));
+      this.meter.createObservableGauge(name, { description }).addCallback((result) => result.observe(readGauge(name)));
     }
     for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const)
       this.add(name, 0);
@@ -45,7 +46,7 @@ export class RelayMetrics {
   }
 
   set(name: keyof typeof gauges, value: number): void {
-    this.values.set(name, value);
+    recordGauge(name, this.source, value);
   }
 
   add(name: keyof typeof counters, amount: number, labels: Readonly<Record<string, string>> = {}): void {

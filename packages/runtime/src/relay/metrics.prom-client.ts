@@ -1,4 +1,6 @@
 import { Counter, Gauge, Histogram, register } from 'prom-client';
+import { readGauge, recordGauge } from '../metric-sources.js';
+import type { MetricSource } from '../metric-sources.js';
 
 const gauges = {
   outbox_pending_seconds: 'Age of the oldest message that waits for the relay.',
@@ -30,7 +32,10 @@ const latency = {
 
 /** The relay's figures, in the registry that the service has for its own: an endpoint that shows that one shows them, too. */
 export class RelayMetrics {
-  constructor() {
+  private readonly source: MetricSource;
+
+  constructor(source: MetricSource = 'relay') {
+    this.source = source;
     for (const name of Object.keys(gauges) as (keyof typeof gauges)[]) this.set(name, 0);
     for (const name of ['outbox_failed_total', 'outbox_database_errors_total', 'outbox_samples_total'] as const)
       this.add(name, 0);
@@ -39,7 +44,8 @@ export class RelayMetrics {
 
   set(name: keyof typeof gauges, value: number): void {
     const gauge = register.getSingleMetric(name) ?? new Gauge({ name, help: gauges[name] });
-    (gauge as InstanceType<typeof Gauge>).set(value);
+    recordGauge(name, this.source, value);
+    (gauge as InstanceType<typeof Gauge>).set(readGauge(name));
   }
 
   add(name: keyof typeof counters, amount: number, labels: Readonly<Record<string, string>> = {}): void {

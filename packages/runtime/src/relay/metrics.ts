@@ -1,3 +1,6 @@
+import { metricSources } from '../metric-sources.js';
+import type { MetricSource } from '../metric-sources.js';
+
 type Labels = Readonly<Record<string, string>>;
 
 const help = {
@@ -27,7 +30,9 @@ export class RelayMetrics {
   private readonly buckets = latency.buckets.map((bound) => ({ bound, count: 0 }));
   private readonly observed = { count: 0, sum: 0 };
 
-  constructor() {
+  constructor(source: MetricSource = 'relay') {
+    if (source === 'relay') metricSources.hasRelayText = true;
+    else metricSources.recoveryText = () => (metricSources.hasRelayText ? markAsRecovery(this.text()) : this.text());
     for (const name of [
       'outbox_pending_seconds',
       'outbox_pending_count',
@@ -71,6 +76,16 @@ export class RelayMetrics {
     }
     return `${lines.join('\n')}\n`;
   }
+}
+
+/** An endpoint may join this text with a relay's, and must not have a series or a metric's description twice. */
+function markAsRecovery(text: string): string {
+  return text
+    .replace(/^#.*\n/gm, '')
+    .replace(
+      /^(\w+)([{ ])/gm,
+      (_, name: string, next: string) => `${name}{source="recovery"${next === '{' ? ',' : '} '}`,
+    );
 }
 
 function series(name: MetricName, labels: Labels): string {
