@@ -26,6 +26,12 @@ export default tseslint.config(
     },
   },
   {
+    // The runtime's lines go through its logger. The self-test prints its result, and the relay redirects the console.
+    files: ['packages/runtime/src/**/*.ts', 'templates/outbox/**/*.ts'],
+    ignores: ['packages/runtime/src/{logger,check/main,relay/log}.ts'],
+    rules: { 'no-restricted-globals': ['error', { name: 'console', message: "Use 'log' of logger.ts." }] },
+  },
+  {
     files: ['src/adapters/*/index.ts', 'codemods/*/index.ts'],
     rules: {
       'no-restricted-syntax': ['error', { selector: 'TSEnumDeclaration', message: 'Use a union of string literals.' }, { selector: 'ExportAllDeclaration', message: 'No barrel files: import from where it is.' }],

@@ -11,7 +11,6 @@ import {
   readJson,
   readOriginals,
   readText,
-  sixthRelease,
   type Release,
 } from './fixture.js';
 
@@ -41,9 +40,7 @@ export function describeStoredFiles(release: Release): void {
 
     it('passes check', async () => {
       const hasScopes = release.version === '0.2.0' && !release.folder.endsWith('symfony');
-      // The runtime for Node is still that of 0.6.0. Remove this exception with its next change.
-      const outdated = release === sixthRelease ? [] : ['runtime-outdated'];
-      const problems = [...(hasScopes ? ['pool-not-joined'] : []), ...outdated].map((rule) => ({
+      const problems = [...(hasScopes ? ['pool-not-joined'] : []), 'runtime-outdated'].map((rule) => ({
         rule,
         severity: 'warning',
       }));

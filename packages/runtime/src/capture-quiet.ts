@@ -5,6 +5,7 @@ import { dropsSend } from './crash-pass.js';
 import { hasMethod } from './driver-types.js';
 import { reportsResult } from './legacy-send.js';
 import type { OnSent } from './legacy-send.js';
+import { log } from './logger.js';
 import { findMock, lacksSettings } from './mocks.js';
 import { PendingCall } from './pending-call.js';
 import type { Quiet, QuietMessage } from './scope-quiet.js';
@@ -121,7 +122,7 @@ function tryRead(publish: Publish, call: Call, isMocked: boolean): ReadRows | nu
 }
 
 function logFailure(error: unknown): void {
-  if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+  if (error !== null && error !== undefined) log.error('a send failed after the commit.', error);
 }
 
 type Unsent = Omit<QuietMessage, 'run'>;

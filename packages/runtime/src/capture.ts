@@ -7,6 +7,7 @@ import { hasMethod } from './driver-types.js';
 import { integrationEvent, isUuid } from './integration-event.js';
 import { expectCall, reportsResult, watchResult, watchSend } from './legacy-send.js';
 import type { OnSent } from './legacy-send.js';
+import { log } from './logger.js';
 import { findMock, isTestRun, lacksSettings } from './mocks.js';
 import type { PublisherCall } from './recovered-send.js';
 import { isQuiet } from './scope-quiet.js';
@@ -173,8 +174,8 @@ function frameFor({ transport }: Bus): Frame | null {
   if (scope.quiet !== undefined) return frame;
   reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
   if (!scope.hasCommittedEarly)
-    console.error(
-      'outbox: a message was published after its scope had ended, so it is sent without being stored. Await the publisher.',
+    log.error(
+      'a message was published after its scope had ended, so it is sent without being stored. Await the publisher.',
     );
   return null;
 }
@@ -336,7 +337,7 @@ function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
 /** Replaces a callback that ends the arguments, so that the caller's is not called twice. */
 function withOwnCallback(args: readonly unknown[]): readonly unknown[] {
   const report = (error: unknown): void => {
-    if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+    if (error !== null && error !== undefined) log.error('a send failed after the commit.', error);
   };
   return typeof args[args.length - 1] === 'function' ? [...args.slice(0, -1), report] : args;
 }
@@ -359,8 +360,8 @@ function warnOfSharedId(
   if (!isUuid(eventId)) return;
   if (scope.eventIds.inBodies.has(eventId.toLowerCase())) {
     warnedTypes.add(type);
-    console.warn(
-      `outbox: '${type}' has the 'eventId' of another message of its scope, so an inbox takes the two for one. Remove or rename that field.`,
+    log.warn(
+      `'${type}' has the 'eventId' of another message of its scope, so an inbox takes the two for one. Remove or rename that field.`,
     );
   }
   scope.eventIds.inBodies.add(eventId.toLowerCase());
@@ -377,8 +378,8 @@ function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { readonly
   )
     return;
   warnedTypes.add(type);
-  console.warn(
-    `outbox: '${type}' is not a JSON object and carries no event id, so no inbox can drop the relay's copy. Send an object.`,
+  log.warn(
+    `'${type}' is not a JSON object and carries no event id, so no inbox can drop the relay's copy. Send an object.`,
   );
 }
 

@@ -4,6 +4,7 @@ import { performance } from 'perf_hooks';
 import { isDeepStrictEqual } from 'util';
 import { allows } from './delivery.js';
 import type { CapturedRoute, Delivery } from './delivery.js';
+import { log } from './logger.js';
 import { decryptColumn } from './payload-cipher.js';
 import { readBack } from './read-back.js';
 import type { Handle } from './run.js';
@@ -40,7 +41,7 @@ export async function checkRows(
   for (const row of rows) {
     let verdict = 'unreadable';
     await runAlone?.(async (handle) => void (verdict = await judge(handle, row, routes))).catch((error: unknown) =>
-      console.error('outbox: a stored row could not be read back.', error),
+      log.error('a stored row could not be read back.', error),
     );
     tracing.messages.get(row)?.update({ row: verdict });
   }

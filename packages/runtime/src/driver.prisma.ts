@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'util';
 import type { Database, Transaction } from './database.prisma.js';
 import { hasMethod, lastStep, propertyOf, recordedQueries, replay, unsupported } from './driver-types.js';
 import type { Driver, Query } from './driver-types.js';
+import { log } from './logger.js';
 
 const reads = /^(?:find(?:Unique|First)(?:OrThrow)?|findMany|count|aggregate|groupBy)$/;
 
@@ -127,7 +128,7 @@ async function execute(query: Query, transaction: Transaction): Promise<unknown>
   const isOwnClient = model === null && propertyOf(target, '_extensions') === propertyOf(transaction, '_extensions');
   // An element of `$transaction([…])` can be another client's.
   if (!isSameDatabase(clientOf(target), transaction)) {
-    console.error('outbox: a query goes to a second database, so it is not part of the transaction.');
+    log.error('a query goes to a second database, so it is not part of the transaction.');
     return await replay(target, steps);
   }
   if (isOwnClient || !sharesEngine(clientOf(target), transaction))

@@ -2,6 +2,7 @@ import type { Transaction } from './database.js';
 import { commandOf, lastStep, recordedQueries, replay, unsupported } from './driver-types.js';
 import type { Query, Session } from './driver-types.js';
 import { driver } from './driver.js';
+import { log } from './logger.js';
 import type { Savepoint } from './scope-transaction.js';
 import { drain, inOwnTurn, takeTurn } from './scope-turns.js';
 import { discard, fail, joins, openFrame, runtime } from './scope.js';
@@ -95,7 +96,7 @@ function ownerIn(scope: Scope, query: Query): object | null {
     throw fail(scope, error);
   }
   if (driver.kindOf(query) !== 'read')
-    console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
+    log.error('a write goes to a second database, so it is not part of the transaction.');
   return null;
 }
 

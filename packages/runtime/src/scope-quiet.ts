@@ -3,6 +3,7 @@ import { setImmediate } from 'timers';
 import type { LateCall } from './capture.js';
 import { hasMethod } from './driver-types.js';
 import type { OnSent } from './legacy-send.js';
+import { log } from './logger.js';
 import type { Deferred, Frame, Scope } from './scope.js';
 
 /** A send, or a call of `afterCommit`, in a quiet scope. */
@@ -102,7 +103,7 @@ export function keepOpen<T>(scope: QuietScope, work: T): T {
   const result: unknown = promise.finally(() => {
     scope.pending.delete(promise);
     if (scope.quiet.hasReturned)
-      leave(scope).catch((error: unknown) => console.error('outbox: work that outlived its scope has failed.', error));
+      leave(scope).catch((error: unknown) => log.error('work that outlived its scope has failed.', error));
   });
   return result as T;
 }

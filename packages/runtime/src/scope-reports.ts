@@ -1,3 +1,4 @@
+import { log } from './logger.js';
 import { addToCounter } from './scope-metrics.js';
 
 /** Why a scope commits before its work has ended. */
@@ -24,8 +25,8 @@ const loggedAt = new Map<string, number>();
 export function reportEarlyCommit(scope: string, reason: EarlyReason): void {
   countEarlyCommit(scope, reason);
   if (!isDue(`${reason} ${scope}`, logPauseMs)) return;
-  console.warn(
-    `outbox: the scope of '${scope}' committed early, because ${earlyReasons[reason]}. The rest of its work ran without the outbox.`,
+  log.warn(
+    `the scope of '${scope}' committed early, because ${earlyReasons[reason]}. The rest of its work ran without the outbox.`,
   );
 }
 
@@ -33,8 +34,8 @@ export function reportEarlyCommit(scope: string, reason: EarlyReason): void {
 export function reportQuietCommit(scope: string, reason: EarlyReason): void {
   countEarlyCommit(scope, reason);
   if (!isDue(`quiet ${reason} ${scope}`, Infinity)) return;
-  console.warn(
-    `outbox: the scope of '${scope}' committed early, because ${earlyReasons[reason]}. A crash at that point would leave its writes without their event.`,
+  log.warn(
+    `the scope of '${scope}' committed early, because ${earlyReasons[reason]}. A crash at that point would leave its writes without their event.`,
   );
 }
 
@@ -63,13 +64,13 @@ export function reportUnstored(scope: string, reason: UnstoredReason, count: num
 export function reportUnknownClient(scope: string, transport: string): void {
   reportUnstored(scope, 'unknown-client', 1);
   if (!isDue(`unknown-client ${scope}`, Infinity)) return;
-  console.warn(
-    `outbox: '${scope}' is sent without an outbox row, because its '${transport}' client does not show where the message goes. Unless it is a mock, pass the library's own client to 'capture'.`,
+  log.warn(
+    `'${scope}' is sent without an outbox row, because its '${transport}' client does not show where the message goes. Unless it is a mock, pass the library's own client to 'capture'.`,
   );
 }
 
 export function reportStoreFailure(scope: string, count: number, error: unknown): void {
   reportUnstored(scope, 'store-failed', count);
   if (isDue(`store-failed ${scope}`, logPauseMs))
-    console.error(`outbox: a message of '${scope}' could not be stored, so it is sent without a row.`, error);
+    log.error(`a message of '${scope}' could not be stored, so it is sent without a row.`, error);
 }

@@ -1,3 +1,4 @@
+import { log } from './logger.js';
 import { processWide } from './process-wide.js';
 import { addToCounter } from './scope-metrics.js';
 
@@ -15,11 +16,11 @@ function readSetting(): void {
   setting.text = text;
   setting.types = isOff ? (list?.split(',').map((type) => type.trim()) ?? null) : [];
   if (isOff)
-    console.warn(
-      `outbox: OUTBOX_SCOPES switches off ${list === undefined ? 'all scopes' : `any scope with a route of the type ${list.trim()}`}. Their handlers send without the outbox, so a crash can lose an event.`,
+    log.warn(
+      `OUTBOX_SCOPES switches off ${list === undefined ? 'all scopes' : `any scope with a route of the type ${list.trim()}`}. Their handlers send without the outbox, so a crash can lose an event.`,
     );
   else if (!/^\s*(?:on)?\s*$/i.test(text))
-    console.error(`outbox: OUTBOX_SCOPES is '${text}', so scopes stay on. Use 'on', 'off' or 'off:<type>,<type>'.`);
+    log.error(`OUTBOX_SCOPES is '${text}', so scopes stay on. Use 'on', 'off' or 'off:<type>,<type>'.`);
 }
 
 readSetting();
@@ -32,10 +33,10 @@ export function isSwitchedOff(events: readonly { readonly type: string }[]): boo
   const own = events.map(({ type }) => type);
   const isOff = types === null || own.some((type) => types.includes(type));
   // A mistyped name shows only in this way, since no list of all types exists here.
-  const line = `outbox: the scope of '${own.join("', '")}' ${isOff ? 'is off' : 'stays on'}.`;
+  const line = `the scope of '${own.join("', '")}' ${isOff ? 'is off' : 'stays on'}.`;
   if (types !== null && !loggedScopes.has(line)) {
     loggedScopes.add(line);
-    console.warn(line);
+    log.warn(line);
   }
   if (!isOff) return false;
   const help = 'Calls that ran without their scope because of OUTBOX_SCOPES.';

@@ -5,6 +5,7 @@ import { randomBytes } from 'crypto';
 import { appendFileSync, mkdirSync } from 'fs';
 import { performance } from 'perf_hooks';
 import type { CapturedRoute } from './delivery.js';
+import { log } from './logger.js';
 import { watchOutsideCalls } from './scope-trace-calls.js';
 import { describeError, findOrigin } from './scope-trace-text.js';
 import type { Origin } from './scope-trace-text.js';
@@ -212,7 +213,7 @@ export class Trace {
       mkdirSync(tracing.folder, { recursive: true });
       appendFileSync(`${tracing.folder}/${tracing.file}.jsonl`, `${JSON.stringify(record)}\n`);
     } catch (error) {
-      if (!tracing.hasWarned) console.error(`outbox: cannot write to the folder of OUTBOX_TRACE. ${String(error)}`);
+      if (!tracing.hasWarned) log.error(`cannot write to the folder of OUTBOX_TRACE.`, error);
       tracing.hasWarned = true;
     }
   }

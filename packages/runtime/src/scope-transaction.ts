@@ -1,6 +1,7 @@
 import type { Transaction } from './database.js';
 import { propertyOf } from './driver-types.js';
 import { driver } from './driver.js';
+import { log } from './logger.js';
 import { noteSent } from './send-notes.js';
 
 const rollBack = new Error('The scope is rolled back.');
@@ -75,8 +76,8 @@ export class ScopeTransaction {
     await this.start?.release().catch((error: unknown) => {
       if (![error, propertyOf(error, 'cause')].some((each) => /SAVEPOINT \w+ does not exist/.test(String(each))))
         throw error;
-      console.error(
-        'outbox: a statement such as TRUNCATE has committed the transaction early, so a failure would leave writes without their events. Move it out of the scope.',
+      log.error(
+        'a statement such as TRUNCATE has committed the transaction early, so a failure would leave writes without their events. Move it out of the scope.',
       );
     });
   }

@@ -7,6 +7,9 @@ import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { conflictLines, mergeTexts } from '../../editing/merge.js';
 import { isAsRecorded, isSameCode, withLf } from '../../editing/same-code.js';
 import { isWhitelist, readRouteFiles } from '../../scaffold/node/captured-routes.js';
+import { loggerExport, planEntry } from '../../scaffold/node/entry.js';
+import { withChanges } from '../../workspace/changes.js';
+import { findEntry } from '../../workspace/entry.js';
 import { readCodeFile } from '../../scaffold/common/language.js';
 import { publishers, publishersIn, relayTransports } from '../../scaffold/node/publishers.js';
 import { packCommand, readPackageLevel } from '../../workspace/runtime-package.js';
@@ -65,8 +68,11 @@ export async function planUpdate(
   { overwrite = false, database = findInlineDatabase(context.workspace, service) }: UpdateWishes = {},
 ): Promise<UpdatePlan> {
   const { workspace } = context;
+  const entry = findEntry(workspace, service) === null ? [] : planEntry(workspace, service, [loggerExport]);
+  // The entry's exports decide which files the runtime has.
+  const exporting = entry.length === 0 ? context : { ...context, workspace: withChanges(workspace, entry) };
   const rendered = new Map(
-    (await formatNewFiles(workspace, renderAgain(context, service, generated))).map(({ file, content }) => [
+    (await formatNewFiles(workspace, renderAgain(exporting, service, generated))).map(({ file, content }) => [
       file,
       content,
     ]),
@@ -126,7 +132,7 @@ export async function planUpdate(
   });
   const wiring = service.orm === 'doctrine' ? planWiring(workspace, service) : { changes: [], problems: [] };
   return {
-    changes: [...(await formatNewChanges(workspace, changes)), ...wiring.changes],
+    changes: [...(await formatNewChanges(workspace, changes)), ...entry, ...wiring.changes],
     generated: {
       ...generated,
       apiLevel: isCurrent || generated.apiLevel === API_LEVEL ? API_LEVEL : undefined,

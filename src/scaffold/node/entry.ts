@@ -18,6 +18,9 @@ export interface Exported {
   readonly names: readonly string[];
 }
 
+/** Every entry has this export, so that the service can supply its logger. */
+export const loggerExport: Exported = { stem: 'logger', names: ['setLogger'] };
+
 const HEAD = '// The application imports the outbox from here.\n// Each rewrite by outboxify adds what it needs.\n';
 const ROUTES = '// Routes, in alphabetical order.';
 const SLOTS = '\n// The comments keep the lines of different branches apart, so they merge.';
@@ -45,7 +48,8 @@ export function planEntry(workspace: Workspace, service: ServiceConfig, wanted: 
   const [quote, semicolon] = [sample.includes('"') ? '"' : "'", sample.includes(';') ? ';' : ''];
   let text = before ?? (language === 'cjs' ? `${quote}use strict${quote};\n\n${HEAD}` : HEAD);
   if (before === null && usesPackage(service)) text += `${importSettings(service, file, style)}\n`;
-  for (const { stem, names } of wanted) {
+  // An entry that exists gets the logger from `update`, together with a runtime that has one.
+  for (const { stem, names } of before === null ? [...wanted, loggerExport] : wanted) {
     // The shared join takes the place of the service's own.
     if (stem === 'join-shared') text = withoutExports(text, ({ specifier }) => /\/join(?:\.[jt]s)?$/.test(specifier));
     const missing = names.filter((name) => exportsIn(text).every((each) => !each.names.includes(name)));

@@ -45,6 +45,7 @@ export function renderOutboxFiles(
 ): NewFile[] {
   const names = layoutOf(service).tableFiles('outbox', wishes.hasDelivery !== false && hasScopeFor(service)) ?? [
     'routes.ts',
+    'logger.ts',
     ...tableExports(service, 'outbox', wishes).map(({ stem }) => `${stem}.ts`),
   ];
   return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
@@ -97,9 +98,10 @@ export function renderInboxFiles(
   style: CodeStyle,
   wishes: TableWishes = {},
 ): NewFile[] {
-  const names =
-    layoutOf(service).tableFiles('inbox', false) ??
-    tableExports(service, 'inbox', wishes).map(({ stem }) => `${stem}.ts`);
+  const names = layoutOf(service).tableFiles('inbox', false) ?? [
+    'logger.ts',
+    ...tableExports(service, 'inbox', wishes).map(({ stem }) => `${stem}.ts`),
+  ];
   return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
 }
 

@@ -1,3 +1,5 @@
+import { log } from './logger.js';
+
 /** The functions of a service's outbox, by name. */
 type Runtime = Readonly<Record<string, unknown>>;
 
@@ -12,8 +14,8 @@ export function fromService<F>(name: string, file: string): F | null {
   const runtime = shared[runtimesKey]?.getStore();
   if (runtime === undefined) return null;
   if (runtime[name] !== undefined) return runtime[name] as F;
-  console.error(
-    `outbox: a library's '${name}' is not part of the scope. Import the service's 'outbox/${file}' where it calls withOutbox.`,
+  log.error(
+    `a library's '${name}' is not part of the scope. Import the service's 'outbox/${file}' where it calls withOutbox.`,
   );
   return null;
 }

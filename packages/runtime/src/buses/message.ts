@@ -1,5 +1,6 @@
 import type { CapturedMessage, ClientCall } from '../capture.js';
 import type { Delivery } from '../delivery.js';
+import { log } from '../logger.js';
 import { textOf } from './body.js';
 import type { StoredBody } from './body.js';
 import { hashHeader, keepsHeader } from './event-id.js';
@@ -109,7 +110,7 @@ export function answerCallback(args: readonly unknown[], answer?: unknown): read
 
 /** Takes the place of an answered callback, for a client that has no other way to report a failure. */
 export function logFailure(error: unknown): void {
-  if (error !== null && error !== undefined) console.error('outbox: a send failed after the commit.', error);
+  if (error !== null && error !== undefined) log.error('a send failed after the commit.', error);
 }
 
 export function assertMethod(bus: string, { method }: ClientCall, known: readonly string[]): void {

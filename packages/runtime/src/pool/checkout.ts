@@ -1,4 +1,5 @@
 import { propertyOf } from '../driver-types.js';
+import { log } from '../logger.js';
 import { processWide } from '../process-wide.js';
 
 type Method = (...args: unknown[]) => unknown;
@@ -53,8 +54,8 @@ export function checkEarlierWrapper(target: object, name: string): boolean {
   const owners = ownersOf(target, name);
   const isWrapped = owners.length > 1 && owners[0] === target;
   if (isWrapped)
-    console.warn(
-      `outbox: '${name}' of the pool was replaced before joinPool, so a scope commits early at its second checkout. Call joinPool first.`,
+    log.warn(
+      `'${name}' of the pool was replaced before joinPool, so a scope commits early at its second checkout. Call joinPool first.`,
     );
   return isWrapped;
 }

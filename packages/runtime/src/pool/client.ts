@@ -1,4 +1,5 @@
 import { hasMethod, propertyOf } from '../driver-types.js';
+import { log } from '../logger.js';
 import { inTrace } from '../scope-trace.js';
 import { bindToScope, outside } from '../scope.js';
 import { recovery } from '../under-way.js';
@@ -99,7 +100,7 @@ function submit(route: Route<Raw>, query: Submittable, rest: readonly unknown[])
 
 /** Recovery keeps a connection open in an idle service. Without a listener, a restart of the database would then end the process. */
 function onIdleError(pool: DriverPool, error: unknown): void {
-  if (pool.listenerCount?.('error') === 1) console.warn(`outbox: an idle connection was lost. ${String(error)}`);
+  if (pool.listenerCount?.('error') === 1) log.warn(`an idle connection was lost.`, error);
 }
 
 /** Joins a Pool of node-postgres. Its `query` goes through `connect`. */

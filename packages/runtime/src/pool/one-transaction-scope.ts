@@ -1,4 +1,5 @@
 import { clearTimeout, setTimeout } from 'timers';
+import { log } from '../logger.js';
 import { forgetDelivery } from '../rows.js';
 import type { Handle } from '../run.js';
 import { reportEarlyCommit } from '../scope-reports.js';
@@ -128,7 +129,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
     if (this.isOver || kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo' || kind === 'cancel') return;
     if (database !== pool.database) {
       if (kind !== 'write') return;
-      console.error('outbox: a write goes to a second database, so it is not part of the transaction.');
+      log.error('a write goes to a second database, so it is not part of the transaction.');
       // Its events must not be stored in this database, whose relay may not know them, nor be lost in a rollback.
       if (this.isSharing && !this.hasNested) await this.stepAside('connection');
     } else if (kind === 'write' && outer !== null && !this.hasBegun && (this.outer ?? outer) === outer)

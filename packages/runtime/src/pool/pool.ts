@@ -1,4 +1,5 @@
 import { propertyOf } from '../driver-types.js';
+import { log } from '../logger.js';
 import { processWide } from '../process-wide.js';
 import type { Handle } from '../run.js';
 import type { EarlyReason } from '../scope-reports.js';
@@ -181,8 +182,8 @@ export function poolBelow(given: unknown): unknown {
 /** Returns its first argument. Tests pass mocks and other databases, so what cannot be joined is no error. */
 export function isJoinable(isExpected: boolean, expected: string): boolean {
   if (!isExpected && process.env['NODE_ENV'] !== 'test')
-    console.warn(
-      `outbox: joinPool takes ${expected} on the database of the outbox, and got something else. Scopes will send their messages without storing them.`,
+    log.warn(
+      `joinPool takes ${expected} on the database of the outbox, and got something else. Scopes will send their messages without storing them.`,
     );
   return isExpected;
 }

@@ -1,4 +1,5 @@
 import { setImmediate } from 'timers';
+import { log } from '../logger.js';
 import { deleteRows } from '../note-rows.js';
 import { insertRows } from '../rows.js';
 import type { Quiet, QuietMessage } from '../scope-quiet.js';
@@ -294,7 +295,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   private onLoss(error: unknown): void {
     this.loss ??= { error };
-    console.error(`outbox: the commit of '${nameOf(this.scope)}' failed, so its last write may be lost.`, error);
+    log.error(`the commit of '${nameOf(this.scope)}' failed, so its last write may be lost.`, error);
   }
 
   /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
@@ -337,10 +338,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
         this.runAndCommit((handle) => deleteRows(handle, ids), outer?.isOpen === true ? outer : null),
       ).catch((error: unknown) => ({ error }));
       if (failure !== null)
-        console.error(
-          `outbox: the rows ${ids.join(', ')} could not be withdrawn, so they will be sent.`,
-          failure.error,
-        );
+        log.error(`the rows ${ids.join(', ')} could not be withdrawn, so they will be sent.`, failure.error);
     };
     if (outer !== null) return { note: this.outer.notesIn(outer), remove };
     return { note: notesIn(pool, true), remove, run: (work) => this.runApart(pool, work) };

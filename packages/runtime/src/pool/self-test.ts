@@ -2,6 +2,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'async_hooks';
 import { setImmediate } from 'timers';
 import { hasMethod, propertyOf } from '../driver-types.js';
+import { log } from '../logger.js';
 import { isTestRun } from '../mocks.js';
 import { isTraceOn } from '../scope-trace.js';
 import { ScopeTransaction } from '../scope-transaction.js';
@@ -59,8 +60,8 @@ export function tryMongoClient(getClient: () => unknown): void {
 function report(fault: string | null): void {
   if (fault === null) return;
   joins.isBroken = true;
-  console.error(
-    `outbox: THE JOIN DOES NOT WORK, so no handler is protected: ${fault}. Handlers at dual-publish now run as legacy code, and a crash can lose their events. Inboxes and handlers at outbox-only are not atomic. Go back to the earlier version of the library, or run 'outboxify update --write' with the latest outboxify.`,
+  log.error(
+    `THE JOIN DOES NOT WORK, so no handler is protected: ${fault}. Handlers at dual-publish now run as legacy code, and a crash can lose their events. Inboxes and handlers at outbox-only are not atomic. Go back to the earlier version of the library, or run 'outboxify update --write' with the latest outboxify.`,
   );
 }
 

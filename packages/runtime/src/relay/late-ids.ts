@@ -1,6 +1,7 @@
 // A broker drops a message whose id it has seen shortly before, and counts that time from arrival. A backlog arrives all at
 // once, so the broker would drop messages that were published far apart.
 import { createHash } from 'crypto';
+import { log } from '../logger.js';
 import { jsonLog } from './log.js';
 import type { OutboxMessage } from './publisher.js';
 
@@ -34,6 +35,6 @@ export function logDrop(message: OutboxMessage): void {
   const meaning =
     'the broker stored nothing, because it has a message with the id or key that the service gave this one';
   // A service's standard output may carry its results.
-  if (message.isRecovered === true) console.warn(`outbox: deduplicated '${type}' ${id}: ${meaning}.`);
+  if (message.isRecovered === true) log.warn(`deduplicated '${type}' ${id}: ${meaning}.`);
   else jsonLog('info', 'deduplicated', { id, type, meaning });
 }

@@ -1,6 +1,6 @@
 import { once } from 'events';
 import { explain } from './fault.js';
-import { jsonLog, logConsole } from './log.js';
+import { logBeforeExit, logConsole } from './log.js';
 import type { LogFields } from './log.js';
 import type { RelayMetrics } from './metrics.js';
 import { serveMonitoring } from './monitoring.js';
@@ -43,7 +43,7 @@ export function runToEnd(work: () => Promise<void>): void {
 }
 
 function end(error: unknown, fields: LogFields = {}): never {
-  jsonLog('error', 'ended', { ...explain(error), ...fields });
+  logBeforeExit('error', 'ended', { ...explain(error), ...fields });
   process.exit(1);
 }
 
@@ -65,7 +65,7 @@ async function run(
     options.listenUrl === '' ? null : partsOf(options).listen?.(options.listenUrl, () => relay.wake());
   const stop = (): void => {
     setTimeout(() => {
-      jsonLog('error', 'stop-timeout', { milliseconds: options.stopTimeoutMs });
+      logBeforeExit('error', 'stop-timeout', { milliseconds: options.stopTimeoutMs });
       process.exit(1);
     }, options.stopTimeoutMs).unref();
     void relay.stop();

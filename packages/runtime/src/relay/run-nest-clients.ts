@@ -1,6 +1,7 @@
 import { Logger } from '@nestjs/common';
 import type { Type } from '@nestjs/common';
 import type { Database } from '../database.js';
+import { nestLogger } from './log.js';
 import { RelayMetrics } from './metrics.js';
 import { NestProviders } from './nest-providers.js';
 import { readRelayOptions } from './options.js';
@@ -25,7 +26,7 @@ export function runRelay(rootModule: Type, setup: Setup): void {
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);
   runProcess(readOptions, async (options) => {
     const metrics = new RelayMetrics();
-    Logger.overrideLogger({ log: (): undefined => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
+    Logger.overrideLogger(nestLogger);
     const providers = await NestProviders.scan(rootModule);
     const { database, close } = await setup.openDatabase(setting(setup.databaseVariable, exampleUrl));
     const built = await providers.use((find) =>

@@ -2,6 +2,7 @@ import { Logger } from '@nestjs/common';
 import type { Type } from '@nestjs/common';
 import type { Database } from '../database.js';
 import { connect, disconnect } from '../typeorm-versions.js';
+import { nestLogger } from './log.js';
 import { RelayMetrics } from './metrics.js';
 import { NestProviders } from './nest-providers.js';
 import { readRelayOptions } from './options.js';
@@ -37,7 +38,7 @@ async function openApplication(
   setup: Setup,
 ): Promise<OpenDatabase<Database> & { readonly providers: NestProviders }> {
   process.env['OUTBOX_RELAY'] = 'off'; // a RelayModule in the application leaves the work to this process
-  Logger.overrideLogger({ log: (): undefined => undefined, warn: console.warn, error: console.error }); // the console leads into the relay's log
+  Logger.overrideLogger(nestLogger);
   const providers = await NestProviders.scan(rootModule);
   const database = await providers.use((find) => setup.findDatabase(find));
   await connect(database); // the application may do that in a lifecycle hook
