@@ -184,6 +184,7 @@ export interface RecoveryOptions extends WriteOptions {
   readonly service?: string;
   /** The database whose old rows are counted. */
   readonly db?: string;
+  readonly with?: 'monitoring';
 }
 
 export interface RelayOptions extends WriteOptions {

@@ -194,6 +194,9 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
   common(database(program.command('recovery')), dataFormats)
     .option('--write', 'write the files; without it, print the patch')
+    .addOption(
+      new Option('--with <part>', 'Node: write alert rules for a service that has recovery').choices(['monitoring']),
+    )
     .action(run(commands.recovery));
   common(program.command('relay'), dataFormats)
     .option('--write', 'write the files; without it, print the patch')

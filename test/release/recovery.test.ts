@@ -85,6 +85,8 @@ describe.skipIf(!database.available)('recovery for the Node project of 0.4.0', {
   it('needs the update, which adds none by itself', async () => {
     expect(JSON.parse((await run(project, ['recovery'])).stdout)).toMatchObject({ reasons: [{ code: 'older-code' }] });
     await runOk(project, ['update', '--write']);
+    expect(readText(project, 'src/outbox/index.ts')).toContain("export { setLogger } from './runtime/logger");
+    expect((await run(project, ['recovery', '--with', 'monitoring'])).exitCode).toBe(1);
     expect(await runOk(project, ['status'])).toMatchObject({
       services: [{ relay: false, recovery: null }],
       next: expect.arrayContaining([expect.objectContaining({ step: 'recovery' })]),
@@ -97,6 +99,12 @@ describe.skipIf(!database.available)('recovery for the Node project of 0.4.0', {
     expect(await runOk(project, ['recovery', '--write'], database.url)).toMatchObject({
       outcome: 'written',
       oldRows: { send: 1, close: 1, leave: 1 },
+      reasons: expect.arrayContaining([
+        expect.objectContaining({ message: expect.stringMatching(/alert when.*outbox_pending_seconds/) }),
+      ]),
+    });
+    expect(await runOk(project, ['recovery', '--with', 'monitoring', '--write'])).toMatchObject({
+      files: [{ path: 'deploy/outbox-recovery.alerts.yaml' }],
     });
     expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
     await runOk(project, ['ops', 'retry', '--all', '--write'], database.url);

@@ -8,7 +8,7 @@ import type { ServiceConfig } from '../../src/core/config.js';
 import type { NewFile } from '../../src/core/outcome.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { renderConnectorFiles } from '../../src/scaffold/node/connector.js';
-import { renderDeploymentFiles } from '../../src/scaffold/node/deployment.js';
+import { renderDeploymentFiles, renderRecoveryAlerts } from '../../src/scaffold/node/deployment.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { temporaryProject } from '../project.js';
 import { service } from './service.js';
@@ -76,13 +76,8 @@ async function run(...args: readonly string[]): Promise<string> {
   return stdout + stderr;
 }
 
-describe.skipIf(!promtool.available)('the alert rules', () => {
+function loadRules(files: readonly NewFile[]) {
   const cwd = temporaryProject({ 'package.json': '{}' });
-  const isRules = ({ file }: NewFile): boolean => file.endsWith('.alerts.yaml');
-  const files = [
-    ...renderDeploymentFiles(memoryWorkspace({}), orders),
-    ...renderConnectorFiles(orders, { tables: defaultTables, topics: new Map(), rows: 'keep' }),
-  ].filter(isRules);
   const rules = files.map(({ file, content }) => {
     writeFileSync(path.join(cwd, path.basename(file)), content);
     return path.join(cwd, path.basename(file));
@@ -112,6 +107,17 @@ describe.skipIf(!promtool.available)('the alert rules', () => {
     const output = await run('test', 'rules', file);
     return [...output.matchAll(/alertname: ?(\w+), time: 40m/g)].map(([, name = '']) => name);
   }
+
+  return { rules, names, firing };
+}
+
+describe.skipIf(!promtool.available)('the alert rules', () => {
+  const isRules = ({ file }: NewFile): boolean => file.endsWith('.alerts.yaml');
+  const files = [
+    ...renderDeploymentFiles(memoryWorkspace({}), orders),
+    ...renderConnectorFiles(orders, { tables: defaultTables, topics: new Map(), rows: 'keep' }),
+  ].filter(isRules);
+  const { rules, names, firing } = loadRules(files);
 
   it('are rules that Prometheus takes', async () => {
     expect(await run('check', 'rules', ...rules)).not.toContain('FAILED');
@@ -150,5 +156,19 @@ describe.skipIf(!promtool.available)('the alert rules', () => {
 
   it.each(Object.entries(reasons))('%s fires for its reason, alone', async (alert, changed) => {
     expect(await firing({ ...healthy, ...changed })).toEqual([alert]);
+  });
+});
+
+describe.skipIf(!promtool.available)('the alert rules of a service without a relay', () => {
+  const { names, firing } = loadRules([renderRecoveryAlerts(orders)]);
+  const inService = (series: Series): Series =>
+    Object.fromEntries(Object.entries(series).map(([name, values]) => [name.replace('-outbox-relay', ''), values]));
+
+  it('stay quiet while all is well', async () => {
+    expect(await firing(inService(healthy))).toEqual([]);
+  });
+
+  it.each(names)('%s fires for its reason, alone', async (alert) => {
+    expect(await firing(inService({ ...healthy, ...reasons[alert.replace('Recovery', 'Relay')] }))).toEqual([alert]);
   });
 });

@@ -46,6 +46,13 @@ async function migrated(dialect: 'postgresql' | 'mariadb'): Promise<Target> {
   return at;
 }
 
+/** A row that recovery would purge. */
+function oldSentRow(dialect: string): string {
+  const id = dialect === 'mariadb' ? `UNHEX('${'0'.repeat(32)}')` : `'${'0'.repeat(32)}'`;
+  return `INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, sent_at, status)
+    VALUES (${id}, 'item', '1', 'item.added', '{}', '2001-01-01', '2001-01-01', '2001-01-01', 'sent')`;
+}
+
 function contentsOf(at: Target): Promise<unknown> {
   const tables = at.dialect === 'mariadb' ? 'SHOW TABLES' : 'SELECT count(*) FROM pg_tables';
   return Promise.all(['SELECT * FROM outbox', 'SELECT * FROM inbox', tables].map((sql) => at.query(sql)));
@@ -60,10 +67,12 @@ function check(cwd: string, url: string, more = {}): Promise<{ code: unknown; te
   );
 }
 
-const passed = {
-  code: 0,
-  text: expect.stringMatching(/^ok +commit.*\nok +rollback.*\nok +duplicate.*\nok +relay.*\n/) as string,
-};
+function passed(isJoined = true) {
+  const names = isJoined
+    ? ['commit', 'rollback', 'quiet', 'duplicate', 'relay', 'recovery']
+    : ['commit', 'rollback', 'duplicate', 'relay'];
+  return { code: 0, text: expect.stringMatching(`^${names.map((name) => `ok +${name}.*\n`).join('')}`) as string };
+}
 
 describe("the check on a team's database", () => {
   it.for<Stack>([
@@ -94,20 +103,24 @@ describe("the check on a team's database", () => {
       skip(!mongodb.available);
       const url = new URL(mongodb.url);
       url.pathname = `/check_${randomBytes(4).toString('hex')}`;
-      expect(await check(place(stack), url.href)).toEqual(passed);
+      expect(await check(place(stack), url.href)).toEqual(passed());
       return;
     }
     skip(!isHere[database] || (orm === 'prisma' && !prisma.available));
     const at = await migrated(database);
+    await at.run(oldSentRow(database));
     const before = await contentsOf(at);
     const client = orm === 'prisma' ? path.join(generateClient(prisma.url, database), 'index.js') : '';
-    expect(await check(place(stack), at.url, { OUTBOX_TEST_PRISMA_CLIENT: client })).toEqual(passed);
+    expect(await check(place(stack), at.url, { OUTBOX_TEST_PRISMA_CLIENT: client })).toEqual(
+      passed(stack[3] !== 'mikro-orm-7'),
+    );
     expect(await contentsOf(at)).toEqual(before);
   });
 
   it.skipIf(!isHere.postgresql).each([
     ['commit', 'capture', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
     ['rollback', 'join', 'joinDriverPool(poolBelow(pool));', ''],
+    ['quiet', 'pool/quiet-scope', 'const rows = messages.flatMap(rowsOf);', 'const rows = [];'],
     ['duplicate', 'rows', 'rows[0]?.first === true', 'true'],
     ['relay', 'relay/rows', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
@@ -123,8 +136,14 @@ describe("the check on a team's database", () => {
   });
 
   it.for([
-    ['drizzle', 'postgresql', 'outbox', 'inbox', /^SKIPPED outbox.*\nSKIPPED relay.*\nok +duplicate.*\n$/],
-    ['mysql2', 'mariadb', 'inbox', 'outbox', /^SKIPPED inbox.*\n(?:ok .*\n){3}$/],
+    [
+      'drizzle',
+      'postgresql',
+      'outbox',
+      'inbox',
+      /^SKIPPED outbox.*\nSKIPPED relay.*\nSKIPPED recovery.*\nok +duplicate.*\n$/,
+    ],
+    ['mysql2', 'mariadb', 'inbox', 'outbox', /^SKIPPED inbox.*\n(?:ok .*\n){5}$/],
   ] as const)('skips what %s on %s cannot test without an %s', async ([orm, dialect, one, other, text], { skip }) => {
     skip(!isHere[dialect]);
     const [root, at] = [place([orm, dialect, 'cjs']), await migrated(dialect)];

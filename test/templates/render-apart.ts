@@ -12,7 +12,13 @@ export function renderApart(
   { style = defaultCodeStyle, isJoined = false, ...plan }: Partial<RelayPlan> & { readonly isJoined?: boolean } = {},
 ): NewFile[] {
   const service = { ...ledger, runtime: 'source/outbox/runtime', ...own };
-  const names = ['routes.ts', 'check/main.ts', 'check/outbox.ts', 'check/inbox.ts', ...(isJoined ? ['join.ts'] : [])];
+  const names = [
+    'routes.ts',
+    'check/main.ts',
+    'check/outbox.ts',
+    'check/inbox.ts',
+    ...(isJoined ? ['join.ts', 'check/recovery.ts'] : []),
+  ];
   const files = [
     ...renderWithImports({ service, tables, style }, names),
     ...renderRelayFiles(service, tables, {

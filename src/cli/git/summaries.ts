@@ -116,6 +116,12 @@ export function recoverySummary(service: string, notes: readonly string[]): Desc
   ]);
 }
 
+export function alertsSummary(service: string): Description {
+  return summary(`outbox: add alerts for ${service}`, `alerts-${service}`, (quote) => [
+    `Load these rules into Prometheus. They expect the metrics of ${quote(service)} under a job of that name.`,
+  ]);
+}
+
 export function relaySummary(service: string, kind: 'relay' | 'connector', force: string | undefined): Description {
   return summary(`outbox: add the ${kind} of ${service}`, `${kind}-${service}`, (quote) => [
     `Once deployed, the ${kind} publishes the events that ${quote(service)} stores in its outbox, at least once each.`,

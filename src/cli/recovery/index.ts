@@ -22,9 +22,10 @@ import { assertServices, openContext, type CommandContext } from '../context.js'
 import { withExemptions } from '../exemptions.js';
 import { saveChanges } from '../git/save.js';
 import { recoverySummary } from '../git/summaries.js';
-import { NOTICE } from '../../generate/set-up/recovery.js';
+import { describeAlert, NOTICE } from '../../generate/set-up/recovery.js';
 import type { RecoveryOptions } from '../options.js';
 import { nameOne, serviceNamed } from '../service.js';
+import { addAlerts } from './alerts.js';
 import { planNodeRecovery, refusedPlan, type RecoveryPlan } from './node.js';
 import { countOldRows, describeOldRows, type OldRows } from './old-rows.js';
 import { adviseNext } from '../embedding.js';
@@ -38,7 +39,10 @@ export async function runRecovery(options: RecoveryOptions): Promise<ExitCode> {
   const context = await openContext(options);
   assertServices(context);
   const service = chooseService(context, options.service);
-  const outcome = await addRecovery(context, options, service);
+  const outcome: Outcome =
+    options.with === undefined
+      ? await addRecovery(context, options, service)
+      : { ...(await addAlerts(context, options, service)), oldRows: null };
   report(context, options, outcome);
   return outcome.outcome === 'refused' ? exitCode.findings : exitCode.ok;
 }
@@ -71,6 +75,7 @@ async function addRecovery(
   if (options.format !== 'json') (options.write === true ? out.print : out.note)(ofOldRows);
   const notes = [
     NOTICE,
+    describeAlert(service),
     ...plan.notes,
     ...left.map((type) => `Recovery cannot send '${type}', which still needs a relay.`),
   ];
@@ -117,7 +122,7 @@ function chooseService({ workspace, config }: CommandContext, name: string | und
   return { ...service, ...readGenerated(workspace, service)?.stack };
 }
 
-function report({ out }: CommandContext, { format }: RecoveryOptions, outcome: Outcome): void {
+function report({ out }: CommandContext, { format, with: part }: RecoveryOptions, outcome: Outcome): void {
   if (format === 'json') return out.print(JSON.stringify(outcome, null, 2));
   const messages = outcome.reasons.map(({ message }) => printable(message));
   if (outcome.outcome === 'nothing-to-do') return out.print(`Nothing to do: ${messages.join(' ')}`);
@@ -131,6 +136,7 @@ function report({ out }: CommandContext, { format }: RecoveryOptions, outcome: O
   else for (const { path, change } of outcome.files) out.print(`${change}  ${path}`);
   for (const message of messages) out.note(message);
   if (outcome.outcome === 'dry-run') return out.note('Run it again with --write to create these files.');
+  if (part !== undefined) return;
   const next =
     "Next: deploy the service. Then run 'outboxify status --db <url>' to count the events that recovery has sent.";
   for (const line of adviseNext(next)) out.note(line);

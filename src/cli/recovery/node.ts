@@ -4,6 +4,7 @@ import type { NewFile, Reason } from '../../core/outcome.js';
 import { formatChanges, formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { supports } from '../../scaffold/api-level.js';
 import { hasScope, upgradeCommand } from '../../scaffold/node/delivery.js';
+import { hasOutboxCheck } from '../../scaffold/node/checks.js';
 import { planEntry } from '../../scaffold/node/entry.js';
 import { codeFile } from '../../scaffold/common/language.js';
 import { recoveryExports, renderRecoveryFiles, withCutOverNeeded } from '../../scaffold/node/recovery.js';
@@ -43,7 +44,10 @@ export async function planNodeRecovery(context: CommandContext, service: Service
     return refusedPlan([
       { code: 'file-exists', message: `'${settings}' exists, and does not start recovery. Move it away.` },
     ]);
-  const missing = renderRecoveryFiles(workspace, service, tables).filter(({ file }) => workspace.read(file) === null);
+  const hasCheck = hasOutboxCheck(readGenerated(workspace, service)?.files.keys());
+  const missing = renderRecoveryFiles(workspace, service, tables, hasCheck).filter(
+    ({ file }) => workspace.read(file) === null,
+  );
   // The record has the template without `needsCutOver`, so that `update` keeps it.
   const added = await formatNewChanges(
     workspace,

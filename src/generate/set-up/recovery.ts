@@ -1,4 +1,6 @@
+import type { ServiceConfig } from '../../core/config.js';
 import { supports } from '../../scaffold/api-level.js';
+import { hasOutboxCheck } from '../../scaffold/node/checks.js';
 import { joinExports } from '../../scaffold/node/join.js';
 import { renderRecoveryFiles } from '../../scaffold/node/recovery.js';
 import { hasTableCode } from '../../scaffold/node/table-code.js';
@@ -9,12 +11,25 @@ import { layoutOf } from '../../scaffold/legacy/layouts.js';
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
 
+/** Says what to alert on. Symfony's recovery has no metrics, so there the table tells. */
+export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
+  const sign =
+    orm === 'doctrine'
+      ? "the outbox table has a 'pending' row that is older than two minutes"
+      : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
+  return `Failed requests will no longer show an outage of the broker, so alert when ${sign}.`;
+}
+
 /** The first outbox of a service with a joined pool comes with recovery. */
 export function withRecovery(
   { workspace, config, service: given, role }: MigrationRequest,
   plan: MigrationPlan,
 ): MigrationPlan {
-  const followUps = [...plan.followUps, { code: 'recovery', message: NOTICE }];
+  const followUps = [
+    ...plan.followUps,
+    { code: 'recovery', message: NOTICE },
+    { code: 'recovery-alert', message: describeAlert(given) },
+  ];
   if (plan.changes.some(({ file, before }) => before === null && file.endsWith('/RecoverySettings.php')))
     return { ...plan, followUps };
   const service = { ...given, database: plan.database };
@@ -27,7 +42,10 @@ export function withRecovery(
     !hasTableCode(workspace, service, role);
   if (!isWanted || !isJoined || plan.refusals.length > 0 || !supports(workspace, service, 'recovery')) return plan;
   const planned = new Set(plan.code.map(({ file }) => file));
-  const code = renderRecoveryFiles(workspace, service, config.tables).filter(({ file }) => !planned.has(file));
+  const hasCheck = hasOutboxCheck(planned);
+  const code = renderRecoveryFiles(workspace, service, config.tables, hasCheck).filter(
+    ({ file }) => !planned.has(file),
+  );
   const added = code
     .filter(({ file }) => workspace.read(file) === null)
     .map(({ file, content }) => ({ file, before: null, after: content }));

@@ -48,6 +48,15 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
   ].filter(({ file }) => !isPackageSource(file));
 }
 
+/** Alert rules over the metrics that a service with recovery exports itself, so they need no relay. */
+export function renderRecoveryAlerts(service: ServiceConfig): NewFile {
+  const rules = readTemplate('deploy/outbox-recovery.alerts.yaml') + readTemplate('deploy/outbox-scopes.alerts.yaml');
+  return {
+    file: joinPath(service.root, 'deploy', 'outbox-recovery.alerts.yaml'),
+    content: rules.replaceAll('example-service', unitName(service.name)),
+  };
+}
+
 function purgeScript(workspace: Workspace, service: ServiceConfig, relay: readonly string[]): string {
   const template = readTemplate(layoutOf(service).purgeTemplate);
   return withDatabaseVariable(template, service)

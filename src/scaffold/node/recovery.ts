@@ -40,9 +40,14 @@ export function readRecovery(workspace: Pick<Workspace, 'read'>, service: Layout
   };
 }
 
-/** Returns `recovery.ts` and the run time behind it. */
-export function renderRecoveryFiles(workspace: Workspace, service: ServiceConfig, tables: TablesConfig): NewFile[] {
-  const names = recoveryExports.map(({ stem }) => `${stem}.ts`);
+/** Returns `recovery.ts` and the run time behind it, with its self-test if the outbox has one. */
+export function renderRecoveryFiles(
+  workspace: Workspace,
+  service: ServiceConfig,
+  tables: TablesConfig,
+  hasCheck = false,
+): NewFile[] {
+  const names = [...recoveryExports.map(({ stem }) => `${stem}.ts`), ...(hasCheck ? ['check/recovery.ts'] : [])];
   return renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);
 }
 

@@ -48,7 +48,8 @@ export function renderUsedRuntime(
     .filter((stem) =>
       /^(?:(?:buses|check|recovery|recovery\/resend)\/)?[\w-]+$|^relay\/(?:[\w-]+-publisher|setting)$/.test(stem),
     );
-  const names = [...exportedStems(workspace, service), ...direct]
+  const checks = direct.includes('check/outbox') && direct.includes('recovery') ? ['check/recovery'] : [];
+  const names = [...exportedStems(workspace, service), ...direct, ...checks]
     .map((stem) => `${stem}.ts`)
     .filter((name) => hasTemplate(`outbox/${name}`));
   const files = renderWithImports({ service, tables, style: codeStyleOf(workspace, service) }, names);

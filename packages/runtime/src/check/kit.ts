@@ -10,7 +10,17 @@ export interface Context {
   write(): Promise<unknown>;
 }
 
-export type Checks = Readonly<Record<string, (context: Context) => Promise<void>>>;
+export interface Check {
+  (context: Context): Promise<void>;
+  /** The check is left out for a service without a joined pool. */
+  readonly needsJoin?: boolean;
+}
+
+export type Checks = Readonly<Record<string, Check>>;
+
+export function withJoin(check: Check): Check {
+  return Object.assign((context: Context) => check(context), { needsJoin: true });
+}
 
 export type Join = <Pool>(pool: Pool) => Pool;
 

@@ -2,20 +2,23 @@
 import { randomBytes } from 'crypto';
 import type { Transaction } from '../database.js';
 import { driver } from '../driver.js';
+import { describeError } from '../error-text.js';
 import { openFrame } from '../scope.js';
 import { find } from './kit.js';
 import type { Checks, Context, Join } from './kit.js';
 import { openDatabase } from './open.js';
 import { createTable, dropTable, insert, isMissing } from './tables.js';
 
-const suites = { outbox: './outbox', inbox: './inbox', relay: '../relay/check' };
+/** Recovery comes last, because nothing stops it once it has started. */
+const suites = { outbox: './outbox', inbox: './inbox', relay: '../relay/check', recovery: './recovery' };
 const extension = /\.[jt]s$/.exec(process.argv[1] ?? '')?.[0] ?? '.js';
 
 /** The arguments name suites; without any, all are run that the run time has code for and the database has a table for. */
 async function findChecks(asked: readonly string[], context: Pick<Context, 'url' | 'database'>): Promise<Checks> {
   const checks = {};
   let whyNone = 'No check was found beside this file.';
-  for (const name of asked.length > 0 ? asked : Object.keys(suites)) {
+  for (const name of Array.from(new Set([...Object.keys(suites), ...asked]))) {
+    if (asked.length > 0 && !asked.includes(name)) continue;
     const file = (suites as Record<string, string | undefined>)[name];
     const suite = file === undefined ? null : await find<{ checks: Checks; table: string }>(file + extension);
     if (suite === null && asked.length > 0) throw new Error(`The run time has no check '${name}'.`);
@@ -48,6 +51,7 @@ async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<numb
     const name = `outbox_check_${randomBytes(8).toString('hex')}`;
     const write = async (): Promise<unknown> =>
       insert(database, name, join === null ? await scopeTransaction(database) : undefined);
+    if (check.needsJoin === true && join === null) continue;
     await createTable(database, name);
     try {
       await check({ url, database, name, write });
@@ -56,7 +60,7 @@ async function main(url = process.env['OUTBOX_TEST_DATABASE_URL']): Promise<numb
       exitCode = 1;
       console.log(`FAILED  ${title}\n        ${String(error)}`);
     }
-    await dropTable(database, name);
+    await dropTable({ url, database }, name);
   }
   await opened.close();
   return exitCode;
@@ -67,9 +71,7 @@ process.exitCode = 1;
 main().then(
   (exitCode) => process.exit(exitCode),
   (error: unknown) => {
-    // An address with several IPs fails with one error for each, and no message of its own.
-    const [first = error] = (error as { errors?: unknown[] }).errors ?? [];
-    console.error(String(first));
+    console.error(describeError(error));
     process.exit(2);
   },
 );

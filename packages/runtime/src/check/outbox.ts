@@ -5,12 +5,15 @@ import { settings } from '../current-settings.js';
 import type { CapturedRoute } from '../delivery.js';
 import { withOutbox } from '../scope.js';
 import type { ScopeOptions } from '../scope.js';
+import { flushSendNotes } from '../send-notes.js';
 import { SqlNames } from '../sql-names.js';
-import { expectEqual } from './kit.js';
+import { expectEqual, withJoin } from './kit.js';
 import type { Checks, Context } from './kit.js';
 import { count, remove } from './tables.js';
 
-export const table = new SqlNames('"').outbox;
+const names = new SqlNames('"');
+
+export const table = names.outbox;
 
 /** It has no broker, and no relay of the service has a route for its messages. */
 const bus: Bus = {
@@ -22,10 +25,15 @@ const bus: Bus = {
   },
 };
 
+/** The same for a client whose send returns a promise. */
+const asyncBus: Bus = { ...bus, read: (...given) => ({ ...bus.read(...given), result: Promise.resolve() }) };
+
 /** A handler that saves a row and publishes an event. */
 interface Handler {
   readonly route: CapturedRoute;
   run(stage: ScopeOptions['stage'], error?: Error): Promise<void>;
+  /** Runs in the scope that a rewrite writes. `send` is the broker's client. */
+  runQuietly(send: () => Promise<unknown>, error?: Error): Promise<void>;
   outcome(status?: string): Promise<{ rows: number; events: number; sends: number }>;
 }
 
@@ -43,13 +51,22 @@ export function withHandler(check: (handler: Handler, context: Context) => Promi
           capture(bus, { send: () => (sends += 1) }).send();
           if (error !== undefined) throw error;
         }),
+      runQuietly: (send, error) =>
+        withOutbox(
+          { stage: 'dual-publish', events: [route], quiet: true, recover: true, idleMs: Infinity },
+          async () => {
+            await context.write();
+            await capture(asyncBus, { send: () => send().then(() => (sends += 1)) }).send();
+            if (error !== undefined) throw error;
+          },
+        ),
       outcome: async (status = 'pending') => ({
         rows: await count(context, context.name),
-        events: await count(context, table, { ...own, status }),
+        events: await count(context, names.outbox, { ...own, status }),
         sends,
       }),
     };
-    return check(handler, context).finally(() => remove(context, table, own));
+    return check(handler, context).finally(() => remove(context, names.outbox, own));
   };
 }
 
@@ -62,4 +79,17 @@ export const checks: Checks = {
     await rejects(handler.run('dual-publish', new Error('on purpose')), /on purpose/);
     expectEqual(await handler.outcome(), { rows: 0, events: 0, sends: 0 });
   }),
+  'quiet scope: the write and its event commit before the send, and a later error undoes nothing': withJoin(
+    withHandler(async (handler) => {
+      let atSend = {};
+      // A send runs outside the scope, so it sees only what is committed.
+      const send = async (): Promise<unknown> => (atSend = await handler.outcome());
+      await rejects(handler.runQuietly(send, new Error('on purpose')), /on purpose/);
+      await flushSendNotes();
+      expectEqual(
+        { atSend, after: await handler.outcome() },
+        { atSend: { rows: 1, events: 1, sends: 0 }, after: { rows: 1, events: 1, sends: 1 } },
+      );
+    }),
+  ),
 };

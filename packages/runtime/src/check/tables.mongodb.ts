@@ -15,7 +15,19 @@ export async function createTable(database: Database, table: string): Promise<un
   return (await open(database, table)).createIndex({ amount: 1 });
 }
 
-export async function dropTable(database: Database, table: string): Promise<unknown> {
+/** Creates an empty collection with the indexes of another, which may not exist yet. */
+export async function createTableLike(
+  { database }: { database: Database },
+  table: string,
+  model: string,
+): Promise<unknown> {
+  await createTable(database, table);
+  const indexes = await (await open(database, model)).indexes().catch((): never[] => []);
+  const copy = await open(database, table);
+  return Promise.all(indexes.map(({ key, name = '' }) => name === '_id_' || copy.createIndex(key, { name })));
+}
+
+export async function dropTable({ database }: { url: string; database: Database }, table: string): Promise<unknown> {
   return (await open(database, table)).drop();
 }
 

@@ -20,8 +20,18 @@ export function createTable(database: Database, table: string): Promise<unknown>
   return run(database, `CREATE TABLE ${table} (id serial PRIMARY KEY, amount int)`);
 }
 
-export function dropTable(database: Database, table: string): Promise<unknown> {
-  return run(database, `DROP TABLE ${table}`);
+/** Creates an empty table with the columns and indexes of another. */
+export function createTableLike(
+  { url, database }: Pick<Context, 'url' | 'database'>,
+  table: string,
+  model: string,
+): Promise<unknown> {
+  const like = url.startsWith('postgres') ? `(LIKE ${model} INCLUDING ALL)` : `LIKE ${model}`;
+  return run(database, inDialect(url, `CREATE TABLE ${table} ${like}`));
+}
+
+export function dropTable({ url, database }: Pick<Context, 'url' | 'database'>, table: string): Promise<unknown> {
+  return run(database, `DROP TABLE ${inDialect(url, table)}`);
 }
 
 export function insert(database: Database, table: string, transaction?: Transaction): Promise<unknown> {
@@ -39,5 +49,9 @@ export function remove(context: Context, table: string, filter: Filter): Promise
 /** The values are the check's own words, so they need no escaping. */
 function from({ url }: Pick<Context, 'url'>, table: string, filter: Filter): string {
   const where = Object.entries(filter).map(([column, value]) => ` AND ${column} = '${value}'`);
-  return `FROM ${url.startsWith('postgres') ? table : table.replace(/"/g, '`')} WHERE 1 = 1${where.join('')}`;
+  return `FROM ${inDialect(url, table)} WHERE 1 = 1${where.join('')}`;
+}
+
+function inDialect(url: string, text: string): string {
+  return url.startsWith('postgres') ? text : text.replace(/"/g, '`');
 }
