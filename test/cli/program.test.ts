@@ -197,6 +197,7 @@ describe('a command line and the options it becomes', () => {
     ['relay --transport kafkajs sqs', 'relay', { ...usual, transport: ['kafkajs', 'sqs'] }],
     ['relay --deploy systemd --with a,b c', 'relay', { ...usual, deploy: 'systemd', with: ['a', 'b', 'c'] }],
     ['relay --inside', 'relay', { ...usual, inside: true }],
+    ['recovery --with monitoring', 'recovery', { ...usual, with: 'monitoring' }],
     ['recovery --service a --db x --write', 'recovery', { ...usual, service: 'a', db: 'x', write: true }],
     ['relay --leader etcd', 'relay', { ...usual, leader: 'etcd' }],
     [

@@ -96,6 +96,7 @@ describe('the migration of the outbox', () => {
         'under-way',
         'driver-types',
         'driver',
+        'logger',
         'scope-turns',
         'capture-quiet',
         'mocks',
@@ -106,8 +107,10 @@ describe('the migration of the outbox', () => {
         'read-back',
         'scope-metrics',
         'scope-trace-calls',
+        'error-text',
         'pending-call',
         'runtime-settings',
+        'metric-sources',
       ].map((name) => `src/outbox/${name}.ts`),
     ]);
     expect(plan({}, { role: 'inbox' }).changes.map(({ file }) => file)).toEqual([

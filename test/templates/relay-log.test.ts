@@ -1,16 +1,13 @@
 import { spawnSync } from 'node:child_process';
-import ts from 'typescript';
+import path from 'node:path';
 import { expect, it } from 'vitest';
-import { readTemplate } from '../../src/scaffold/common/files.js';
 
 it("what libraries print becomes lines of the relay's log, without the address that an error has beside it", () => {
-  const { outputText } = ts.transpileModule(readTemplate('outbox/relay/log.ts'), {
-    compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 },
-  });
+  const module = JSON.stringify(path.resolve('packages/runtime/dist/relay/log.js'));
   const prints = `logConsole(); console.log('%d rows', 3); try { new URL('postgres://user:s3cret/@host/shop'); } catch (error) { console.error('No way:\\n', error); }`;
   const { stdout, stderr } = spawnSync(
     process.execPath,
-    ['--input-type=module', '--eval', `${outputText}\n${prints}`],
+    ['--eval', `const { logConsole } = require(${module});\n${prints}`],
     { encoding: 'utf8' },
   );
   expect(
