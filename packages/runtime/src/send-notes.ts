@@ -1,21 +1,16 @@
 import { AsyncResource } from 'async_hooks';
 import { performance } from 'perf_hooks';
 import { setTimeout } from 'timers';
+import { backlogNote, notConfirmed, readNote, sentNote, unconfirmable } from './dispatch/notes.js';
+import { log } from './logger.js';
 import { replaceNote } from './note-rows.js';
 import { processWide } from './process-wide.js';
 import { heldRows, recovery } from './under-way.js';
 
-/** What `last_error` says of a row at dual-publish. Recovery, or the relay after a cut-over, sends the unconfirmed ones. */
-export const notConfirmed = 'legacy publish: not confirmed';
-export const sentNote = 'legacy publish: sent';
-/** With recovery, for a client that does not report whether a send succeeded. */
-export const unconfirmable = 'legacy publish: cannot be confirmed';
-
-/** Begins the note of a row that waits for the end of an outage. The destination follows. */
-export const backlogNote = `${notConfirmed}; waits for`;
+export { backlogNote, notConfirmed, sentNote, unconfirmable };
 
 export function isInBacklog(note: string | null): boolean {
-  return note?.startsWith(backlogNote) === true;
+  return readNote(note)?.kind === 'backlog';
 }
 
 /** Runs work in a transaction of its own, which a single statement may do without. */
@@ -128,5 +123,5 @@ function warn(error: unknown, isRetried: boolean): void {
   if (Date.now() - warnedAt < warningPauseMs) return;
   warnedAt = Date.now();
   const result = isRetried ? 'that is tried again' : 'the relay will send that event again';
-  console.warn(`outbox: a send could not be noted on its row, so ${result}. ${String(error)}`);
+  log.warn(`a send could not be noted on its row, so ${result}.`, error);
 }

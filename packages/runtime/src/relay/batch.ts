@@ -3,14 +3,22 @@ import { toTypeKey } from './breaker.js';
 import type { Breaker } from './breaker.js';
 import { destinationOf } from './destinations.js';
 import type { Destination } from './destinations.js';
-import { BrokerFault, DestinationFull, reasonOf, within } from './publisher.js';
+import { BrokerFault, DestinationFull, reasonOf, Undeliverable, within } from './publisher.js';
 import type { Publisher } from './publisher.js';
 import type { ClaimedRow } from './claimed-row.js';
+
+/** A message that is at fault itself. */
+export interface Rejection {
+  readonly row: ClaimedRow;
+  readonly reason: string;
+  /** No further attempt can help. */
+  readonly isFinal?: boolean;
+}
 
 /** What became of a batch. A row that is in none of the lists stays as it was. */
 export interface BatchResult {
   readonly sent: readonly ClaimedRow[];
-  readonly faulty: readonly { readonly row: ClaimedRow; readonly reason: string }[];
+  readonly faulty: readonly Rejection[];
   /** Rows whose type is not on the whitelist: a newer relay may know it. */
   readonly unknown: readonly ClaimedRow[];
   readonly answered: readonly string[];
@@ -31,7 +39,7 @@ interface Item {
 }
 
 type Answer = Item &
-  ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly reason: string });
+  ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly error: unknown });
 
 /** So many faults in a row of a broker that one and the same message tries: then another message tries it, too. */
 const doubtAfter = 3;
@@ -40,26 +48,28 @@ const doubtAfter = 3;
 export interface BatchParts {
   readonly destinations: ReadonlyMap<string, Destination>;
   readonly breaker: Breaker;
-  /** How long the broker may take to confirm. */
+  /** How long the broker may take to confirm. With `Infinity`, the destination sees to that. */
   readonly timeoutMs: number;
   /** Messages that were tried before go together: others like them got through. */
   readonly trustsRetries?: boolean;
+  /** Makes the first row go alone. If it fails, the next is tried only if this returns true for the error. */
+  readonly doubts?: ((error: unknown) => boolean) | undefined;
 }
 
 /** Publishes a batch all at once, so that the broker confirms its messages together. */
 export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchParts): Promise<BatchResult> {
-  const { breaker, timeoutMs } = parts;
+  const { timeoutMs } = parts;
   const { items, unknown, refused, heldBack } = sortOut(rows, parts);
   const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
   const doubted =
     heldBack.length === 0
       ? [answers]
-      : await Promise.all(answers.map((answer) => doubt(answer, heldBack, breaker, timeoutMs)));
+      : await Promise.all(answers.map((answer) => doubt(answer, heldBack, parts)));
   const summary = summarise(doubted.flat());
   return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
 }
 
-function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRetries = false }: BatchParts) {
+function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRetries = false, doubts }: BatchParts) {
   const items: Item[] = [];
   const unknown: ClaimedRow[] = [];
   const refused: { row: ClaimedRow; reason: string }[] = [];
@@ -82,8 +92,8 @@ function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRet
       heldBack.push({ row, message, destination });
     } else {
       items.push({ row, message, destination });
-      if ((row.attempts > 0 && !trustsRetries) || breaker.failures(destination.broker) > 0)
-        tried.add(destination.broker);
+      const isSuspect = doubts !== undefined || (row.attempts > 0 && !trustsRetries);
+      if (isSuspect || breaker.failures(destination.broker) > 0) tried.add(destination.broker);
     }
   }
   return { items, unknown, refused, heldBack };
@@ -119,16 +129,18 @@ function findProbes(rows: readonly ClaimedRow[], breaker: Breaker): ReadonlyMap<
 async function doubt(
   answer: Answer,
   heldBack: readonly Item[],
-  breaker: Breaker,
-  timeoutMs: number,
+  { breaker, timeoutMs, doubts }: BatchParts,
 ): Promise<readonly Answer[]> {
+  if (answer.kind !== 'broker') return [answer];
   const { broker, publisher } = answer.destination;
   const others = heldBack.filter((item) => item.destination.broker === broker);
   const other = others.find((item) => item.row.type !== answer.row.type) ?? others[0];
-  const isInDoubt = answer.kind === 'broker' && (answer.row.attempts > 0 || breaker.failures(broker) >= doubtAfter);
+  const isInDoubt = doubts?.(answer.error) ?? (answer.row.attempts > 0 || breaker.failures(broker) >= doubtAfter);
   if (!isInDoubt || other === undefined) return [answer];
   await publisher.reset(broker).catch((): undefined => undefined);
   const second = await publishOne(other, timeoutMs);
+  // Recovery would choose the same row again, so a rejection counts there. The relay tries it in a later batch.
+  if (second.kind === 'message' && doubts !== undefined) return [answer, second];
   if (second.kind !== 'sent' && second.kind !== 'full') return [answer];
   const again = await publishOne(answer, timeoutMs); // the broker may have come back in between
   return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, second];
@@ -136,25 +148,31 @@ async function doubt(
 
 async function publishOne({ row, message, destination }: Item, timeoutMs: number): Promise<Answer> {
   try {
-    await within(timeoutMs, destination.deliver(message), 'the confirmation of the broker');
+    const delivery = destination.deliver(message);
+    await (timeoutMs === Infinity ? delivery : within(timeoutMs, delivery, 'the confirmation of the broker'));
     return { row, message, destination, kind: 'sent' };
   } catch (error) {
     const kind = error instanceof DestinationFull ? 'full' : error instanceof BrokerFault ? 'broker' : 'message';
-    return { row, message, destination, kind, reason: reasonOf(error) };
+    return { row, message, destination, kind, error };
   }
 }
 
 function summarise(answers: readonly Answer[]): Omit<BatchResult, 'unknown' | 'heldBack'> {
   const sent: ClaimedRow[] = [];
-  const faulty: { row: ClaimedRow; reason: string }[] = [];
+  const faulty: Rejection[] = [];
   const full: { row: ClaimedRow; reason: string }[] = [];
   const down = new Map<string, BatchResult['down'][number]>();
   for (const answer of answers) {
     const { broker, publisher } = answer.destination;
-    if (answer.kind === 'sent') sent.push(answer.row);
-    else if (answer.kind === 'message') faulty.push({ row: answer.row, reason: answer.reason });
-    else if (answer.kind === 'full') full.push({ row: answer.row, reason: answer.reason });
-    else down.set(broker, { broker, publisher, reason: answer.reason });
+    const { row } = answer;
+    if (answer.kind === 'sent') {
+      sent.push(row);
+      continue;
+    }
+    const reason = reasonOf(answer.error);
+    if (answer.kind === 'full') full.push({ row, reason });
+    else if (answer.kind === 'broker') down.set(broker, { broker, publisher, reason });
+    else faulty.push({ row, reason, ...(answer.error instanceof Undeliverable ? { isFinal: true } : {}) });
   }
   const answered = new Set(answers.map((answer) => answer.destination.broker).filter((broker) => !down.has(broker)));
   return { sent, faulty, full, answered: [...answered], down: [...down.values()] };

@@ -1,4 +1,5 @@
-import { performance } from 'perf_hooks';
+import { systemClock } from '../dispatch/clock.js';
+import type { Clock } from '../dispatch/clock.js';
 
 /** The name under which the breaker pauses a message type whose destination is full. */
 export function toTypeKey(type: string): string {
@@ -14,17 +15,19 @@ export class Breaker {
 
   private readonly firstWaitMs: number;
   private readonly longestWaitMs: number;
+  private readonly clock: Clock;
 
-  constructor(firstWaitMs: number, longestWaitMs: number) {
+  constructor(firstWaitMs: number, longestWaitMs: number, clock = systemClock) {
     this.firstWaitMs = firstWaitMs;
     this.longestWaitMs = longestWaitMs;
+    this.clock = clock;
   }
 
   /** Returns the wait in milliseconds. */
   failed(broker: string): number {
     const failures = (this.down.get(broker)?.failures ?? 0) + 1;
     const wait = Math.min(this.firstWaitMs * 2 ** Math.min(failures - 1, 20), this.longestWaitMs);
-    this.down.set(broker, { failures, until: performance.now() + wait });
+    this.down.set(broker, { failures, until: this.clock.now() + wait });
     return wait;
   }
 
@@ -39,6 +42,6 @@ export class Breaker {
 
   /** Milliseconds until the broker may be tried; 0: now. */
   waitFor(broker: string): number {
-    return Math.max(0, (this.down.get(broker)?.until ?? 0) - performance.now());
+    return Math.max(0, (this.down.get(broker)?.until ?? 0) - this.clock.now());
   }
 }

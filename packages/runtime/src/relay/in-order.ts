@@ -1,6 +1,6 @@
 import { performance } from 'perf_hooks';
 import type { Transaction } from '../database.js';
-import type { BatchResult } from './batch.js';
+import { headsOf, publishInOrder } from '../dispatch/by-key.js';
 import type { ClaimLimits, RowInOrder } from './claimed-row.js';
 import { claimRowsInOrder, readOrder } from './rows.js';
 
@@ -45,41 +45,6 @@ export async function claimInOrder(
   }
 }
 
-/** The first row of each aggregate. */
-export function headsOf(rows: readonly RowInOrder[]): readonly RowInOrder[] {
-  const seen = new Set<string>();
-  return rows.filter(({ aggregate }) => !seen.has(aggregate) && seen.add(aggregate));
-}
-
-/** Publishes the first message of each aggregate together, then the second of those whose first one was sent, and so on. */
-export async function publishInOrder(
-  rows: readonly RowInOrder[],
-  publish: (heads: readonly RowInOrder[]) => Promise<BatchResult>,
-  limitMs: number,
-): Promise<BatchResult> {
-  const endsAt = performance.now() + limitMs;
-  const results: BatchResult[] = [];
-  let waiting = rows;
-  do {
-    const heads = headsOf(waiting);
-    const result = await publish(heads);
-    results.push(result);
-    const sent = new Set(result.sent);
-    const goOn = new Set(heads.filter((head) => sent.has(head)).map(({ aggregate }) => aggregate));
-    waiting = waiting.filter((row) => goOn.has(row.aggregate) && !sent.has(row));
-  } while (waiting.length > 0 && results[results.length - 1]?.down.length === 0 && performance.now() < endsAt);
-  const down = results.flatMap((result) => result.down);
-  return {
-    sent: results.flatMap((result) => result.sent),
-    faulty: results.flatMap((result) => result.faulty),
-    full: results.flatMap((result) => result.full ?? []),
-    unknown: results.flatMap((result) => result.unknown),
-    answered: [...new Set(results.flatMap((result) => result.answered))].filter(
-      (broker) => !down.some((one) => one.broker === broker),
-    ),
-    down,
-    heldBack: waiting.length,
-  };
-}
+export { headsOf, publishInOrder };
 
 export const ordering = { claim: claimInOrder, headsOf, publish: publishInOrder };

@@ -1,3 +1,4 @@
+import { readCutOver } from '../dispatch/cut-over.js';
 import { partsOf } from './optional-parts.js';
 import type { OptionalParts } from './optional-parts.js';
 
@@ -151,18 +152,4 @@ function readRate(text: string, faults: string[]): number {
   if (!/^\d*\.?\d+$/.test(text) || Number(text) > 1)
     faults.push(`OUTBOX_LOW_PRIORITY_RATE is '${text}'; the share to publish is expected, from 0 to 1.`);
   return Number(text);
-}
-
-function readCutOver(text: string | undefined, faults: string[]): Date {
-  const instant = new Date(text ?? '');
-  if (!text) {
-    faults.push('OUTBOX_CUT_OVER_AT is not set. Do the cut-over first, then set the instant that it prints.');
-  } else if (Number.isNaN(instant.getTime()) || !/(?:Z|[+-]\d{2}:?\d{2})$/.test(text)) {
-    faults.push(
-      `OUTBOX_CUT_OVER_AT is '${text}'; an ISO time with its zone is expected, such as '2031-05-01T10:00:00Z'.`,
-    );
-  } else if (instant.getTime() > Date.now() + 60_000) {
-    faults.push(`OUTBOX_CUT_OVER_AT is '${text}', in the future: what is stored until then would never be published.`);
-  }
-  return instant;
 }

@@ -2,6 +2,9 @@ import { performance } from 'perf_hooks';
 import { inTransaction } from '../database.js';
 import type { Database } from '../database.js';
 import type { CapturedRoute } from '../delivery.js';
+import { systemClock } from '../dispatch/clock.js';
+import { Dispatcher } from '../dispatch/dispatcher.js';
+import type { Reporter } from '../dispatch/dispatcher.js';
 import type { Route } from '../route-types.js';
 import { Breaker, toTypeKey } from './breaker.js';
 import type { Unrouted } from './claimed-row.js';
@@ -46,14 +49,13 @@ export class Relay {
   private readonly destinations: ReadonlyMap<string, Destination>;
   private readonly breaker: Breaker;
   private readonly turns: Turns;
+  private readonly dispatcher: Dispatcher;
   private readonly overlap = new Overlap<Turn | null>();
   /** Types without a route that were reported. A newer relay, or that of another service, may know them. */
   private readonly unknownTypes = new Set<string>();
   private readonly mistakenTypes = new Set<string>();
   private running: Promise<void> | null = null;
   private stopping = false;
-  private isWoken = false;
-  private endPause: () => void = (): undefined => undefined;
   private lastSampleAt = -Infinity;
   private hasSampled = false;
   private lastSignOfLife = performance.now(); // a clock that nobody sets
@@ -71,6 +73,15 @@ export class Relay {
       breaker: this.breaker,
       timeoutMs: parts.options.publishTimeoutMs,
     });
+    this.dispatcher = new Dispatcher({
+      source: { next: () => this.nextTurn(), afterCycle: () => this.sample(), isOver: () => this.stopping },
+      reporter: reportTo(parts.log),
+      breaker: this.breaker,
+      metrics: parts.metrics,
+      clock: systemClock,
+      options: parts.options,
+      isRef: true,
+    });
   }
 
   /** Starts the relay; resolves when it has stopped by itself or by `stop`. */
@@ -83,14 +94,13 @@ export class Relay {
   async stop(): Promise<void> {
     this.stopping = true;
     this.overlap.stop();
-    this.endPause();
+    this.dispatcher.wake();
     await this.running;
   }
 
   /** A hint that something was stored: the relay looks at once, or once more. It finds it without the hint, too. */
   wake(): void {
-    this.isWoken = true;
-    this.endPause();
+    this.dispatcher.wake();
   }
 
   /** False when the loop stands still. A broker or database that is down does not make it so. */
@@ -107,105 +117,42 @@ export class Relay {
       cutOverAt: options.cutOverAt.toISOString(),
       batchSize: options.batchSize,
     });
-    let idleMs = options.idleMinMs;
-    while (!this.stopping && performance.now() < endsAt) {
-      this.lastSignOfLife = performance.now();
-      this.isWoken = false;
-      const outcome = await this.cycle();
-      await this.sample();
-      const pauseMs = outcome === 'idle' ? idleMs : outcome;
-      idleMs = outcome === 'idle' ? Math.min(idleMs * 2, options.idleMaxMs) : options.idleMinMs;
-      if (pauseMs > 0) await this.pause(Math.min(pauseMs, Math.max(0, endsAt - performance.now())));
-    }
+    await this.dispatcher.run(endsAt);
     this.overlap.stop();
-    if (this.overlap.isAhead) await this.cycle();
+    if (this.overlap.isAhead) await this.dispatcher.cycle();
     await this.turns.end().catch((error: unknown) => {
       log('warn', 'lead-kept', { reason: reasonOf(error) });
     });
     log('info', 'stopped', {});
   }
 
-  /** One batch. Answers how long to wait before the next one: while events come, not at all. */
-  private async cycle(): Promise<'idle' | number> {
+  /** Publishes a batch of the types whose broker may be tried. If there is none, it returns how long to wait. */
+  private async nextTurn(): Promise<Turn | number | null> {
+    this.lastSignOfLife = performance.now();
     const brokers = [...new Set([...this.destinations.values()].flatMap(brokersOf))];
     const waits = brokers.map((broker) => this.breaker.waitFor(broker));
     if (!this.overlap.isAhead && waits.length > 0 && waits.every((wait) => wait > 0)) return Math.min(...waits);
-    try {
-      const waiting = [...this.destinations]
-        .filter(([type, destination]) =>
-          [...brokersOf(destination), toTypeKey(type)].some((key) => this.breaker.waitFor(key) > 0),
-        )
-        .map(([type]) => type);
-      const turn = await this.overlap.next((handover) =>
-        this.turns.next([...waiting, ...this.mistakenTypes], handover),
-      );
-      this.breaker.answered('database');
-      if (turn === null) return 'idle';
-      await this.learn(turn);
-      return 0;
-    } catch (error) {
-      const waitMs = this.breaker.failed('database');
-      this.parts.metrics.add('outbox_database_errors_total', 1);
-      this.parts.log('error', 'database-fault', { ...explain(error), waitMs });
-      return waitMs;
-    }
+    const waiting = [...this.destinations]
+      .filter(([type, destination]) =>
+        [...brokersOf(destination), toTypeKey(type)].some((key) => this.breaker.waitFor(key) > 0),
+      )
+      .map(([type]) => type);
+    const turn = await this.overlap.next((handover) => this.turns.next([...waiting, ...this.mistakenTypes], handover));
+    if (turn !== null) this.report(turn);
+    return turn;
   }
 
-  /** After the commit: figures, log lines, and which brokers to leave alone for a while. */
-  private async learn(result: Turn): Promise<void> {
-    const { metrics, log, options } = this.parts;
-    this.count(result);
+  private report({ unknown, late, dropped = [] }: Turn): void {
+    const { log } = this.parts;
+    if (dropped.length > 0)
+      log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });
     // A database that compares without case can give a row of another type.
-    for (const { type } of result.unknown) {
+    for (const { type } of unknown) {
       this.mistakenTypes.add(type);
       this.reportUnknown(type);
     }
-    for (const { row, reason } of result.faulty) {
-      const isLast = row.attempts + 1 >= options.maxAttempts;
-      metrics.add('outbox_publish_errors_total', 1, { fault: 'message' });
-      if (isLast) metrics.add('outbox_failed_total', 1);
-      log(isLast ? 'error' : 'warn', isLast ? 'message-failed' : 'message-fault', {
-        id: row.id,
-        type: row.type,
-        attempts: row.attempts + 1,
-        reason,
-      });
-    }
-    if (result.late > 0)
-      log('warn', 'lease-over', { count: result.late, meaning: 'sent after its time: another relay sends it, too' });
-    this.pauseFullTypes(result);
-    for (const broker of result.answered) this.breaker.answered(broker);
-    for (const { broker, publisher, reason } of result.down) {
-      const waitMs = this.breaker.failed(broker);
-      metrics.add('outbox_publish_errors_total', 1, { fault: 'broker' });
-      log('warn', 'broker-down', { broker, ...explain(reason), waitMs });
-      await publisher.reset(broker).catch((error: unknown) => {
-        log('warn', 'reset-failed', { broker, reason: reasonOf(error) });
-      });
-    }
-  }
-
-  private count({ sent, dropped = [] }: Turn): void {
-    const { metrics, log } = this.parts;
-    const counts = new Map<string, number>();
-    for (const { type, occurredAt } of sent) {
-      counts.set(type, (counts.get(type) ?? 0) + 1);
-      metrics.observeLatency(Math.max(0, Date.now() - occurredAt) / 1_000);
-    }
-    for (const [type, count] of counts) metrics.add('outbox_published_total', count, { type });
-    for (const { type } of dropped) metrics.add('outbox_dropped_total', 1, { type });
-    if (dropped.length > 0)
-      log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });
-  }
-
-  /** Backs off from each message type whose destination is full. A message of that type that gets through resets its back-off. */
-  private pauseFullTypes({ sent, full = [] }: Turn): void {
-    for (const type of new Set(sent.map((row) => row.type))) this.breaker.answered(toTypeKey(type));
-    for (const [type, reason] of new Map(full.map((each) => [each.row.type, each.reason]))) {
-      const waitMs = this.breaker.failed(toTypeKey(type));
-      this.parts.metrics.add('outbox_publish_errors_total', 1, { fault: 'broker' });
-      this.parts.log('warn', 'destination-full', { type, reason, waitMs });
-    }
+    if (late > 0)
+      log('warn', 'lease-over', { count: late, meaning: 'sent after its time: another relay sends it, too' });
   }
 
   private async sample(): Promise<void> {
@@ -250,15 +197,22 @@ export class Relay {
         "its messages wait: add its route and deploy the relay, or if the type is another service's, start that one's relay",
     });
   }
+}
 
-  private async pause(milliseconds: number): Promise<void> {
-    if (this.stopping || this.isWoken) return;
-    await new Promise<void>((resolve) => {
-      const timer = setTimeout(resolve, milliseconds);
-      this.endPause = () => {
-        clearTimeout(timer);
-        resolve();
-      };
-    });
-  }
+/** Logs each fault, and has a publisher whose broker is down start afresh. */
+function reportTo(log: Log): Reporter {
+  return {
+    rejected({ row: { id, type, attempts }, reason }, isLast) {
+      const fields = { id, type, attempts: attempts + 1, reason };
+      log(isLast ? 'error' : 'warn', isLast ? 'message-failed' : 'message-fault', fields);
+    },
+    destinationFull: (type, reason, waitMs) => log('warn', 'destination-full', { type, reason, waitMs }),
+    async brokerDown({ broker, publisher, reason }, waitMs) {
+      log('warn', 'broker-down', { broker, ...explain(reason), waitMs });
+      await publisher.reset(broker).catch((error: unknown) => {
+        log('warn', 'reset-failed', { broker, reason: reasonOf(error) });
+      });
+    },
+    databaseFault: (error, waitMs) => log('error', 'database-fault', { ...explain(error), waitMs }),
+  };
 }

@@ -1,6 +1,8 @@
 import { settings } from '../current-settings.js';
 import { collectionOf, inTransaction } from '../database.mongodb.js';
 import type { Database, Transaction } from '../database.mongodb.js';
+import { writeNote } from '../dispatch/notes.js';
+import * as store from '../dispatch/store-mongodb.js';
 import { randomUUID } from '../random-uuid.js';
 import type { OutboxDocument } from '../rows.mongodb.js';
 import { maxInlineBytes, sampleLimit, usualLeadId } from './claimed-row.js';
@@ -27,15 +29,13 @@ export const canLock: boolean = false;
 
 /** All times are the database's. */
 const isDue = { $expr: { $lte: ['$available_at', '$$NOW'] } };
-/** A payload that is no string must fail by itself, and not fail the claim. */
-const payloadSize = { $strLenBytes: { $convert: { input: '$payload', to: 'string', onError: '', onNull: '' } } };
 const fields = {
   _id: 0,
   id: '$_id',
   type: '$message_type',
   aggregateId: '$aggregate_id',
-  payload: { $cond: [{ $gt: [payloadSize, maxInlineBytes] }, '', '$payload'] },
-  bytes: payloadSize,
+  payload: { $cond: [{ $gt: [store.payloadSize, maxInlineBytes] }, '', '$payload'] },
+  bytes: store.payloadSize,
   storedDelivery: '$delivery',
   attempts: 1,
   lastError: '$last_error',
@@ -182,19 +182,8 @@ export async function markRowsSent(
   leasedUntil: string | null,
   isDropped = false,
 ): Promise<number> {
-  if (rowIds.length === 0) return 0;
-  const sent = {
-    status: 'sent',
-    sent_at: '$$NOW',
-    last_error: isDropped ? 'dropped: low priority' : null,
-    attempts: { $max: [0, { $subtract: ['$attempts', 1] }] },
-  };
-  const { matchedCount } = await documentsOf(transaction).updateMany(
-    { _id: { $in: rowIds }, status: 'pending', ...ofLease(leasedUntil) },
-    [{ $set: sent }, { $unset: 'lease' }],
-    { session: transaction },
-  );
-  return matchedCount;
+  const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
+  return store.markSent(transaction, rowIds, { note, lease: leasedUntil });
 }
 
 /** Reads the payloads that a claim has left out. */
@@ -202,10 +191,7 @@ export async function readPayloads(
   transaction: Transaction,
   rowIds: readonly string[],
 ): Promise<readonly StoredPayload[]> {
-  return read<StoredPayload>(transaction, [
-    { $match: { _id: { $in: rowIds } } },
-    { $project: { _id: 0, id: '$_id', payload: 1 } },
-  ]);
+  return store.readPayloads(transaction, rowIds);
 }
 
 /** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
@@ -222,22 +208,7 @@ export async function markRowsUnsent(
   rows: readonly UnsentRow[],
   leasedUntil: string | null,
 ): Promise<void> {
-  if (rows.length === 0) return;
-  const updates = rows.map(({ id, reason, retryInMs, attempts }) => {
-    const unsent = {
-      attempts,
-      status: retryInMs === null ? 'failed' : 'pending',
-      available_at: { $add: ['$$NOW', retryInMs ?? 0] },
-      ...(reason === null ? {} : { last_error: { $literal: reason } }),
-    };
-    return {
-      updateOne: {
-        filter: { _id: id, status: 'pending' as const, ...ofLease(leasedUntil) },
-        update: [{ $set: unsent }, { $unset: 'lease' }],
-      },
-    };
-  });
-  await documentsOf(transaction).bulkWrite(updates, { session: transaction });
+  await store.markUnsent(transaction, rows, leasedUntil);
 }
 
 /** Makes the document by which relays agree on who leads, if it is not there. It looks like a message that was sent long ago, and is never removed. */
@@ -333,11 +304,11 @@ export async function deleteOldRows(
   days: number,
   limit: number,
 ): Promise<number> {
-  const time = { $ifNull: table === 'outbox' ? ['$sent_at', '$$NOW'] : ['$last_duplicate_at', '$processed_at'] };
+  if (table === 'outbox') return store.purgeSent(transaction, days * 86_400_000, limit);
+  const time = { $ifNull: ['$last_duplicate_at', '$processed_at'] };
   const isOld = { $expr: { $lt: [time, { $subtract: ['$$NOW', days * 86_400_000] }] } };
-  const wanted = table === 'outbox' ? { status: 'sent', ...isOld } : isOld;
-  const [collection, options] = [collectionOf<OutboxDocument>(transaction, settings[table]), { session: transaction }];
-  const pipeline = [{ $match: wanted }, { $limit: limit }, { $project: { _id: 1 } }];
+  const [collection, options] = [collectionOf<OutboxDocument>(transaction, settings.inbox), { session: transaction }];
+  const pipeline = [{ $match: isOld }, { $limit: limit }, { $project: { _id: 1 } }];
   const old = await collection.aggregate<{ _id: string }>(pipeline, options).toArray();
   const { deletedCount } = await collection.deleteMany({ _id: { $in: old.map(({ _id }) => _id) }, ...isOld }, options);
   return deletedCount ?? 0;
@@ -350,8 +321,4 @@ function documentsOf(transaction: Transaction) {
 /** `Answer` is what the pipeline makes: its author knows. */
 function read<Answer extends object>(transaction: Transaction, pipeline: object[]): Promise<Answer[]> {
   return documentsOf(transaction).aggregate<Answer>(pipeline, { session: transaction }).toArray();
-}
-
-function ofLease(lease: string | null): { readonly lease?: string } {
-  return lease === null ? {} : { lease };
 }

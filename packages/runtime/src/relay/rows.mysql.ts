@@ -1,5 +1,8 @@
 import { run } from '../database.js';
 import type { Database, Transaction } from '../database.js';
+import { writeNote } from '../dispatch/notes.js';
+import * as store from '../dispatch/store-mysql.js';
+import type { RunStatement } from '../dispatch/store.js';
 import { lockRows } from '../mysql-locks.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
 import { sampleLimit, usualLeadId } from './claimed-row.js';
@@ -86,20 +89,6 @@ const order = (
 const leaseEnd = 'SELECT CAST(CAST(UTC_TIMESTAMP() + INTERVAL ? SECOND AS DATETIME) AS CHAR) AS until';
 const lease = (count: number): string =>
   `UPDATE ${names.outbox} SET attempts = attempts + ?, available_at = ? WHERE id IN (${marks(count, idBytes)})`;
-
-/** What is leased was counted before it was published. */
-const markSent = (
-  count: number,
-  isLeased: boolean,
-  isDropped: boolean,
-): string => `UPDATE ${names.outbox} SET status = 'sent', sent_at = UTC_TIMESTAMP(6), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = GREATEST(attempts - 1, 0)' : ''}
-  WHERE id IN (${marks(count, idBytes)})${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
-
-/** The lease is compared before it is changed: MySQL sets the columns from left to right, after it has chosen the rows. */
-const markUnsent = (
-  isLeased: boolean,
-): string => `UPDATE ${names.outbox} SET attempts = ?, last_error = COALESCE(?, last_error), status = ?, available_at = UTC_TIMESTAMP(6) + INTERVAL ? MICROSECOND
-  WHERE id = ${idBytes}${isLeased ? " AND status = 'pending' AND available_at = ?" : ''}`;
 
 /** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
 const leadership = (): string => `SELECT HEX(id) AS hex FROM ${names.outbox} WHERE id = ${idBytes}`;
@@ -200,19 +189,15 @@ export async function leaseRows(
   return { rows, until: row.until };
 }
 
-/** By key and in one order: two relays can't wait for each other. Answers how many were marked: those whose lease is over belong to another relay. */
+/** Answers how many were marked: those whose lease is over belong to another relay. */
 export async function markRowsSent(
   transaction: Transaction,
   rowIds: readonly string[],
   leasedUntil: string | null,
   isDropped = false,
 ): Promise<number> {
-  if (rowIds.length === 0) return 0;
-  const { affected } = await run(transaction, markSent(rowIds.length, leasedUntil !== null, isDropped), [
-    ...[...rowIds].sort(),
-    ...(leasedUntil === null ? [] : [leasedUntil]),
-  ]);
-  return affected;
+  const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
+  return store.markSent(on(transaction), rowIds, { note, lease: leasedUntil });
 }
 
 /** Reads the payloads that a claim has left out. */
@@ -220,9 +205,7 @@ export async function readPayloads(
   transaction: Transaction,
   rowIds: readonly string[],
 ): Promise<readonly StoredPayload[]> {
-  const select = `SELECT ${idText} AS id, ${payloadBytes} AS payload FROM ${names.outbox} WHERE id IN (${marks(rowIds.length, idBytes)})`;
-  const { rows } = await run<WithBytes<StoredPayload>>(transaction, select, [...rowIds]);
-  return rows.map(({ id, payload }) => ({ id, payload: Buffer.from(payload).toString() }));
+  return store.readPayloads(on(transaction), rowIds);
 }
 
 /** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
@@ -236,13 +219,7 @@ export async function markRowsUnsent(
   rows: readonly UnsentRow[],
   leasedUntil: string | null,
 ): Promise<void> {
-  for (const { id, reason, retryInMs, attempts } of rows) {
-    const values = [attempts, reason, retryInMs === null ? 'failed' : 'pending', (retryInMs ?? 0) * 1_000, id];
-    await run(transaction, markUnsent(leasedUntil !== null), [
-      ...values,
-      ...(leasedUntil === null ? [] : [leasedUntil]),
-    ]);
-  }
+  await store.markUnsent(on(transaction), rows, leasedUntil);
 }
 
 /** Makes the row by which relays agree on who leads, if it is not there. */
@@ -311,13 +288,9 @@ export async function deleteOldRows(
   days: number,
   count: number,
 ): Promise<number> {
+  if (table === 'outbox') return store.purgeSent(on(transaction), days * 86_400_000, count);
   const before = `UTC_TIMESTAMP(6) - INTERVAL ${Math.ceil(days * 24)} HOUR`;
-  const isOld =
-    table === 'outbox'
-      ? `status = 'sent' AND occurred_at < ${before} AND sent_at < ${before}`
-      : `COALESCE(last_duplicate_at, processed_at) < ${before}`;
-  if (table === 'inbox') return deleteRecords(transaction, isOld, count);
-  return (await run(transaction, `DELETE FROM ${names.outbox} WHERE ${isOld} ${limit(count)}`)).affected;
+  return deleteRecords(transaction, `COALESCE(last_duplicate_at, processed_at) < ${before}`, count);
 }
 
 /** No index has a record's age, so a plain DELETE would wait at the record of each running subscriber. A read takes no lock. */
@@ -331,6 +304,10 @@ async function deleteRecords(transaction: Transaction, isOld: string, count: num
     deleted += (await run(transaction, remove, [consumer, ...ids])).affected;
   }
   return deleted;
+}
+
+function on(transaction: Transaction): RunStatement {
+  return (statement, values) => run(transaction, statement, values);
 }
 
 /** Not a parameter: some versions of mysql2 bind every number as a DOUBLE, which MySQL refuses here. */

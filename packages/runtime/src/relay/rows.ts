@@ -1,5 +1,8 @@
 import { run } from '../database.js';
 import type { Database, Transaction } from '../database.js';
+import { writeNote } from '../dispatch/notes.js';
+import * as store from '../dispatch/store-postgres.js';
+import type { RunStatement } from '../dispatch/store.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
 import { sampleLimit, usualLeadId } from './claimed-row.js';
 import type {
@@ -84,20 +87,6 @@ const order = (
 const lease =
   (): string => `UPDATE ${names.outbox} SET attempts = attempts + $3::int, available_at = statement_timestamp() + $2 * interval '1 millisecond'
   WHERE id = ANY (${ids}) RETURNING available_at::text AS until`;
-
-/** What is leased was counted before it was published. */
-const markSent = (
-  isLeased: boolean,
-  isDropped: boolean,
-): string => `UPDATE ${names.outbox} SET status = 'sent', sent_at = clock_timestamp(), last_error = ${isDropped ? "'dropped: low priority'" : 'NULL'}${isLeased ? ', attempts = greatest(attempts - 1, 0)' : ''}
-  WHERE id = ANY (${ids})${isLeased ? " AND status = 'pending' AND available_at = $2" : ''}`;
-
-const markUnsent = (
-  isLeased: boolean,
-): string => `UPDATE ${names.outbox} AS outbox SET attempts = row.attempts, last_error = coalesce(row.reason, outbox.last_error),
-    status = CASE WHEN row."retryInMs" IS NULL THEN 'failed' ELSE outbox.status END,
-    available_at = clock_timestamp() + coalesce(row."retryInMs", 0) * interval '1 millisecond'
-  FROM json_to_recordset($1::json) AS row (id uuid, reason text, "retryInMs" int, attempts int) WHERE outbox.id = row.id${isLeased ? " AND outbox.status = 'pending' AND outbox.available_at = $2" : ''}`;
 
 /** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
 const makeLeadership =
@@ -208,13 +197,8 @@ export async function markRowsSent(
   leasedUntil: string | null,
   isDropped = false,
 ): Promise<number> {
-  if (rowIds.length === 0) return 0;
-  const { affected } = await run(
-    transaction,
-    markSent(leasedUntil !== null, isDropped),
-    withLease(rowIds, leasedUntil),
-  );
-  return affected;
+  const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
+  return store.markSent(on(transaction), rowIds, { note, lease: leasedUntil });
 }
 
 /** Reads the payloads that a claim has left out. */
@@ -222,9 +206,7 @@ export async function readPayloads(
   transaction: Transaction,
   rowIds: readonly string[],
 ): Promise<readonly StoredPayload[]> {
-  const select = `SELECT id, payload::text AS payload FROM ${names.outbox} WHERE id = ANY (${ids})`;
-  const { rows } = await run<StoredPayload>(transaction, select, [JSON.stringify(rowIds)]);
-  return rows;
+  return store.readPayloads(on(transaction), rowIds);
 }
 
 /** Empties the rows that are marked as sent. One whose lease has passed to another relay may still be pending. */
@@ -238,7 +220,7 @@ export async function markRowsUnsent(
   rows: readonly UnsentRow[],
   leasedUntil: string | null,
 ): Promise<void> {
-  if (rows.length > 0) await run(transaction, markUnsent(leasedUntil !== null), withLease(rows, leasedUntil));
+  await store.markUnsent(on(transaction), rows, leasedUntil);
 }
 
 /** Makes the row by which relays agree on who leads, if it is not there. */
@@ -291,19 +273,17 @@ export async function deleteOldRows(
   days: number,
   limit: number,
 ): Promise<number> {
-  const before = "now() - $1::float8 * interval '1 day'";
-  const [key, isOld] =
-    table === 'outbox'
-      ? ['id', `status = 'sent' AND occurred_at < ${before} AND sent_at < ${before}`]
-      : ['event_id, consumer', `coalesce(last_duplicate_at, processed_at) < ${before}`];
-  const old = `SELECT ${key} FROM ${names[table]} WHERE ${isOld} LIMIT $2 FOR UPDATE SKIP LOCKED`;
-  return (await run(transaction, `DELETE FROM ${names[table]} WHERE (${key}) IN (${old})`, [days, limit])).affected;
+  if (table === 'outbox') return store.purgeSent(on(transaction), days * 86_400_000, limit);
+  const isOld = "coalesce(last_duplicate_at, processed_at) < now() - $1::float8 * interval '1 day'";
+  const old = `SELECT event_id, consumer FROM ${names.inbox} WHERE ${isOld} LIMIT $2 FOR UPDATE SKIP LOCKED`;
+  const remove = `DELETE FROM ${names.inbox} WHERE (event_id, consumer) IN (${old})`;
+  return (await run(transaction, remove, [days, limit])).affected;
 }
 
 function listed(types: readonly string[] | undefined): string[] {
   return types === undefined ? [] : [JSON.stringify(types)];
 }
 
-function withLease(rows: readonly unknown[], leasedUntil: string | null): string[] {
-  return leasedUntil === null ? [JSON.stringify(rows)] : [JSON.stringify(rows), leasedUntil];
+function on(transaction: Transaction): RunStatement {
+  return (statement, values) => run(transaction, statement, values);
 }

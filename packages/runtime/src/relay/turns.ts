@@ -1,5 +1,6 @@
 import { inTransaction } from '../database.js';
 import type { Database, Transaction } from '../database.js';
+import { findRetryDelay, findWornOut, toRetry } from '../dispatch/retry.js';
 import { publishBatch } from './batch.js';
 import type { BatchParts, BatchResult } from './batch.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from './claimed-row.js';
@@ -20,7 +21,6 @@ import {
   markRowsUnsent,
 } from './rows.js';
 
-const longestRetryMs = 900_000;
 /** So many refused messages a relay remembers. */
 const mostRefused = 100_000;
 
@@ -152,7 +152,7 @@ export class Turns {
   }
 
   private async leaseDoubtful(transaction: Transaction, [row, ...others]: Doubtful): Promise<readonly Lease[]> {
-    const lease = await leaseRows(transaction, [row], Math.max(this.leaseMs, this.pauseAfter(row) ?? 0));
+    const lease = await leaseRows(transaction, [row], Math.max(this.leaseMs, findRetryDelay(row.attempts, this.options) ?? 0));
     return others.length === 0 ? [lease] : [lease, await leaseRows(transaction, others, this.leaseMs, 0)];
   }
 
@@ -160,11 +160,8 @@ export class Turns {
     const { ordering, lowPriority } = this.parts;
     const dropped = new Set(claimed.filter((row) => lowPriority?.isDropped(row, this.options)));
     const rows: readonly ClaimedRow[] = claimed.filter((row) => !dropped.has(row));
-    const worn = rows.find(({ attempts }) => attempts >= this.options.maxAttempts);
-    if (worn !== undefined) {
-      const reason = `its attempt ${worn.attempts} had no end: publishing it may have ended the relay`;
-      return { ...nothing, faulty: [{ row: { ...worn, attempts: worn.attempts - 1 }, reason }] };
-    }
+    const [wornOut] = rows.flatMap((row) => findWornOut(row, this.options) ?? []);
+    if (wornOut !== undefined) return { ...nothing, faulty: [wornOut] };
     const batch = { ...this.batch, trustsRetries: rows.length > 2 && rows.every(({ id }) => this.refused.has(id)) };
     const result =
       ordering !== undefined && areInOrder(rows)
@@ -231,22 +228,7 @@ export class Turns {
       reason: `no route for the message type '${type}' in the relay's routes.ts`,
       retryInMs: 0,
     }));
-    const faulty = result.faulty.map(({ row, reason }): UnsentRow => {
-      const pause = this.pauseAfter(row);
-      return {
-        id: row.id,
-        attempts: row.attempts + 1,
-        reason,
-        retryInMs: pause === null ? null : Math.round(pause * (0.9 + Math.random() * 0.2)),
-      };
-    });
-    return [...unknown, ...faulty];
-  }
-
-  /** How long a row waits when its next attempt fails; null: it was the last one. */
-  private pauseAfter({ attempts }: ClaimedRow): number | null {
-    const { maxAttempts, retryDelayMs } = this.options;
-    return attempts + 1 >= maxAttempts ? null : Math.min(retryDelayMs * 4 ** attempts, longestRetryMs);
+    return [...unknown, ...result.faulty.map((rejection) => toRetry(rejection, this.options))];
   }
 }
 
