@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { sendNotes } from '../../src/ops/figures.js';
+import { itIsARecoveryStore } from '../delivery/store-contract.js';
 import { joined, placeRuntime } from './runtime.js';
 import { createDatabase } from './server.js';
 
@@ -23,12 +24,32 @@ const [sent, notConfirmed] = ['sent: legacy publish: sent', 'pending: legacy pub
 const outage = new Error('connect ECONNREFUSED');
 const idOf = ({ payload }) => (typeof payload === 'string' ? JSON.parse(payload) : payload).id;
 
+function insertRow(database, engine, { id, type, aggregateId, note, storedAt, availableAt, sentAt, ...same }) {
+  const toTime = (time) => (time === null ? null : new Date(time));
+  const fields = { ...same, aggregate_type: type, aggregate_id: aggregateId, message_type: type, last_error: note };
+  const row = { ...fields, occurred_at: toTime(storedAt), available_at: toTime(availableAt), sent_at: toTime(sentAt) };
+  if (engine === 'mongodb') return database.collection('outbox').insertOne({ _id: id, ...row });
+  const isPostgres = engine === 'postgresql';
+  const toText = (value) => (value instanceof Date ? value.toISOString().replace(/Z$/, isPostgres ? 'Z' : '') : value);
+  const values = Object.values(row).map((value) =>
+    value === null ? 'NULL' : `'${String(toText(value)).replaceAll("'", "''")}'`,
+  );
+  const key = isPostgres ? `'${id}'` : `UNHEX('${id.replaceAll('-', '')}')`;
+  return database.query(`INSERT INTO outbox (id, ${Object.keys(row).join()}) VALUES (${key}, ${values.join()})`);
+}
+
 /** The tests that recovery has to pass on every data layer. Each pool has one connection. */
 export function describeRecovery(stack, engine, server) {
   describe.skipIf(!server.available)(`recovery with ${stack.name} on ${engine}`, { timeout: 60_000 }, () => {
     let runtime, database, queries, recoverOnce, resent, onResend, warn;
     const start = (options) => (recoverOnce = runtime.load('./recovery/start.js').startRecovery(options));
-    const loop = () => new (runtime.load('./recovery/loop.js').RecoveryLoop)({ relay: 'none' });
+    /** The recovery of another process, whose timers are this many times as fast. By default, a busy machine ends no wait. */
+    const loop = (speed = 0.01, own = {}) => {
+      const { processHost } = runtime.load('./recovery/host.js');
+      const after = (delayMs, ...rest) => processHost.clock.after(delayMs / speed, ...rest);
+      const host = { ...processHost, clock: { ...processHost.clock, after }, ...own };
+      return new (runtime.load('./recovery/loop.js').RecoveryLoop)({ relay: 'none' }, host);
+    };
     const handle = (id, send, { method = 'send', ...options } = {}) =>
       runtime
         .withOutbox({ stage: 'dual-publish', events: [route], quiet: true, idleMs: Infinity, ...options }, async () => {
@@ -84,6 +105,8 @@ export function describeRecovery(stack, engine, server) {
       await database.reset();
     });
     afterEach(() => vi.restoreAllMocks());
+
+    itIsARecoveryStore(() => ({ store: loop().openStore(), insert: (row) => insertRow(database, engine, row) }));
 
     it('closes the row of a send that succeeds, and sends the others once, after the grace period', async () => {
       await handle('up', succeed);
@@ -145,16 +168,13 @@ export function describeRecovery(stack, engine, server) {
       onResend = () => new Promise((resolve) => (deliver = resolve));
       const { recoverRoute, recoveredRoutes } = runtime.load('./recovery/routes.js');
       recoverRoute({ ...route, type: 'item.lost' }, { client: 'nobody', resender: {} });
-      const { patienceMs } = runtime.limits;
       await handle('held', fail);
       await wait(3_700);
-      runtime.limits.patienceMs = 10;
-      const recovering = loop().runOnce();
+      const recovering = loop(100).runOnce();
       await vi.waitFor(
         () => expect(deliver && String(warn.mock.calls)).toContain('its client has not answered'),
         30_000,
       );
-      runtime.limits.patienceMs = patienceMs;
       recoveredRoutes.delete('item.lost');
       deliver();
       expect(await recovering).toBe(1);
@@ -164,7 +184,8 @@ export function describeRecovery(stack, engine, server) {
     it('counts no attempt in an outage, logs it once, and gives up a message that is rejected', async () => {
       await handle('a', fail);
       onResend = fail;
-      for (let round = 0; round < 2; round += 1) await wait(3_700).then(() => loop().runOnce());
+      const other = loop();
+      for (let round = 0; round < 2; round += 1) await wait(3_700).then(() => other.runOnce());
       expect((await rows()).a).toMatchObject({ status: 'pending', attempts: 0 });
       expect(warn.mock.calls.filter(([text]) => text.includes('ECONNREFUSED'))).toHaveLength(1);
       onResend = () => Promise.reject(new Error("It's too large."));
@@ -204,14 +225,19 @@ export function describeRecovery(stack, engine, server) {
             () => 'done',
             (error) => error.message,
           );
+      let own;
       beforeEach(() => {
         direct = [];
-        const { findBacklog, obstacles } = runtime.load('./recovery/backlog.js');
-        obstacles.clear();
-        // Recovery does not run in tests, so this one stands for another process that runs it.
-        const recoverer = { settings: loop().settings, isPolling: false, wake: succeed };
-        runtime.load('./under-way.js').recovery.hooks.findBacklog = (given) => findBacklog(given, recoverer);
+        const { findBacklog } = runtime.load('./recovery/backlog.js');
+        // Recovery does not run in tests. This one only watches, and leaves the rows to other processes.
+        own = loop(1, { isOn: () => false, hasServer: () => true, hasOtherWork: () => true });
+        runtime.load('./under-way.js').recovery.hooks.findBacklog = (given) =>
+          findBacklog(given, { loop: own, apart: (work) => work() });
       });
+      afterEach(() => void (own.host.isStopping = () => true));
+      /** Resolves once this process has seen what has become of the backlog. */
+      const isReleased = () =>
+        vi.waitUntil(() => own.findLane(waiting.replace('pending: ', ''))?.hold.isBlocked() !== true, 30_000);
 
       it('fails no request in an outage, and sends the backlog in order, at once, by one process', async () => {
         const quiet = { idleMs: Infinity };
@@ -227,6 +253,7 @@ export function describeRecovery(stack, engine, server) {
         expect(await loop().runOnce()).toBe(0);
         resume();
         expect([await first, resent, direct]).toEqual([4, ['a', 'b', 'c', 'd'], []]);
+        await isReleased();
         await request('e', deliver, quiet);
         expect(direct).toEqual(['e']);
       });
@@ -245,7 +272,7 @@ export function describeRecovery(stack, engine, server) {
       it('holds nothing behind a backlog that no recovery works on, or behind a rejected row', async () => {
         const quiet = { idleMs: Infinity };
         await request('a', fail, quiet);
-        await wait(3_700);
+        await wait(3_700).then(isReleased);
         await request('b', deliver, quiet);
         onResend = () => Promise.reject(new Error("It's too large."));
         await loop().runOnce();
@@ -273,6 +300,15 @@ export function describeRecovery(stack, engine, server) {
       expect(await recoverOnce()).toBe(0);
       expect(await start({ relay: 'inside' })()).toBe(2);
       expect([resent, await states()]).toEqual([['noted', 'only'], { noted: 'sent: null', only: 'sent: null' }]);
+      await handle('before', succeed, { stage: 'outbox-only' });
+      await wait(7_200);
+      await handle('after', succeed, { stage: 'outbox-only' });
+      for (const instant of ['yesterday', new Date(Date.now() - 3_600_000).toISOString()]) {
+        vi.stubEnv('OUTBOX_CUT_OVER_AT', instant);
+        await wait(1).then(start({ relay: 'inside', needsCutOver: true }));
+        expect(resent.slice(2)).toEqual(instant === 'yesterday' ? [] : ['after']);
+      }
+      vi.stubEnv('OUTBOX_CUT_OVER_AT', '');
     });
 
     it('writes a waiting note before the pool closes, and then stops', async () => {

@@ -86,7 +86,7 @@ export function placeRuntime(
   const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
   const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs, hasOldTypeorm } as const;
   const names = ['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', 'join.ts', 'recovery/start.ts'];
-  for (const name of ['pool', 'recovery', 'relay']) mkdirSync(path.join(folder, name));
+  for (const name of ['dispatch', 'pool', 'recovery', 'relay']) mkdirSync(path.join(folder, name));
   for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {
     const text = cachedText([converter, content], () => inLanguage([{ file, content }], style)[0]?.content ?? '');
     writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);

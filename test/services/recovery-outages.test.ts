@@ -12,15 +12,17 @@ import { Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { systemClock } from '../../packages/runtime/src/dispatch/clock.js';
 import { watchSend } from '../../packages/runtime/src/legacy-send.js';
 import { recoverWith } from '../../packages/runtime/src/recover-with.js';
+import { ClientPublisher } from '../../packages/runtime/src/recovery/clients.js';
 import { sqsResender } from '../../packages/runtime/src/recovery/resend/aws.js';
 import { jobResender } from '../../packages/runtime/src/recovery/resend/jobs.js';
 import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
 import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
 import { redisResender } from '../../packages/runtime/src/recovery/resend/redis.js';
-import { sendRows } from '../../packages/runtime/src/recovery/send-rows.js';
 import { idForWindow } from '../../packages/runtime/src/relay/late-ids.js';
+import { BrokerFault } from '../../packages/runtime/src/relay/publisher.js';
 import { createFolder, placeRuntime } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
 import { ownBroker, service } from './service.js';
@@ -32,17 +34,25 @@ const note = 'legacy publish: not confirmed';
 /** Lets recovery send one row through a client. Returns 'sent', or why it was rejected or waits. */
 async function recover(transport, resender, client, delivery) {
   const [id, name] = [randomUUID(), randomUUID()];
-  const storedDelivery = JSON.stringify({ encoding: 'json', ...delivery });
-  const row = { id, type: 'lent', aggregateId: id, payload: '{}', storedDelivery, note, attempts: 0, ageSeconds: 31 };
+  const message = {
+    id,
+    type: 'lent',
+    aggregateId: id,
+    payload: '{}',
+    lastError: note,
+    occurredAt: Date.now() - 31_000,
+  };
   const route = { type: 'lent', transport, destinations: [delivery.destination] };
-  let outcome = null;
   recoverWith(name, (send) => send(client));
-  const outage = await sendRows({ route, way: { client: name, resender } }, [row], {
-    shouldStop: () => false,
-    onSent: () => (outcome = 'sent'),
-    onRejected: (_, reason) => (outcome = `rejected: ${reason}`),
-  });
-  return outcome ?? `waits: ${outage?.reason}`;
+  const publisher = new ClientPublisher(
+    new Map([['lent', { route, way: { client: name, resender } }]]),
+    systemClock,
+    name,
+  );
+  return publisher.publishCaptured(route, { ...message, delivery: { encoding: 'json', ...delivery } }).then(
+    () => 'sent',
+    (error) => `${error instanceof BrokerFault ? 'waits' : 'rejected'}: ${error.message}`,
+  );
 }
 
 /** Makes a call as a scope does. Its `note` becomes 'sent' or 'failed'. */

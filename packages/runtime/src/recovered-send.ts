@@ -1,6 +1,7 @@
 // Gives a failed send one outcome: either recovery sends the event, or the code gets the error.
 import { clearTimeout, setTimeout } from 'timers';
 import type { OnSent } from './legacy-send.js';
+import { log } from './logger.js';
 import type { Handle } from './run.js';
 import type { Deferred } from './scope.js';
 import type { OutboxRow } from './types.js';
@@ -67,7 +68,7 @@ export class RecoveredSend {
   async outlasts(error: unknown, { isBuffered }: PublisherCall): Promise<boolean> {
     if (this.state !== 'under-way' || isBuffered) return this.queued.then(() => this.isQueued);
     this.isPromised = true;
-    console.error(`outbox: ${this.name} has no answer yet. The handler goes on, and the event follows.`, error);
+    this.backlog.reportSilence(error);
     return true;
   }
 
@@ -81,7 +82,7 @@ export class RecoveredSend {
 
   /** Leaves the message to recovery without a send, because earlier ones wait. */
   queueBehind(): Promise<void> {
-    return this.queue(false);
+    return this.queue(null);
   }
 
   private get name(): string {
@@ -96,23 +97,19 @@ export class RecoveredSend {
       this.state = 'rejected';
       return releaseRows(this.rows);
     }
-    console.error(`outbox: ${this.name} was not sent, so recovery sends it later.`, error ?? '');
-    void this.queue(true);
+    void this.queue({ error });
   }
 
-  private queue(hasFailed: boolean): Promise<void> {
+  private queue(failure: { readonly error: unknown } | null): Promise<void> {
     this.state = 'queued';
     const run: RunApart = (work) =>
-      this.run(work).then(
-        () => this.backlog.wake(),
-        (error: unknown) => {
-          releaseRows(this.rows);
-          console.error(`outbox: ${this.name} is sent after the grace period, and may be overtaken.`, error);
-        },
-      );
+      this.run(work).catch((error: unknown) => {
+        releaseRows(this.rows);
+        log.error(`${this.name} is sent after the grace period, and may be overtaken.`, error);
+      });
     this.queued = runIfConnected(run, (handle) => {
       releaseRows(this.rows);
-      return this.backlog.add(handle, hasFailed);
+      return this.backlog.add(handle, failure);
     });
     this.onQueued?.();
     return this.queued;
@@ -134,15 +131,14 @@ export function findRecoveredSends<Message extends Deferred>(
   return sends;
 }
 
-/** Resolves to the names of the backlogs that have rows. A database that cannot tell holds nothing back. */
-export async function findWaiting(sends: Iterable<RecoveredSend>, run: RunApart): Promise<ReadonlySet<string>> {
+/** Resolves to the names of the backlogs that these messages have to go behind. Null if this process knows of none. */
+export function findWaiting(sends: Iterable<RecoveredSend>): Promise<ReadonlySet<string>> | null {
   const backlogs = new Map(Array.from(sends, ({ backlog }): [string, Backlog] => [backlog.name, backlog]));
   const waiting = new Set<string>();
-  if (backlogs.size === 0) return waiting;
-  await runIfConnected(run, async (handle) => {
-    for (const [name, backlog] of Array.from(backlogs)) if (await backlog.hasRows(handle)) waiting.add(name);
-  }).catch((): undefined => undefined);
-  return waiting;
+  const asked = Array.from(backlogs).flatMap(
+    ([name, backlog]) => backlog.isAhead()?.then((isAhead) => isAhead && waiting.add(name)) ?? [],
+  );
+  return asked.length === 0 ? null : Promise.all(asked).then(() => waiting);
 }
 
 /** Deletes the rows of a message whose error the code gets. Never rejects. */
@@ -151,7 +147,7 @@ export async function withdrawRows(rows: readonly OutboxRow[], run: RunApart | u
   const ids = rows.map(({ id }) => id);
   if (ids.length === 0 || hooks === null || run === undefined) return;
   await runIfConnected(run, (handle) => hooks.deleteRows(handle, ids)).catch((error: unknown) =>
-    console.error(`outbox: the rows ${ids.join(', ')} could not be withdrawn, so they will be sent.`, error),
+    log.error(`the rows ${ids.join(', ')} could not be deleted, so they will be sent.`, error),
   );
 }
 

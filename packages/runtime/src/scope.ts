@@ -4,6 +4,7 @@ import { checkRows, dropsSend } from './crash-pass.js';
 import type { RunAlone } from './crash-pass.js';
 import type { CapturedRoute } from './delivery.js';
 import type { OnSent } from './legacy-send.js';
+import { log } from './logger.js';
 import { processWide } from './process-wide.js';
 import { findRecoveredSends, findWaiting, withdrawRows } from './recovered-send.js';
 import type { PublisherCall } from './recovered-send.js';
@@ -392,7 +393,7 @@ async function settle({ pending }: Scope): Promise<void> {
 async function keepWork(scope: Scope, cause: unknown): Promise<void> {
   if (scope.failure === null && !isConflict(cause))
     await commitScope(scope).catch((error: unknown) =>
-      console.error('outbox: the commit or a send after an error of the work failed.', error),
+      log.error('the commit or a send after an error of the work failed.', error),
     );
 }
 
@@ -531,7 +532,8 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
   holdRows(held.flatMap(({ rows }) => rows));
   const runAlone = noteSent?.runAlone;
   const recovered = findRecoveredSends(deferred, runAlone);
-  const waiting = new Set(runAlone && recovered.size > 0 ? await findWaiting(recovered.values(), runAlone) : []);
+  const asked = findWaiting(recovered.values());
+  const waiting = new Set(asked === null ? [] : await asked);
   for (const [at, each] of Array.from(deferred.entries())) {
     if (recovery.dying !== null) await waitForKill(deferred.slice(at).flatMap(({ rows }) => rows));
     const onSent = (): void => {
@@ -549,7 +551,7 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
       watch?.fail?.(error);
       if (send?.isQueued === true) return;
       if (each.mode !== 'awaited' || errors.length > 0)
-        return console.error(`outbox: ${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+        return log.error(`${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
       errors.push(error);
       if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
     });

@@ -9,11 +9,12 @@ export interface Backlog {
   readonly name: string;
   /** False if the broker has rejected this very message. */
   isOutage(error: unknown): boolean;
-  /** Whether earlier rows wait, and a recovery is working on them. */
-  hasRows(handle: Handle): Promise<boolean>;
-  add(handle: Handle, hasFailed: boolean): Promise<void>;
-  /** Has recovery look at it now. */
-  wake(): void;
+  /** Whether a message has to go behind earlier ones. Null if this process knows of no backlog, so that there is nothing to await. */
+  isAhead(): Promise<boolean> | null;
+  /** Puts the rows into the backlog. `failure` is set if their own send has failed. */
+  add(handle: Handle, failure: { readonly error: unknown } | null): Promise<void>;
+  /** Logs that a publisher has stopped waiting for its client. */
+  reportSilence(error: unknown): void;
   /** Returns the error of recovery's last attempt, once. */
   takeOutage(): Error | null;
 }

@@ -19,7 +19,12 @@ export const systemClock: Clock = {
 };
 
 /** Resolves to false if a promise is still pending after that time. */
-export function settlesWithin(clock: Clock, delayMs: number, promise: Promise<unknown>, isRef = false): Promise<boolean> {
+export function settlesWithin(
+  clock: Clock,
+  delayMs: number,
+  promise: Promise<unknown>,
+  isRef = false,
+): Promise<boolean> {
   return new Promise((resolve) => {
     const cancel = clock.after(delayMs, () => resolve(false), isRef);
     const settle = (): void => {

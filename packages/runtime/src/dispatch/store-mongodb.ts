@@ -47,7 +47,11 @@ export async function markSent(
   return (await documentsOf(session).updateMany(filter, update)).matchedCount;
 }
 
-export async function markUnsent(session: Transaction, rows: readonly UnsentRow[], lease: string | null): Promise<void> {
+export async function markUnsent(
+  session: Transaction,
+  rows: readonly UnsentRow[],
+  lease: string | null,
+): Promise<void> {
   if (rows.length === 0) return;
   const updates = rows.map(({ id, reason, retryInMs, attempts }) => {
     const unsent = {

@@ -245,13 +245,12 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const traced = this.outer.isCurrentOwn ? [] : [message];
     const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
     if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
-    const send = (given: QuietMessage, where: Stored, ask?: Stored['run']): void => {
-      if (isDue) this.sends.add([logged(given)], isStored ? where : null, ask);
+    const send = (given: QuietMessage, where: Stored): void => {
+      if (isDue) this.sends.add([logged(given)], isStored ? where : null);
       isDue = false;
     };
     const afterCommit = async (): Promise<void> => {
-      // The caller still holds that connection, and it may be the pool's last.
-      send(message, this.storedIn(outer.pool), outlivesCommit(outer.pool) ? (work) => work(outer.handle) : undefined);
+      send(message, this.storedIn(outer.pool));
       await this.sends.made;
     };
     const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));

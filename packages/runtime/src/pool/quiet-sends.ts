@@ -1,5 +1,6 @@
 import type { RunAlone } from '../crash-pass.js';
 import type { OnSent } from '../legacy-send.js';
+import { log } from '../logger.js';
 import { findRecoveredSends, findWaiting } from '../recovered-send.js';
 import type { RecoveredSend, RunApart } from '../recovered-send.js';
 import type { QuietMessage } from '../scope-quiet.js';
@@ -49,13 +50,13 @@ export class QuietSends {
     this.count += 1;
   }
 
-  /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. `ask` runs at once. */
-  add(messages: readonly QuietMessage[], stored: Stored | null, ask = stored?.run): void {
+  /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
+  add(messages: readonly QuietMessage[], stored: Stored | null): void {
     if (messages.length === 0) return;
     if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
     const recovered = findRecoveredSends(messages, stored?.run);
     recovered.forEach((send, message) => this.follow(message, send));
-    const waiting = ask && recovered.size > 0 ? outside(() => findWaiting(recovered.values(), ask)) : null;
+    const waiting = findWaiting(recovered.values());
     const made: Promise<void> = outside(() =>
       (this.made ?? Promise.resolve())
         .then(() => this.sendAll(messages, stored, waiting))
@@ -189,8 +190,7 @@ export class QuietSends {
     const { mode, rows, isCall = false } = message;
     onSent?.fail?.(error);
     if (await this.takesOver(message, error)) return;
-    if (mode !== 'awaited')
-      return console.error(`outbox: ${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    if (mode !== 'awaited') return log.error(`${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
     await withdraw([message], stored);
     this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
   }

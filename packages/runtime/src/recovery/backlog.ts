@@ -1,82 +1,79 @@
-// The backlog of a destination: the rows whose send failed in an outage, and those that were stored behind them.
-import { performance } from 'perf_hooks';
+// The backlog of a destination, as a handler sees it: the rows whose send failed in an outage, and those that were stored behind them.
 import type { Delivery } from '../delivery.js';
+import { writeNote } from '../dispatch/notes.js';
+import type { UnsentRow } from '../relay/claimed-row.js';
 import type { Handle } from '../run.js';
-import { backlogNote } from '../send-notes.js';
 import type { OutboxRow } from '../types.js';
 import type { Backlog } from '../under-way.js';
 import { isOutageOfSend } from './faults.js';
-import type { Settings } from './options.js';
-import { canSend, recoveredRoutes } from './routes.js';
-import type { RecoveredRoute } from './routes.js';
-import { hasBacklog, postponeRows } from './rows.js';
-import type { Obstacle } from './types.js';
-
-/** What a backlog needs of the process's recovery. */
-export interface Recoverer {
-  readonly settings: Settings;
-  /** False if the rows are left to other processes. */
-  readonly isPolling: boolean;
-  wake(): void;
-}
-
-/** By type: what stopped this process's last batch, and until when that counts. Another process may have sent its rows since. */
-export const obstacles = new Map<string, Obstacle & { readonly until: number }>();
-
-function findObstacle(type: string): Obstacle | undefined {
-  const obstacle = obstacles.get(type);
-  return obstacle !== undefined && performance.now() < obstacle.until ? obstacle : undefined;
-}
+import type { RecoveryLoop } from './loop.js';
+import { canSend } from './routes.js';
+import { markUnsent } from './rows.js';
 
 const maxNameLength = 200;
 
+export interface BacklogParts {
+  readonly loop: RecoveryLoop;
+  /** Recovery serves all requests, so it must not run in the context of one. */
+  apart<T>(work: () => T): T;
+  /** The default is the statement of the service's database. */
+  markUnsent?(handle: Handle, rows: readonly UnsentRow[]): Promise<void>;
+}
+
 /** Whether an event of this type follows if its send fails. */
-export function isRecovered(type: string): boolean {
-  const route = recoveredRoutes.get(type);
-  return route !== undefined && canSend(route) && findObstacle(type)?.isOutage !== false;
+export function isRecovered(type: string, { host }: RecoveryLoop): boolean {
+  const route = host.routes.get(type);
+  return route !== undefined && canSend(route);
 }
 
 /** Returns the backlog for the rows of one message, or null if recovery does not run for them. */
-export function findBacklog(rows: readonly OutboxRow[], { settings, isPolling, wake }: Recoverer): Backlog | null {
-  const route = recoveredRoutes.get(rows[0]?.type ?? '');
-  if (route === undefined || !rows.every(({ type }) => isRecovered(type))) return null;
-  const noted = rows.map((row) => ({ id: row.id, note: toNote(route, row) }));
+export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Backlog | null {
+  const { loop, apart } = parts;
+  const recovered = loop.host.routes.get(rows[0]?.type ?? '');
+  if (recovered === undefined || !rows.every(({ type }) => isRecovered(type, loop))) return null;
+  const { route, way } = recovered;
+  const noted = rows.map(({ id, type, delivery = '{}' }) => {
+    const parsed = JSON.parse(delivery) as Partial<Delivery>;
+    return { id, note: toNote(route.transport, parsed), names: [type, parsed.destination ?? '', parsed.name ?? ''] };
+  });
   const notes = Array.from(new Set(noted.map(({ note }) => note)));
-  const { graceMs } = settings;
+  if (notes.some((note) => loop.findLane(note)?.lacksClient === true)) return null;
   return {
     name: notes.join(),
-    isOutage: (error) => isOutage(route, error),
-    async hasRows(handle: Handle): Promise<boolean> {
-      for (const note of notes) if (await hasBacklog(handle, note, 2 * graceMs)) return true;
-      return false;
+    isOutage: (error) =>
+      isOutageOfSend(
+        'client' in way ? way.resender : undefined,
+        error,
+        noted.flatMap(({ names }) => names),
+      ),
+    isAhead() {
+      const asked = notes.flatMap((note) => apart(() => loop.isAhead(note)) ?? []);
+      return asked.length === 0 ? null : Promise.all(asked).then((answers) => answers.includes(true));
     },
-    add(handle, hasFailed) {
-      // Such a row is due at once. It holds others back for one grace period, which each attempt renews.
-      const delayMs = hasFailed || isPolling ? -graceMs : -2 * graceMs;
-      return postponeRows(
-        handle,
-        noted.map((row) => ({ ...row, status: 'pending' as const, attempts: 0, delayMs })),
-      );
+    async add(handle, failure) {
+      const { selection, graceMs } = loop.settings;
+      // Such a row is due at once. Only one that has been tried shows that somebody works on the backlog.
+      const retryInMs = -selection.dueAfterMs - (failure === null ? graceMs : 0);
+      const waiting = noted.map(({ id, note }) => ({ id, reason: note, attempts: 0, retryInMs }));
+      await (parts.markUnsent ?? markUnsent)(handle, waiting);
+      for (const note of notes) apart(() => loop.onAdded(note, failure));
     },
-    wake,
+    reportSilence(error) {
+      for (const note of notes) loop.reports.waiting(note, error);
+    },
     takeOutage() {
-      const obstacle = findObstacle(route.route.type);
-      obstacles.delete(route.route.type);
+      const lane = notes.map((note) => loop.findLane(note)).find((each) => typeof each?.outage === 'string');
+      const reason = lane?.outage ?? null;
+      if (lane !== undefined) lane.outage = null;
       // A function of a package is called without `watchSend`, which throws this error.
-      return obstacle === undefined || route.route.transport === 'call' ? null : new Error(obstacle.reason);
+      return reason === null || route.transport === 'call' ? null : new Error(reason);
     },
   };
 }
 
-/** False if the broker has rejected this very message. */
-export function isOutage({ way }: RecoveredRoute, error: unknown): boolean {
-  return isOutageOfSend('client' in way ? way.resender : undefined, error, []);
-}
-
 /** It has only ASCII, so that a connection's character set cannot change it. */
-function toNote({ route }: RecoveredRoute, row: OutboxRow): string {
-  const { destination, server } = JSON.parse(row.delivery ?? '{}') as Partial<Delivery>;
+function toNote(transport: string, { destination, server }: Partial<Delivery>): string {
   const place = server === undefined ? '' : ` ${server.address ?? ''}/${server.database}`;
-  const name = `'${destination ?? ''}' on ${route.transport}${place}`;
-  return `${backlogNote} ${name.replace(/[^ -~]/g, '?').slice(0, maxNameLength)}`;
+  const name = `'${destination ?? ''}' on ${transport}${place}`;
+  return writeNote({ kind: 'backlog', destination: name.replace(/[^ -~]/g, '?').slice(0, maxNameLength) });
 }

@@ -1,75 +1,114 @@
-// Chooses the rows that this process sends next.
-import { runAlone } from '../pool/alone.js';
-import type { Pool } from '../pool/pool.js';
-import type { Handle } from '../run.js';
+// The rows of one batch, from their claim until their outcome is stored.
+import { fitRows } from '../dispatch/fit-batch.js';
+import { readNote, writeNote } from '../dispatch/notes.js';
+import type { ClaimedRow, UnsentRow } from '../relay/claimed-row.js';
+import { NoClient } from './clients.js';
+import type { Heartbeat } from './heartbeat.js';
+import type { Host } from './host.js';
 import type { Settings } from './options.js';
-import { canSend, recoveredRoutes } from './routes.js';
-import { claimRows, findBacklogNotes, postponeRows, readBacklog } from './rows.js';
-import type { DueRows, Postponed, RecoveredRow } from './types.js';
+import type { ListedRow, RecoveredRow, RecoveryStore } from './types.js';
 
-const batchSize = 50;
+/** The service has other uses for its memory, and its client makes several copies of each message. */
+const maxBatchBytes = 4_000_000;
 
-export function dueRows({ isRelay, graceMs }: Settings, types: readonly string[]): DueRows {
-  return { types, graceMs: isRelay ? 0 : graceMs, isAll: isRelay };
+export interface ClaimParts {
+  readonly host: Host;
+  readonly heartbeat: Heartbeat;
+  readonly store: RecoveryStore;
+  readonly settings: Settings;
+  onDatabaseFault(error: unknown): void;
 }
 
-/** Claims the oldest rows of a type that are due and in no backlog. */
-export function claimDue(pool: Pool, settings: Settings, type: string): Promise<readonly RecoveredRow[]> {
-  const claim = { ...dueRows(settings, [type]), limit: batchSize, holdMs: settings.holdMs };
-  return readAlone(pool, (handle) => claimRows(handle, claim));
+export class Claims {
+  /** Resolves when the rows that are sent so far are marked, or left to the heartbeat. Never rejects. */
+  marked: Promise<void> = Promise.resolve();
+  private readonly unmarked: string[] = [];
+
+  private readonly parts: ClaimParts;
+
+  constructor(parts: ClaimParts) {
+    this.parts = parts;
+  }
+
+  /**
+   * Claims the rows that are still free, and returns those that fit one batch. Two processes may have listed the same rows, so with
+   * `isInOrder` each keeps only those that no row of the other precedes. A witness is a second row, which is kept whatever its size.
+   */
+  async take(wanted: readonly ListedRow[], isInOrder: boolean, hasWitness: boolean): Promise<readonly ClaimedRow[]> {
+    const { host, heartbeat, store, settings } = this.parts;
+    // From here on, the close of the pool waits for them. The service's own send may hold one too.
+    const added = wanted.filter(({ id }) => !host.heldRows.has(id));
+    host.holdRows(added);
+    let rows: readonly ClaimedRow[] = [];
+    try {
+      const ids = wanted.map(({ id }) => id);
+      const claimed = await store.claim(ids, settings.selection.dueAfterMs, settings.holdMs);
+      const byId = new Map(claimed.map((row) => [row.id, row] as const));
+      const end = isInOrder ? wanted.findIndex(({ id }) => !byId.has(id)) : -1;
+      const own = wanted.slice(0, end === -1 ? undefined : end).flatMap(({ id, ageMs }) => {
+        const row = byId.get(id);
+        return row === undefined ? [] : [{ ...row, occurredAt: Date.now() - ageMs }];
+      });
+      const fitting = await fitRows(own, hasWitness ? Infinity : maxBatchBytes, (large) => store.readPayloads(large));
+      for (const { id } of fitting) byId.delete(id);
+      if (byId.size > 0) await store.markUnsent(Array.from(byId.values(), (row) => toWaiting(row, settings)));
+      rows = fitting;
+      return rows;
+    } finally {
+      for (const { id } of rows) heartbeat.claimed.set(id, false);
+      for (const { id } of added) if (!heartbeat.claimed.has(id)) host.heldRows.delete(id);
+    }
+  }
+
+  /** Marks rows while the next ones are sent, so that a crash repeats few of them. */
+  markSent({ id }: ClaimedRow): void {
+    if (this.unmarked.push(id) === 1) this.marked = this.marked.then(() => this.mark(this.unmarked.splice(0)));
+  }
+
+  /** Keeps rows whose client has not answered, and lets later ones pass them. */
+  async markStuck(rows: readonly ClaimedRow[]): Promise<void> {
+    const { heartbeat, store, settings } = this.parts;
+    const ids = rows.map(({ id }) => id);
+    for (const id of ids) heartbeat.claimed.set(id, true);
+    await heartbeat.extend(store, ids, settings);
+  }
+
+  async release(rows: readonly UnsentRow[]): Promise<void> {
+    if (rows.length === 0) return;
+    try {
+      await this.parts.store.markUnsent(rows);
+    } finally {
+      this.forget(rows.map(({ id }) => id));
+    }
+  }
+
+  /** It is repeated until it succeeds, since the events would otherwise be sent again. */
+  private async mark(ids: readonly string[]): Promise<void> {
+    const { store, settings, heartbeat } = this.parts;
+    const note = settings.isRelay ? null : writeNote({ kind: 'recovered' });
+    try {
+      await store.markSent(ids, { note, clears: settings.clears });
+      this.forget(ids);
+    } catch (error) {
+      for (const id of ids) heartbeat.claimed.set(id, true);
+      this.parts.onDatabaseFault(error);
+      heartbeat.retry(() => this.mark(ids));
+    }
+  }
+
+  private forget(ids: readonly string[]): void {
+    for (const id of ids) {
+      this.parts.heartbeat.claimed.delete(id);
+      this.parts.host.heldRows.delete(id);
+    }
+  }
 }
 
-/** Returns the notes of the backlogs that have rows of a type. */
-export function listBacklogs(pool: Pool, type: string): Promise<readonly string[]> {
-  return readAlone(pool, (handle) => findBacklogNotes(handle, type));
-}
-
-/** Claims the first rows of a backlog. Returns none while another process has the first, so that only one sends at a time. */
-export function claimBacklog(pool: Pool, settings: Settings, note: string): Promise<readonly RecoveredRow[]> {
-  return readAlone(pool, async (handle) => {
-    const due = dueRows(settings, []);
-    const first = await readBacklog(handle, note, due.graceMs, batchSize + 1);
-    const free = takeWhile(first.slice(0, batchSize), ({ type, isDue }) => isDue && isSendable(type));
-    if (free.length === 0) return [];
-    const ids = free.map(({ id }) => id);
-    const types = Array.from(new Set(free.map(({ type }) => type)));
-    const claimed = await claimRows(handle, { ...due, types, ids, limit: batchSize, holdMs: settings.holdMs });
-    // Two processes may have read the same rows. Each keeps only those that no row of the other precedes.
-    const ordered = ids.map((id) => claimed.find((row) => row.id === id));
-    const kept = takeWhile(ordered, (row) => row !== undefined) as RecoveredRow[];
-    const returned = claimed.filter((row) => !kept.includes(row));
-    await postponeRows(
-      handle,
-      returned.map((row) => toWaiting(row, settings)),
-    );
-    // The next row goes on holding new messages back once these are closed.
-    const next = first[batchSize];
-    if (next?.isDue === true && kept.length === batchSize)
-      await postponeRows(handle, [toWaiting({ id: next.id, note, attempts: 0 }, settings)]);
-    return kept;
-  });
-}
-
-/** Leaves a row in its backlog, due at once. An outage counts no attempt. */
-export function toWaiting(
-  { id, note, attempts }: Pick<RecoveredRow, 'id' | 'note' | 'attempts'>,
-  { graceMs }: Settings,
-): Postponed {
-  return { id, note, attempts, status: 'pending', delayMs: -graceMs };
-}
-
-function isSendable(type: string): boolean {
-  const route = recoveredRoutes.get(type);
-  return route !== undefined && canSend(route);
-}
-
-export function takeWhile<T>(items: readonly T[], isTaken: (item: T) => boolean): T[] {
-  const end = items.findIndex((item) => !isTaken(item));
-  return items.slice(0, end === -1 ? items.length : end);
-}
-
-async function readAlone<T>(pool: Pool, read: (handle: Handle) => Promise<readonly T[]>): Promise<readonly T[]> {
-  let found: readonly T[] = [];
-  await runAlone(pool, async (handle) => void (found = await read(handle)));
-  return found;
+/** Returns a row as it was before its claim: an outage counts no attempt. In a backlog it is due at once. */
+export function toWaiting({ id, attempts, lastError }: RecoveredRow, settings: Settings, fault?: unknown): UnsentRow {
+  const { selection, graceMs, isRelay, tickMs } = settings;
+  const isPostponed = fault !== undefined && readNote(lastError)?.kind !== 'backlog';
+  // An attempt without a client is none, and must not make other processes hold their messages back.
+  const dueSinceMs = selection.dueAfterMs + (fault instanceof NoClient ? graceMs : 0);
+  return { id, attempts, reason: null, retryInMs: isPostponed ? (isRelay ? tickMs : 0) : -dueSinceMs };
 }

@@ -1,147 +1,128 @@
-import { settings } from '../current-settings.js';
-import { collectionOf } from '../database.mongodb.js';
+// How recovery chooses its documents on MongoDB.
 import type { Transaction } from '../database.mongodb.js';
+import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../dispatch/notes.js';
+import * as store from '../dispatch/store-mongodb.js';
+import { documentsOf, inMs, ofIds, payloadSize, read } from '../dispatch/store-mongodb.js';
+import type { SentMark } from '../dispatch/store.js';
 import { randomUUID } from '../random-uuid.js';
-import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
-import type { BacklogRow, Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
+import { maxInlineBytes, sampleLimit } from '../relay/claimed-row.js';
+import type { StoredPayload, UnsentRow } from '../relay/claimed-row.js';
+import { surveyLimit } from './types.js';
+import type { ListedRow, RecoveredRow, RowGroup, Search, Selection } from './types.js';
 
-/** The driver's own types differ too much between its versions. */
-interface Documents {
-  aggregate(pipeline: object[], options: object): { toArray(): Promise<unknown[]> };
-  updateMany(filter: object, update: object[], options?: object): Promise<unknown>;
-  deleteMany(filter: object): Promise<unknown>;
-}
+const since = (time: string): object => ({ $subtract: ['$$NOW', time] });
+const isDue = (dueAfterMs: number): object => ({ $lte: ['$available_at', inMs(-dueAfterMs)] });
 
-const documentsOf = (session: Transaction): Documents => collectionOf(session, settings.outbox) as unknown as Documents;
-
-async function read<Row>(session: Transaction, pipeline: object[]): Promise<Row[]> {
-  return (await documentsOf(session).aggregate(pipeline, { readPreference: 'primary' }).toArray()) as Row[];
-}
-
-/** All times that decide about a send are the database's. */
-const inMs = (milliseconds: number): object => ({ $add: ['$$NOW', milliseconds] });
-const ofIds = (ids: readonly string[]): object => ({ _id: { $in: ids.map((id) => id.toLowerCase()) } });
-
-const inBacklog = { last_error: { $regex: `^${backlogNote}` } };
-
-const isDue = ({ types, graceMs, isAll }: DueRows): object => ({
+const isSelected = ({ isAll, cutOverAt }: Selection): object => ({
   status: 'pending',
-  message_type: { $in: types },
+  occurred_at: { $gte: cutOverAt },
   ...(isAll ? {} : { last_error: { $regex: `^${notConfirmed}` } }),
-  $expr: { $lte: ['$available_at', inMs(-graceMs)] },
 });
 
-function findOldest(session: Transaction, filter: object, limit: number): Promise<{ id: string; type: string }[]> {
-  const fields = { id: '$_id', type: '$message_type' };
-  return read(session, [{ $match: filter }, { $sort: { occurred_at: 1 } }, { $limit: limit }, { $project: fields }]);
+export async function surveyRows(session: Transaction, selection: Selection): Promise<readonly RowGroup[]> {
+  const isInBacklog = { $eq: [{ $indexOfBytes: [{ $ifNull: ['$last_error', ''] }, backlogNote] }, 0] };
+  const count = (filter: object, limit: number, isFailed: boolean): Promise<RowGroup[]> =>
+    read(session, [
+      { $match: filter },
+      { $limit: limit },
+      {
+        $group: {
+          _id: { type: '$message_type', backlog: isFailed ? null : { $cond: [isInBacklog, '$last_error', null] } },
+          count: { $sum: 1 },
+          dueCount: { $sum: isFailed ? 0 : { $cond: [isDue(selection.dueAfterMs), 1, 0] } },
+          ageMs: { $max: since('$occurred_at') },
+        },
+      },
+      { $addFields: { type: '$_id.type', backlog: '$_id.backlog', isFailed } },
+      { $project: { _id: 0 } },
+    ]);
+  const pending = await count(isSelected(selection), surveyLimit, false);
+  return [...pending, ...(await count({ status: 'failed' }, sampleLimit, true))];
 }
 
-/** Returns the type of the oldest row that is due. */
-export async function findDueType(session: Transaction, wanted: DueRows): Promise<string | null> {
-  return (await findOldest(session, isDue(wanted), 1))[0]?.type ?? null;
-}
-
-/** Takes the oldest rows that are due and that no other process is taking, and counts an attempt. */
-export async function claimRows(session: Transaction, claim: Claim): Promise<readonly RecoveredRow[]> {
-  const chosen = claim.ids === undefined ? { $nor: [inBacklog] } : ofIds(claim.ids);
-  const found = ofIds((await findOldest(session, { ...isDue(claim), ...chosen }, claim.limit)).map(({ id }) => id));
-  const lease = randomUUID();
-  const taking = { lease, attempts: { $add: ['$attempts', 1] }, available_at: inMs(claim.holdMs) };
-  // What a failover could take back must not be sent.
-  await documentsOf(session).updateMany({ ...found, ...isDue(claim) }, [{ $set: taking }], {
-    writeConcern: { w: 'majority' },
-  });
+export function listRows(session: Transaction, search: Search): Promise<readonly ListedRow[]> {
+  const { backlog, claimedWithinMs, minAgeMs } = search;
+  const isClaimed = claimedWithinMs === null ? [] : [{ $gt: ['$available_at', inMs(-claimedWithinMs)] }];
+  const conditions = [
+    isSelected(search),
+    { $expr: { $gte: ['$occurred_at', inMs(-search.maxAgeMs)] } },
+    ...(minAgeMs === undefined ? [] : [{ $expr: { $lte: ['$occurred_at', inMs(-minAgeMs)] } }]),
+    { $expr: { $or: [isDue(search.dueAfterMs), ...isClaimed] } },
+    { message_type: { $in: search.types } },
+    backlog === null ? { $nor: [{ last_error: { $regex: `^${backlogNote}` } }] } : { last_error: backlog },
+  ];
   const fields = {
+    _id: 0,
     id: '$_id',
     type: '$message_type',
     aggregateId: '$aggregate_id',
-    payload: 1,
-    storedDelivery: { $ifNull: ['$delivery', null] },
-    note: '$last_error',
-    attempts: { $subtract: ['$attempts', 1] },
-    ageSeconds: { $divide: [{ $subtract: ['$$NOW', '$occurred_at'] }, 1_000] },
+    attempts: 1,
+    ageMs: since('$occurred_at'),
+    availableMs: since('$available_at'),
   };
-  return read(session, [{ $match: { ...found, lease } }, { $sort: { occurred_at: 1 } }, { $project: fields }]);
-}
-
-/** Whether a backlog has a row that has been available for less than this. */
-export async function hasBacklog(session: Transaction, note: string, withinMs: number): Promise<boolean> {
-  const filter = { status: 'pending', last_error: note, $expr: { $gt: ['$available_at', inMs(-withinMs)] } };
-  return (await findOldest(session, filter, 1)).length > 0;
-}
-
-export async function findBacklogNotes(session: Transaction, type: string): Promise<readonly string[]> {
-  const pipeline = [
-    { $match: { status: 'pending', message_type: type, ...inBacklog } },
-    { $group: { _id: '$last_error' } },
-  ];
-  return (await read<{ readonly _id: string }>(session, pipeline)).map(({ _id: note }) => note);
-}
-
-/** Returns the oldest rows of a backlog. */
-export function readBacklog(
-  session: Transaction,
-  note: string,
-  graceMs: number,
-  limit: number,
-): Promise<readonly BacklogRow[]> {
   return read(session, [
-    { $match: { status: 'pending', last_error: note } },
-    { $sort: { occurred_at: 1, _id: 1 } },
-    { $limit: limit },
-    { $project: { id: '$_id', type: '$message_type', isDue: { $lte: ['$available_at', inMs(-graceMs)] } } },
+    { $match: { $and: conditions } },
+    { $sort: { occurred_at: search.isNewestFirst ? -1 : 1, ...(minAgeMs === undefined ? {} : { _id: 1 }) } },
+    { $limit: search.limit },
+    { $project: fields },
   ]);
 }
 
-/** Moves `available_at` forward. */
-export async function extendRows(session: Transaction, ids: readonly string[], holdMs: number): Promise<void> {
-  await documentsOf(session).updateMany({ ...ofIds(ids), status: 'pending' }, [
+export async function claimRows(
+  session: Transaction,
+  ids: readonly string[],
+  dueAfterMs: number,
+  holdMs: number,
+): Promise<readonly RecoveredRow[]> {
+  const lease = randomUUID();
+  const taking = { lease, attempts: { $add: ['$attempts', 1] }, available_at: inMs(holdMs) };
+  const free = { ...ofIds(ids), status: 'pending', $expr: isDue(dueAfterMs) };
+  // What a failover could take back must not be sent.
+  await documentsOf(session).updateMany(free, [{ $set: taking }], { writeConcern: { w: 'majority' } });
+  const fields = {
+    _id: 0,
+    id: '$_id',
+    type: '$message_type',
+    aggregateId: '$aggregate_id',
+    bytes: payloadSize,
+    payload: { $cond: [{ $gt: [payloadSize, maxInlineBytes] }, '', '$payload'] },
+    storedDelivery: { $ifNull: ['$delivery', null] },
+    lastError: '$last_error',
+    attempts: { $subtract: ['$attempts', 1] },
+  };
+  return read(session, [{ $match: { ...ofIds(ids), lease } }, { $project: fields }]);
+}
+
+export async function extendRows(
+  session: Transaction,
+  ids: readonly string[],
+  dueAfterMs: number,
+  holdMs: number,
+): Promise<void> {
+  const isWaiting = { last_error: { $regex: `^${backlogNote}` }, $expr: isDue(dueAfterMs) };
+  await documentsOf(session).updateMany({ ...ofIds(ids), status: 'pending', $nor: [isWaiting] }, [
     { $set: { available_at: inMs(holdMs) } },
   ]);
 }
 
-export async function closeRows(
-  session: Transaction,
-  ids: readonly string[],
-  { note, clears }: Closing,
-): Promise<void> {
-  const closed = {
-    status: 'sent',
-    sent_at: '$$NOW',
-    last_error: { $cond: [{ $eq: ['$last_error', unconfirmable] }, unconfirmable, note] },
-    ...(clears ? { payload: '{}' } : {}),
-  };
-  await documentsOf(session).updateMany(ofIds(ids), [
-    { $set: closed },
-    { $unset: clears ? ['lease', 'delivery'] : 'lease' },
-  ]);
-}
-
-export async function postponeRows(session: Transaction, rows: readonly Postponed[]): Promise<void> {
-  for (const { id, status, note, attempts, delayMs } of rows)
-    await documentsOf(session).updateMany({ _id: id, status: 'pending' }, [
-      { $set: { status, attempts, last_error: { $literal: note }, available_at: inMs(delayMs) } },
-      { $unset: 'lease' },
-    ]);
-}
-
-/** Closes pending rows that must not be sent again, as their notes say. Returns their number. */
-export async function closeNotedRows(
-  session: Transaction,
-  types: readonly string[],
-  clears: boolean,
-  limit: number,
-): Promise<number> {
+export async function findNotedRows(session: Transaction, types: readonly string[], limit: number): Promise<string[]> {
   const isNoted = { status: 'pending', message_type: { $in: types }, last_error: { $in: [sentNote, unconfirmable] } };
-  const ids = (await findOldest(session, isNoted, limit)).map(({ id }) => id);
-  if (ids.length > 0) await closeRows(session, ids, { note: sentNote, clears });
-  return ids.length;
+  const pipeline = [{ $match: isNoted }, { $limit: limit }, { $project: { id: '$_id' } }];
+  return (await read<{ readonly id: string }>(session, pipeline)).map(({ id }) => id);
 }
 
-/** Deletes rows that were sent longer ago than this. Returns their number. */
-export async function purgeRows(session: Transaction, ageMs: number, limit: number): Promise<number> {
-  const before = { $lt: new Date(Date.now() - ageMs) };
-  const old = await findOldest(session, { status: 'sent', occurred_at: before, sent_at: before }, limit);
-  if (old.length > 0) await documentsOf(session).deleteMany(ofIds(old.map(({ id }) => id)));
-  return old.length;
+export async function closeRows(session: Transaction, ids: readonly string[], mark: SentMark): Promise<void> {
+  await store.markSent(session, ids, mark);
+}
+
+export function markUnsent(session: Transaction, rows: readonly UnsentRow[]): Promise<void> {
+  return store.markUnsent(session, rows, null);
+}
+
+export function readPayloads(session: Transaction, ids: readonly string[]): Promise<readonly StoredPayload[]> {
+  return store.readPayloads(session, ids);
+}
+
+export function purgeRows(session: Transaction, ageMs: number, limit: number): Promise<number> {
+  return store.purgeSent(session, ageMs, limit);
 }

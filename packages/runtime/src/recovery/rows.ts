@@ -1,105 +1,109 @@
+// How recovery chooses its rows on PostgreSQL.
+import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../dispatch/notes.js';
+import * as store from '../dispatch/store-postgres.js';
+import type { RunStatement, SentMark } from '../dispatch/store.js';
+import { maxInlineBytes, sampleLimit } from '../relay/claimed-row.js';
+import type { StoredPayload, UnsentRow } from '../relay/claimed-row.js';
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
-import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../send-notes.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
-import type { BacklogRow, Claim, Closing, DueRows, Postponed, RecoveredRow } from './types.js';
+import { surveyLimit } from './types.js';
+import type { ListedRow, RecoveredRow, RowGroup, Search, Selection } from './types.js';
 
 const names = new SqlNames('"');
 
 // All values are text, and lists are JSON: drivers differ in how they write other types.
 const listIn = (parameter: number, cast = ''): string =>
   `ANY (ARRAY(SELECT json_array_elements_text($${parameter}::text::json)${cast}))`;
-const milliseconds = (parameter: number): string => `$${parameter}::text::float8 * interval '1 millisecond'`;
+const ago = (milliseconds: number): string =>
+  `statement_timestamp() - ${Math.round(milliseconds)} * interval '1 millisecond'`;
+const since = (time: string): string => `(extract(epoch FROM statement_timestamp() - ${time}) * 1000)::float8`;
 
-/** The order keeps a statement on the index, even if the planner's statistics are stale. */
-const due = ({ isAll }: DueRows, condition = ''): string => `FROM ${names.outbox}
-  WHERE status = 'pending' AND available_at <= statement_timestamp() - ${milliseconds(2)}${condition}
-  AND ${names.messageType} = ${listIn(1)}${isAll ? '' : ` AND last_error LIKE '${notConfirmed}%'`} ORDER BY occurred_at`;
+const isSelected = ({ isAll, cutOverAt }: Selection): string =>
+  `status = 'pending' AND occurred_at >= '${cutOverAt.toISOString()}'${isAll ? '' : ` AND last_error LIKE '${notConfirmed}%'`}`;
 
-/** Returns the type of the oldest row that is due. */
-export async function findDueType(handle: Handle, wanted: DueRows): Promise<string | null> {
-  const select = `SELECT ${names.messageType}::text AS type ${due(wanted)} LIMIT 1`;
-  const values = [JSON.stringify(wanted.types), String(wanted.graceMs)];
-  return (await run<{ readonly type: string }>(handle, select, values)).rows[0]?.type ?? null;
+function on(handle: Handle): RunStatement {
+  return (statement, values) => run(handle, statement, values);
 }
 
-/** Takes the oldest rows that are due and that no other process is taking, and counts an attempt. */
-export async function claimRows(handle: Handle, claim: Claim): Promise<readonly RecoveredRow[]> {
-  const { ids } = claim;
-  const chosen =
-    ids === undefined ? ` AND coalesce(last_error, '') NOT LIKE '${backlogNote}%'` : ` AND id = ${listIn(4, '::uuid')}`;
-  const statement = `WITH claimed AS (UPDATE ${names.outbox} SET attempts = attempts + 1, available_at = statement_timestamp() + ${milliseconds(3)}
-    WHERE id = ANY (ARRAY(SELECT id ${due(claim, chosen)} LIMIT ${claim.limit} FOR UPDATE SKIP LOCKED)) RETURNING *)
-    SELECT id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", payload::text AS payload, delivery::text AS "storedDelivery"${ifTraced(', traceparent')},
-    last_error AS note, (attempts - 1)::int AS attempts, extract(epoch FROM statement_timestamp() - occurred_at)::float8 AS "ageSeconds" FROM claimed ORDER BY occurred_at, id`;
-  const values = [JSON.stringify(claim.types), String(claim.graceMs), String(claim.holdMs)];
-  return (await run<RecoveredRow>(handle, statement, ids === undefined ? values : [...values, JSON.stringify(ids)]))
-    .rows;
+/** The order keeps each part on the index, even if the planner's statistics are stale. */
+export async function surveyRows(handle: Handle, selection: Selection): Promise<readonly RowGroup[]> {
+  const type = `${names.messageType}::text AS type`;
+  const pending = `SELECT ${type}, CASE WHEN last_error LIKE '${backlogNote}%' THEN last_error::text END AS backlog, false AS "isFailed", occurred_at,
+    available_at <= ${ago(selection.dueAfterMs)} AS due FROM ${names.outbox} WHERE ${isSelected(selection)} ORDER BY occurred_at LIMIT ${surveyLimit}`;
+  const failed = `SELECT ${type}, NULL::text, true, occurred_at, false FROM ${names.outbox} WHERE status = 'failed' ORDER BY occurred_at LIMIT ${sampleLimit}`;
+  const select = `SELECT type, backlog, "isFailed", count(*)::int AS count, sum(due::int)::int AS "dueCount", ${since('min(occurred_at)')} AS "ageMs"
+    FROM ((${pending}) UNION ALL (${failed})) AS found GROUP BY 1, 2, 3`;
+  return (await run<RowGroup>(handle, select)).rows;
 }
 
-const backlog = (): string => `FROM ${names.outbox} WHERE status = 'pending' AND last_error = $1::text`;
-
-/** Whether a backlog has a row that has been available for less than this. */
-export async function hasBacklog(handle: Handle, note: string, withinMs: number): Promise<boolean> {
-  const select = `SELECT 1 AS found ${backlog()} AND available_at > statement_timestamp() - ${milliseconds(2)} ORDER BY occurred_at LIMIT 1`;
-  return (await run(handle, select, [note, String(withinMs)])).rows.length > 0;
+export async function listRows(handle: Handle, search: Search): Promise<readonly ListedRow[]> {
+  const { backlog, claimedWithinMs, minAgeMs } = search;
+  const isClaimed = claimedWithinMs === null ? '' : ` OR available_at > ${ago(claimedWithinMs)}`;
+  const conditions = [
+    isSelected(search),
+    `occurred_at >= ${ago(search.maxAgeMs)}`,
+    ...(minAgeMs === undefined ? [] : [`occurred_at <= ${ago(minAgeMs)}`]),
+    `(available_at <= ${ago(search.dueAfterMs)}${isClaimed})`,
+    `${names.messageType} = ${listIn(1)}`,
+    backlog === null ? `coalesce(last_error, '') NOT LIKE '${backlogNote}%'` : 'last_error = $2::text',
+  ];
+  const order = `occurred_at${search.isNewestFirst ? ' DESC' : ''}${minAgeMs === undefined ? '' : ', listed.id'}`;
+  const select = `SELECT id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", attempts::int AS attempts,
+    ${since('occurred_at')} AS "ageMs", ${since('available_at')} AS "availableMs"
+    FROM ${names.outbox} AS listed WHERE ${conditions.join(' AND ')} ORDER BY ${order} LIMIT ${search.limit}`;
+  const values = [JSON.stringify(search.types), ...(backlog === null ? [] : [backlog])];
+  return (await run<ListedRow>(handle, select, values)).rows;
 }
 
-export async function findBacklogNotes(handle: Handle, type: string): Promise<readonly string[]> {
-  const select = `SELECT DISTINCT last_error::text AS note FROM ${names.outbox}
-    WHERE status = 'pending' AND ${names.messageType} = $1::text AND last_error LIKE '${backlogNote}%'`;
-  return (await run<{ readonly note: string }>(handle, select, [type])).rows.map(({ note }) => note);
-}
+/** Like `markSent`, it finds a row by its key alone. The status is compared as an expression, which no index serves. */
+const isPending = "status::text || '' = 'pending'";
 
-/** Returns the oldest rows of a backlog. */
-export async function readBacklog(
+export async function claimRows(
   handle: Handle,
-  note: string,
-  graceMs: number,
-  limit: number,
-): Promise<readonly BacklogRow[]> {
-  const select = `SELECT id::text AS id, ${names.messageType}::text AS type, available_at <= statement_timestamp() - ${milliseconds(2)} AS "isDue"
-    ${backlog()} ORDER BY occurred_at, id LIMIT ${limit}`;
-  return (await run<BacklogRow>(handle, select, [note, String(graceMs)])).rows;
+  ids: readonly string[],
+  dueAfterMs: number,
+  holdMs: number,
+): Promise<readonly RecoveredRow[]> {
+  const free = `SELECT id FROM ${names.outbox} WHERE id = ${listIn(1, '::uuid')} AND ${isPending} AND available_at <= ${ago(dueAfterMs)} FOR UPDATE SKIP LOCKED`;
+  const size = 'octet_length(payload::text)';
+  const claim = `UPDATE ${names.outbox} SET attempts = attempts + 1, available_at = ${ago(-holdMs)} WHERE id = ANY (ARRAY(${free}))
+    RETURNING id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", ${size} AS bytes,
+    CASE WHEN ${size} > ${maxInlineBytes} THEN '' ELSE payload::text END AS payload, delivery::text AS "storedDelivery"${ifTraced(', traceparent')},
+    last_error AS "lastError", (attempts - 1)::int AS attempts`;
+  return (await run<RecoveredRow>(handle, claim, [JSON.stringify(ids)])).rows;
 }
 
-/** Moves `available_at` forward. It waits for no lock. */
-export async function extendRows(handle: Handle, ids: readonly string[], holdMs: number): Promise<void> {
-  const extend = `UPDATE ${names.outbox} SET available_at = statement_timestamp() + ${milliseconds(2)}
-    WHERE id = ANY (ARRAY(SELECT id FROM ${names.outbox} WHERE id = ${listIn(1, '::uuid')} AND status = 'pending' FOR UPDATE SKIP LOCKED))`;
-  await run(handle, extend, [JSON.stringify(ids), String(holdMs)]);
-}
-
-const closing = (clears: boolean): string =>
-  `UPDATE ${names.outbox} SET status = 'sent', sent_at = clock_timestamp()${clears ? ", payload = '{}', delivery = NULL" : ''}`;
-
-/** It names no status: with stale statistics, that would lead the planner away from the key. */
-export async function closeRows(handle: Handle, ids: readonly string[], { note, clears }: Closing): Promise<void> {
-  const close = `${closing(clears)}, last_error = CASE WHEN last_error = '${unconfirmable}' THEN last_error ELSE $2::text END WHERE id = ${listIn(1, '::uuid')}`;
-  await run(handle, close, [JSON.stringify(ids), note]);
-}
-
-export async function postponeRows(handle: Handle, rows: readonly Postponed[]): Promise<void> {
-  const postpone = `UPDATE ${names.outbox} SET status = 'pending', attempts = $2::text::int, last_error = $3::text, available_at = clock_timestamp() + ${milliseconds(4)} WHERE id = $1::text::uuid AND sent_at IS NULL`;
-  for (const { id, status, note, attempts, delayMs } of rows)
-    await run(handle, postpone.replace("'pending'", `'${status}'`), [id, String(attempts), note, String(delayMs)]);
-}
-
-/** Closes pending rows that must not be sent again, as their notes say. Returns their number. */
-export async function closeNotedRows(
+export async function extendRows(
   handle: Handle,
-  types: readonly string[],
-  clears: boolean,
-  limit: number,
-): Promise<number> {
-  const noted = `SELECT id FROM ${names.outbox} WHERE status = 'pending' AND ${names.messageType} = ${listIn(1)}
-    AND last_error IN ('${sentNote}', '${unconfirmable}') ORDER BY occurred_at LIMIT ${limit} FOR UPDATE SKIP LOCKED`;
-  return (await run(handle, `${closing(clears)} WHERE id = ANY (ARRAY(${noted}))`, [JSON.stringify(types)])).affected;
+  ids: readonly string[],
+  dueAfterMs: number,
+  holdMs: number,
+): Promise<void> {
+  const isWaiting = `coalesce(last_error, '') LIKE '${backlogNote}%' AND available_at <= ${ago(dueAfterMs)}`;
+  const extend = `UPDATE ${names.outbox} SET available_at = ${ago(-holdMs)}
+    WHERE id = ANY (ARRAY(SELECT id FROM ${names.outbox} WHERE id = ${listIn(1, '::uuid')} AND ${isPending} AND NOT (${isWaiting}) FOR UPDATE SKIP LOCKED))`;
+  await run(handle, extend, [JSON.stringify(ids)]);
 }
 
-/** Deletes rows that were sent longer ago than this. Returns their number. */
-export async function purgeRows(handle: Handle, ageMs: number, limit: number): Promise<number> {
-  const before = `statement_timestamp() - ${milliseconds(1)}`;
-  const old = `SELECT id FROM ${names.outbox} WHERE status = 'sent' AND occurred_at < ${before} AND sent_at < ${before} ORDER BY occurred_at LIMIT ${limit} FOR UPDATE SKIP LOCKED`;
-  return (await run(handle, `DELETE FROM ${names.outbox} WHERE id = ANY (ARRAY(${old}))`, [String(ageMs)])).affected;
+export async function findNotedRows(handle: Handle, types: readonly string[], limit: number): Promise<string[]> {
+  const select = `SELECT id::text AS id FROM ${names.outbox} WHERE status = 'pending' AND ${names.messageType} = ${listIn(1)}
+    AND last_error IN ('${sentNote}', '${unconfirmable}') ORDER BY occurred_at LIMIT ${limit}`;
+  return (await run<{ readonly id: string }>(handle, select, [JSON.stringify(types)])).rows.map(({ id }) => id);
+}
+
+export async function closeRows(handle: Handle, ids: readonly string[], mark: SentMark): Promise<void> {
+  await store.markSent(on(handle), ids, mark);
+}
+
+export function markUnsent(handle: Handle, rows: readonly UnsentRow[]): Promise<void> {
+  return store.markUnsent(on(handle), rows, null);
+}
+
+export function readPayloads(handle: Handle, ids: readonly string[]): Promise<readonly StoredPayload[]> {
+  return store.readPayloads(on(handle), ids);
+}
+
+export function purgeRows(handle: Handle, ageMs: number, limit: number): Promise<number> {
+  return store.purgeSent(on(handle), ageMs, limit);
 }

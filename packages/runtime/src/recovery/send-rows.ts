@@ -1,127 +1,226 @@
-// Sends the claimed rows of one route, in their order.
-import { isDeepStrictEqual } from 'util';
-import { allows } from '../delivery.js';
-import type { CapturedRoute, Delivery } from '../delivery.js';
+// Sends claimed rows through the relay's engine, and records each answer whenever it comes.
+import type { Delivery } from '../delivery.js';
+import { publishInOrder } from '../dispatch/by-key.js';
+import { settlesWithin } from '../dispatch/clock.js';
+import { isUnconfirmed, readNote, writeNote } from '../dispatch/notes.js';
+import { findWornOut, toRetry } from '../dispatch/retry.js';
 import { decryptColumn } from '../payload-cipher.js';
-import { findClients } from '../recover-with.js';
-import type { OpenClient } from '../recover-with.js';
-import { BrokerFault, reasonOf, within } from '../relay/publisher.js';
-import type { CapturedOutboxMessage, Publisher } from '../relay/publisher.js';
-import { withTracedHeaders } from '../relay/traced-route.js';
-import { untraced } from '../trace-context.js';
-import { isOutage } from './backlog.js';
+import { publishBatch } from '../relay/batch.js';
+import type { BatchParts, BatchResult, Rejection } from '../relay/batch.js';
+import { Breaker } from '../relay/breaker.js';
+import type { ClaimedRow, UnsentRow } from '../relay/claimed-row.js';
+import { findDestinations } from '../relay/destinations.js';
+import type { Destination } from '../relay/destinations.js';
+import { BrokerDown, BrokerFault, DestinationFull, onConnection, reasonOf, Undeliverable } from '../relay/publisher.js';
+import { hasKey } from './choose-rows.js';
+import { toWaiting } from './claim.js';
+import type { Claims } from './claim.js';
+import { ClientPublisher, findOrder, NoClient } from './clients.js';
+import type { Host } from './host.js';
+import type { Settings } from './options.js';
 import type { RecoveredRoute } from './routes.js';
-import type { Obstacle, RecoveredRow, Resender } from './types.js';
 
-/** Learns what becomes of each row. */
-export interface Outcomes {
-  /** True ends the batch before the next row. */
-  shouldStop(): boolean;
-  onSent(row: RecoveredRow): void;
-  /** The message is at fault, and not the broker. */
-  onRejected(row: RecoveredRow, reason: string): void;
+/** After this time a batch goes on without an answer. Its client may still hold the message, so the row stays claimed. */
+const answerMs = 3_000;
+/** A batch that goes key by key begins no further round after this time. */
+const roundsMs = 1_000;
+/** Once a message is shown to fail like an outage while the broker works, such failures count against their messages for this long. */
+const provenMs = 3_000;
+
+class NoAnswer extends BrokerDown {}
+
+export interface Batch {
+  readonly rows: readonly ClaimedRow[];
+  /** The first row goes alone, and the second only to tell whose fault its failure is. */
+  readonly hasWitness: boolean;
+  readonly claims: Claims;
+  readonly settings: Settings;
 }
 
-const publishTimeoutMs = 10_000;
+/** Sends the batches of one lane. */
+export class RowSender {
+  /** The error of each row in the last batch. */
+  readonly faults = new Map<string, unknown>();
+  /** Each resolves when a send that had no answer in time is recorded. */
+  readonly lateAnswers = new Set<Promise<void>>();
+  sentCount = 0;
+  private readonly publisher: ClientPublisher;
+  private readonly unanswered = new Set<string>();
+  private provenAt = -Infinity;
 
-/** Resolves to the reason why the rows without an outcome were not sent, or to null. It never rejects. */
-export async function sendRows(
-  recovered: RecoveredRoute,
-  rows: readonly RecoveredRow[],
-  outcomes: Outcomes,
-): Promise<Obstacle | null> {
-  const { route, way } = recovered;
-  const waiting = new Map<RecoveredRow, CapturedOutboxMessage>();
-  for (const row of rows) {
+  private readonly host: Host;
+  private readonly onLateAnswer: (result: BatchResult) => void;
+
+  constructor(host: Host, name: string, onLateAnswer: (result: BatchResult) => void) {
+    this.host = host;
+    this.onLateAnswer = onLateAnswer;
+    this.publisher = new ClientPublisher(host.routes, host.clock, name);
+  }
+
+  /** Rejects only if the database does. */
+  async send(batch: Batch): Promise<BatchResult> {
+    const { rows, claims, settings } = batch;
+    const routes = Array.from(new Set(rows.map(({ type }) => type))).flatMap(
+      (type) => this.host.routes.get(type) ?? [],
+    );
+    this.faults.clear();
+    const result = await this.publish(batch, routes);
+    const hasStepAside = result.faulty.some(({ row }) => isDoubtful(this.faults.get(row.id)));
+    if (hasStepAside && result.sent.length > 0) this.trustBroker();
+    const done = new Set([...result.sent, ...result.faulty.map(({ row }) => row)].map(({ id }) => id));
+    const open = rows.filter(({ id }) => !done.has(id));
+    const silent = open.filter(({ id }) => this.faults.get(id) instanceof NoAnswer);
+    const unsent = open.filter((row) => !silent.includes(row));
+    await Promise.all([
+      claims.markStuck(silent.filter(({ id }) => this.unanswered.has(id))),
+      claims.release([
+        ...result.faulty.map((rejection) => toSteppedAside(rejection, settings)),
+        ...unsent.map((row) => toWaiting(row, settings, this.faults.get(row.id))),
+      ]),
+      claims.marked,
+    ]);
+    return result;
+  }
+
+  /** Notes that the broker works, although a message has failed as if it did not. */
+  trustBroker(): void {
+    this.provenAt = this.host.clock.now();
+  }
+
+  /** Gives the clients back. */
+  async rest(isForGood = false): Promise<void> {
+    await (isForGood ? this.publisher.close() : this.publisher.reset());
+  }
+
+  private publish(batch: Batch, routes: readonly RecoveredRoute[]): Promise<BatchResult> {
+    const { rows, hasWitness } = batch;
+    const parts: BatchParts = {
+      destinations: this.findDestinations(batch, routes),
+      // The lane has chosen the rows by its own breaker already.
+      breaker: new Breaker(0, 0),
+      timeoutMs: Infinity,
+      trustsRetries: true,
+      doubts: hasWitness ? (error) => mayTest(rows, error) : undefined,
+    };
+    const orders = routes.map(findOrder);
+    if (hasWitness || orders.every((order) => order === 'connection')) return publishBatch(rows, parts);
+    const isOneByOne = orders.includes(undefined);
+    const keyed = rows.map((row) => ({ ...row, aggregate: isOneByOne && !hasKey(row) ? '' : row.aggregateId }));
+    return publishInOrder(keyed, (heads) => publishBatch(heads, parts), roundsMs, this.host.clock);
+  }
+
+  private findDestinations(batch: Batch, routes: readonly RecoveredRoute[]): ReadonlyMap<string, Destination> {
+    const rows = new Map(batch.rows.map((row) => [row.id, row] as const));
+    const publishers = routes.map(({ route: { connection } }) =>
+      connection === undefined ? this.publisher : onConnection(connection, this.publisher),
+    );
+    const found = findDestinations(
+      {},
+      publishers,
+      routes.map(({ route }) => route),
+    );
+    const watch = (destination: Destination): Destination => ({
+      ...destination,
+      broker: this.publisher.brokerOfCaptured(),
+      publisher: this.publisher,
+      deliver: (message) => this.deliver(rows.get(message.id) as ClaimedRow, batch, () => destination.deliver(message)),
+    });
+    return new Map(Array.from(found, ([type, destination]) => [type, watch(destination)] as const));
+  }
+
+  private async deliver(row: ClaimedRow, batch: Batch, send: () => Promise<void>): Promise<void> {
     try {
-      waiting.set(row, toMessage(route, row));
+      assertSendable(row, batch.settings);
+      // A second send would only queue up behind the first.
+      if (this.unanswered.has(row.id)) throw new NoAnswer('its client has not answered');
+      const sending = send().then(() => {
+        this.sentCount += 1;
+        batch.claims.markSent(row);
+      });
+      if (await settlesWithin(this.host.clock, answerMs, sending)) return await sending;
+      this.awaitAnswer(row, batch, sending);
+      throw new NoAnswer('its client has not answered');
     } catch (error) {
-      outcomes.onRejected(row, reasonOf(error));
+      this.faults.set(row.id, error);
+      throw judge(row, error, this.host.clock.now() - this.provenAt < provenMs);
     }
   }
-  let outage: string | null = null;
-  const sendThrough = async (resender: Resender, client: unknown): Promise<void> => {
-    if (client === null || client === undefined) outage = 'its client is not connected yet';
-    else
-      for (const [row, message] of Array.from(waiting)) {
-        if (outcomes.shouldStop()) return;
-        try {
-          if ((await resender.fits?.(client, message)) === false) continue;
-          await untraced(() => resender.send(client, message, route));
-          outcomes.onSent(row);
-        } catch (error) {
-          outage = reasonOf(error);
-          if ('client' in way ? isOutage(recovered, error) : error instanceof BrokerFault) return;
-          outcomes.onRejected(row, outage);
-          outage = null;
-        }
-        waiting.delete(row);
+
+  private awaitAnswer(row: ClaimedRow, { claims, settings }: Batch, sending: Promise<void>): void {
+    const sentBefore = this.sentCount;
+    const onFailure = async (error: unknown): Promise<BatchResult> => {
+      const fault = judge(row, error, this.sentCount > sentBefore);
+      const reason = reasonOf(fault);
+      if (fault instanceof BrokerFault) {
+        await claims.release([toWaiting(row, settings, error)]);
+        return {
+          ...noResult,
+          down: [{ broker: this.publisher.brokerOfCaptured(), publisher: this.publisher, reason }],
+        };
       }
-  };
-  const resender = 'client' in way ? way.resender : throughPublisher;
-  const clients = 'client' in way ? findClients(way.client) : [openPublisher(way.publisher)];
-  if (await areAmbiguous(clients, resender)) {
-    const reason = 'several different clients have its name. Give each its own in recoverWith and recoverRoute';
-    return { reason, isOutage: false };
-  }
-  for (const open of clients) {
-    if (waiting.size === 0 || outcomes.shouldStop()) return null;
-    await attempt(open, (client) => sendThrough(resender, client)).catch((error: unknown) => {
-      outage = reasonOf(error).replace('The outbox relay does not start: ', '');
-    });
-  }
-  const [left] = Array.from(waiting.values());
-  if (left === undefined || outcomes.shouldStop()) return null;
-  return {
-    reason: outage ?? `this process has no client for '${left.delivery.destination}'`,
-    isOutage: outage !== null,
-  };
-}
-
-/** Also waits for a send that `open` has not awaited. */
-async function attempt(open: OpenClient, use: (client: unknown) => Promise<void>): Promise<void> {
-  let sending = Promise.resolve();
-  try {
-    await open((client) => (sending = sending.then(() => use(client))));
-  } finally {
-    await sending;
+      const rejection = { row, reason, isFinal: fault instanceof Undeliverable };
+      await claims.release([toSteppedAside(rejection, settings)]);
+      return { ...noResult, faulty: [rejection] };
+    };
+    const onSent = async (): Promise<BatchResult> => {
+      await claims.marked;
+      return { ...noResult, sent: [row], answered: [this.publisher.brokerOfCaptured()] };
+    };
+    this.unanswered.add(row.id);
+    const forget = (): void => void this.unanswered.delete(row.id);
+    sending.then(forget, forget);
+    const answer: Promise<void> = sending
+      .then(onSent, onFailure)
+      // A row whose release has failed is due again when its claim ends.
+      .then(this.onLateAnswer, (): undefined => undefined)
+      .then(() => void this.lateAnswers.delete(answer));
+    this.lateAnswers.add(answer);
   }
 }
 
-async function areAmbiguous(clients: readonly OpenClient[], resender: Resender): Promise<boolean> {
-  if (resender.identify === undefined || clients.length < 2) return false;
-  const found: unknown[] = [];
-  const collect = (client: unknown): Promise<void> =>
-    Promise.resolve(void (client && found.push(resender.identify?.(client))));
-  for (const open of clients) await attempt(open, collect).catch((): undefined => undefined);
-  return found.some((each) => !isDeepStrictEqual(each, found[0]));
+const noResult: BatchResult = { sent: [], faulty: [], unknown: [], answered: [], down: [], heldBack: 0 };
+
+/** Whether an error looks like an outage, although the message may be its cause. */
+export function isDoubtful(error: unknown): boolean {
+  return error instanceof BrokerFault && !(error instanceof BrokerDown) && !(error instanceof DestinationFull);
 }
 
-const throughPublisher: Resender = {
-  send: (publisher, message, route) =>
-    within(
-      publishTimeoutMs,
-      Promise.resolve((publisher as Required<Publisher>).publishCaptured(route, message)),
-      'A send',
-    ),
-};
-
-/** It is closed after each batch, so that it does not keep the process from ending. */
-function openPublisher(create: () => Publisher): OpenClient {
-  return async (send) => {
-    const publisher = create();
-    await send(publisher);
-    await publisher.close();
-  };
+/** In an outage for certain, only another key may fare better, as on another partition. A silent client may yet send the first row. */
+function mayTest([first, witness]: readonly ClaimedRow[], error: unknown): boolean {
+  if (first === undefined || witness === undefined || error instanceof NoAnswer) return false;
+  return isDoubtful(error) || (hasKey(first) && first.aggregateId !== witness.aggregateId);
 }
 
-function toMessage(route: CapturedRoute, row: RecoveredRow): CapturedOutboxMessage {
-  const stored = JSON.parse(decryptColumn(row.storedDelivery ?? 'null')) as Delivery | null;
-  if (typeof stored?.destination !== 'string') throw new Error("The row has no delivery with a 'destination'.");
-  if (!allows(route, stored.destination))
-    throw new Error(`The route of '${row.type}' does not allow the destination '${stored.destination}'.`);
-  const { id, type, aggregateId, payload, traceparent } = row;
-  const occurredAt = Date.now() - row.ageSeconds * 1_000;
-  const message = { id, type, aggregateId, payload: decryptColumn(payload), occurredAt, lastError: row.note };
-  return { ...message, isRecovered: true, delivery: withTracedHeaders(route, stored, traceparent, message.payload) };
+/** Returns a `BrokerFault` if the row keeps its place, and another error if it counts an attempt and steps aside. */
+function judge(row: ClaimedRow, error: unknown, worksForOthers: boolean): unknown {
+  if (error instanceof DestinationFull) {
+    // Each attempt at an exchange reaches its other queues again.
+    return row.attempts > 0 && hasOtherQueues(row) ? new Undeliverable(error.message) : new Error(error.message);
+  }
+  const hasSteppedAside = row.attempts > 0 && readNote(row.lastError)?.kind === 'failure';
+  const isOwnFault = isDoubtful(error) && !(error instanceof NoClient) && (worksForOthers || hasSteppedAside);
+  return isOwnFault ? new Error(reasonOf(error)) : error;
+}
+
+function hasOtherQueues({ storedDelivery }: ClaimedRow): boolean {
+  const { destination, name } = Object(JSON.parse(decryptColumn(String(storedDelivery)))) as Partial<Delivery>;
+  return name !== undefined && destination !== '';
+}
+
+function assertSendable(row: ClaimedRow, settings: Settings): void {
+  const wornOut = findWornOut(row, settings);
+  if (wornOut !== null) throw new Undeliverable(wornOut.reason);
+  // Such a row may have come with a restored dump. A retry, and a rejection, leave another note.
+  const kind = readNote(row.lastError)?.kind;
+  const isUntried = !settings.isRelay && (kind === 'unconfirmed' || kind === 'backlog');
+  if (!isUntried || Date.now() - row.occurredAt <= settings.maxAgeMs) return;
+  const hours = settings.maxAgeMs / 3_600_000;
+  throw new Undeliverable(`it is older than ${hours} hours. If it is still wanted, run 'outboxify ops retry'`);
+}
+
+/** The new note takes the row out of its backlog. */
+function toSteppedAside(rejection: Rejection, settings: Settings): UnsentRow {
+  const { row, reason } = rejection;
+  const note = writeNote({ kind: 'failure', reason, isUnconfirmed: isUnconfirmed(readNote(row.lastError)) });
+  return { ...toRetry(rejection, settings), reason: note };
 }

@@ -1,4 +1,5 @@
 import { AsyncResource } from 'async_hooks';
+import { log } from '../logger.js';
 import { isTestRun } from '../mocks.js';
 import { deleteRows } from '../note-rows.js';
 import { processWide } from '../process-wide.js';
@@ -7,7 +8,7 @@ import { sentNote } from '../send-notes.js';
 import { recovery } from '../under-way.js';
 import type { RecoveryHooks } from '../under-way.js';
 import { findBacklog, isRecovered } from './backlog.js';
-import { RecoveryLoop, repeat } from './loop.js';
+import { RecoveryLoop } from './loop.js';
 import { isSwitchedOff } from './options.js';
 import type { RecoveryOptions } from './options.js';
 import { closeRows } from './rows.js';
@@ -31,15 +32,14 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
   loop.options = options;
   const close: RecoveryHooks['closeRows'] = (handle, ids) =>
     closeRows(handle, ids, { note: sentNote, clears: loop.settings.clears });
-  const wake = (): void => void (isSwitchedOff() || noRequest.runInAsyncScope(() => loop.poll()));
+  const apart = <T>(work: () => T): T => noRequest.runInAsyncScope(work);
   recovery.hooks = {
     closeRows: options.relay === 'none' ? close : null,
     onHold: () => (isTest() ? undefined : watchSignals()),
-    retry: (note) => loop.retry(note),
+    retry: (note) => loop.heartbeat.retry(note),
     deleteRows,
-    isRecovered: (type) => !isTest() && isRecovered(type),
-    findBacklog: (rows) =>
-      isTest() ? null : findBacklog(rows, { settings: loop.settings, isPolling: !isSwitchedOff(), wake }),
+    isRecovered: (type) => !isTest() && isRecovered(type, loop),
+    findBacklog: (rows) => (isTest() ? null : findBacklog(rows, { loop, apart })),
   };
   return () => noRequest.runInAsyncScope(() => loop.runOnce());
 }
@@ -48,12 +48,8 @@ function startLoop(options: RecoveryOptions): RecoveryLoop {
   const loop = new RecoveryLoop(options);
   if (isTestRun) return loop;
   const isOn = (): boolean => !isTest() && !isSwitchedOff();
-  const onTick = (): void => {
-    // Another process may run recovery, so this one holds its rows even where it is off.
-    void loop.beat();
-    if (isOn()) void loop.tick();
-  };
-  repeat(onTick, () => loop.settings.tickMs);
+  loop.start(() => !isTest());
+  watchExit(loop);
   const wakeOthers = joins.afterStore?.bind(joins);
   joins.afterStore = () => {
     wakeOthers?.();
@@ -61,6 +57,17 @@ function startLoop(options: RecoveryOptions): RecoveryLoop {
     if (loop.options.relay === 'inside' && isOn()) void noRequest.runInAsyncScope(() => loop.poll());
   };
   return loop;
+}
+
+/** A script that succeeds tells its caller that all is done. A server, or a process that was told to stop, has others to take over. */
+function watchExit(loop: RecoveryLoop): void {
+  process.on('exit', (code) => {
+    if (code !== 0 || !loop.hasLeftRows || loop.hasServed || recovery.isStopping || isSwitchedOff()) return;
+    log.error(
+      'this process ends with messages that are not sent. They wait in the outbox for the next run, or for the service.',
+    );
+    process.exitCode = 1;
+  });
 }
 
 function isTest(): boolean {

@@ -1,4 +1,6 @@
 import type { CapturedRoute } from '../delivery.js';
+import type { SentMark } from '../dispatch/store.js';
+import type { ClaimedRow, StoredPayload, UnsentRow } from '../relay/claimed-row.js';
 import type { CapturedOutboxMessage } from '../relay/publisher.js';
 
 /** Repeats a stored message on one kind of client. */
@@ -18,64 +20,76 @@ export interface Resender {
   send(client: unknown, message: CapturedOutboxMessage, route: CapturedRoute): Promise<unknown>;
 }
 
-/** Which pending rows are due. */
-export interface DueRows {
-  readonly types: readonly string[];
-  /** How long a row must have been available. */
-  readonly graceMs: number;
+/** Which pending rows are recovery's, and when they are due. */
+export interface Selection {
   /** False: only rows whose send was never confirmed. */
   readonly isAll: boolean;
+  /** Older rows are left alone. */
+  readonly cutOverAt: Date;
+  /** A row is due when `available_at` is this long ago. */
+  readonly dueAfterMs: number;
 }
 
-export interface Claim extends DueRows {
-  /** Rows of a backlog. Without it, no row of a backlog is claimed. */
-  readonly ids?: readonly string[];
+/** The pending rows of one type in one backlog or in none, or its failed rows. */
+export interface RowGroup {
+  readonly type: string;
+  /** The note of the backlog. */
+  readonly backlog: string | null;
+  readonly isFailed: boolean;
+  readonly count: number;
+  readonly dueCount: number;
+  /** Of the oldest row. */
+  readonly ageMs: number;
+}
+
+/** Counting a table that has grown is what takes a database down, so a survey stops at this many pending rows. */
+export const surveyLimit = 1_000_000;
+
+export interface Search extends Selection {
+  readonly types: readonly string[];
+  /** The note of a backlog, or null for the rows that are in none. */
+  readonly backlog: string | null;
+  /** Also lists the rows that are not due, if `available_at` is less than this long ago. */
+  readonly claimedWithinMs: number | null;
+  /** Keeps the search away from older rows of other destinations. */
+  readonly maxAgeMs: number;
+  /** With this bound, rows of one instant come in the order of their ids. Without it, that could sort the whole backlog. */
+  readonly minAgeMs?: number;
+  readonly isNewestFirst: boolean;
   readonly limit: number;
-  /** For how long the rows are unavailable afterwards. */
-  readonly holdMs: number;
 }
 
-export interface RecoveredRow {
+export interface ListedRow {
   readonly id: string;
   readonly type: string;
+  /** The message's key, or its id if it has none. */
   readonly aggregateId: string;
-  readonly payload: string;
-  readonly storedDelivery: string | null;
-  readonly traceparent?: string | null;
-  /** The column `last_error`. */
-  readonly note: string | null;
-  /** Before this claim, which counts one more. */
   readonly attempts: number;
-  readonly ageSeconds: number;
+  readonly ageMs: number;
+  /** How long ago `available_at` is. */
+  readonly availableMs: number;
 }
 
-export interface BacklogRow {
-  readonly id: string;
-  readonly type: string;
-  /** False while a process is sending it. */
-  readonly isDue: boolean;
-}
+/** `attempts` is from before the claim. */
+export type RecoveredRow = Omit<ClaimedRow, 'occurredAt'>;
 
-/** Why rows were not sent. */
-export interface Obstacle {
-  readonly reason: string;
-  /** False if this process could not send them even to a broker that works. */
-  readonly isOutage: boolean;
-}
-
-/** What becomes of a row that was claimed and not sent. */
-export interface Postponed {
-  readonly id: string;
-  readonly status: 'pending' | 'failed';
-  readonly note: string | null;
-  readonly attempts: number;
-  readonly delayMs: number;
-}
-
-/** How rows are closed. */
-export interface Closing {
-  /** The new `last_error`. A row whose send cannot be confirmed keeps saying so. */
-  readonly note: string | null;
-  /** Whether payload and delivery are emptied. */
-  readonly clears: boolean;
+/** The outbox, as recovery uses it. Each call commits by itself, and all times are the database's. */
+export interface RecoveryStore {
+  survey(selection: Selection): Promise<readonly RowGroup[]>;
+  /** Returns rows in the order in which they were stored, or in the reverse. It locks none. */
+  list(search: Omit<Search, 'minAgeMs'>): Promise<readonly ListedRow[]>;
+  /** Takes those of the rows that are still due, in any order. It counts an attempt, and sets `available_at` to `holdMs` from now. */
+  claim(ids: readonly string[], dueAfterMs: number, holdMs: number): Promise<readonly RecoveredRow[]>;
+  readPayloads(ids: readonly string[]): Promise<readonly StoredPayload[]>;
+  /**
+   * Sets `available_at` of pending rows to `holdMs` from now. It waits for no lock, and leaves out a row that is due in a backlog:
+   * its sender has given it back meanwhile.
+   */
+  extend(ids: readonly string[], dueAfterMs: number, holdMs: number): Promise<void>;
+  markSent(ids: readonly string[], mark: SentMark): Promise<void>;
+  markUnsent(rows: readonly UnsentRow[]): Promise<void>;
+  /** Marks the pending rows as sent whose notes say that they are. Returns their number. */
+  markNoted(types: readonly string[], clears: boolean, limit: number): Promise<number>;
+  /** Deletes rows that were sent longer ago than this. Returns their number. */
+  purge(ageMs: number, limit: number): Promise<number>;
 }

@@ -1,25 +1,28 @@
-// What recovery does about once an hour.
-import { runAlone } from '../pool/alone.js';
-import type { Pool } from '../pool/pool.js';
-import type { Handle } from '../run.js';
+// Keeps the table small.
+import type { Host } from './host.js';
 import type { Settings } from './options.js';
-import { recoveredRoutes } from './routes.js';
-import { closeNotedRows, purgeRows } from './rows.js';
+import type { RecoveryStore } from './types.js';
 
 /** Each batch commits by itself, so that no lock is held for long. */
-const batchSize = 1_000;
+const batchSize = 2_000;
 
-/** Closes the rows that were only noted, and purges old ones. It stops after one batch of each, and returns true if more are left. */
-export async function keepUp(pool: Pool, settings: Settings): Promise<boolean> {
-  const count = async (work: (handle: Handle) => Promise<number>): Promise<number> => {
-    let rows = 0;
-    await runAlone(pool, async (handle) => void (rows = await work(handle)));
-    return rows;
+/** Marks the rows as sent that were only noted, and purges old ones, batch after batch. Rejects if the database does. */
+export async function keepUp(
+  host: Host,
+  openStore: () => RecoveryStore | null,
+  settings: Settings,
+  isRef: boolean,
+): Promise<void> {
+  const types = Array.from(host.routes.keys());
+  const repeat = async (work: (store: RecoveryStore) => Promise<number>): Promise<void> => {
+    for (let store = openStore(); store !== null && !host.isStopping(); store = openStore()) {
+      const startedAt = host.clock.now();
+      if ((await work(store)) < batchSize) return;
+      // The service keeps half of the connection's time.
+      await new Promise<void>((resolve) => host.clock.after(host.clock.now() - startedAt, resolve, isRef));
+    }
   };
-  const types = Array.from(recoveredRoutes.keys());
-  const closed = settings.closes
-    ? await count((handle) => closeNotedRows(handle, types, settings.clears, batchSize))
-    : 0;
-  const purged = await count((handle) => purgeRows(handle, settings.retentionMs, batchSize));
-  return Math.max(closed, purged) >= batchSize;
+  if (types.length === 0) return;
+  if (settings.closes) await repeat((store) => store.markNoted(types, settings.clears, batchSize));
+  await repeat((store) => store.purge(settings.retentionMs, batchSize));
 }

@@ -62,9 +62,7 @@ export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchPart
   const { items, unknown, refused, heldBack } = sortOut(rows, parts);
   const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
   const doubted =
-    heldBack.length === 0
-      ? [answers]
-      : await Promise.all(answers.map((answer) => doubt(answer, heldBack, parts)));
+    heldBack.length === 0 ? [answers] : await Promise.all(answers.map((answer) => doubt(answer, heldBack, parts)));
   const summary = summarise(doubted.flat());
   return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
 }

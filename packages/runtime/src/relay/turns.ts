@@ -152,7 +152,11 @@ export class Turns {
   }
 
   private async leaseDoubtful(transaction: Transaction, [row, ...others]: Doubtful): Promise<readonly Lease[]> {
-    const lease = await leaseRows(transaction, [row], Math.max(this.leaseMs, findRetryDelay(row.attempts, this.options) ?? 0));
+    const lease = await leaseRows(
+      transaction,
+      [row],
+      Math.max(this.leaseMs, findRetryDelay(row.attempts, this.options) ?? 0),
+    );
     return others.length === 0 ? [lease] : [lease, await leaseRows(transaction, others, this.leaseMs, 0)];
   }
 
