@@ -34,9 +34,15 @@ async function take(queue: string, count: number): Promise<readonly amqp.GetMess
 
 /**
  * A proxy to the broker that, while `isLossy`, drops a connection in place of forwarding a message. With `lateMs`, it holds
- * back the broker's answer to the next message.
+ * back the broker's answer to the next message. It holds back all answers while `withholds` is true of the number of messages.
  */
-async function lossyProxy(): Promise<{ readonly url: string; isLossy: boolean; lateMs: number }> {
+async function lossyProxy(): Promise<{
+  readonly url: string;
+  isLossy: boolean;
+  lateMs: number;
+  withholds: ((count: number) => boolean) | null;
+}> {
+  let count = 0;
   const broker = new URL(rabbitmq.url);
   const server = createServer((client) => {
     const upstream = connect(Number(broker.port), broker.hostname);
@@ -49,6 +55,10 @@ async function lossyProxy(): Promise<{ readonly url: string; isLossy: boolean; l
         setTimeout(() => upstream.resume(), proxy.lateMs);
         proxy.lateMs = 0;
       }
+      if (isMessage && proxy.withholds !== null) {
+        count += chunk.toString().split('StockChanged').length - 1;
+        upstream[proxy.withholds(count) ? 'pause' : 'resume']();
+      }
       upstream.write(chunk);
     });
     client.on('close', () => upstream.destroy());
@@ -60,6 +70,7 @@ async function lossyProxy(): Promise<{ readonly url: string; isLossy: boolean; l
     url: rabbitmq.url.replace(broker.host, `127.0.0.1:${(server.address() as AddressInfo).port}`),
     isLossy: true,
     lateMs: 0,
+    withholds: null as ((count: number) => boolean) | null,
   };
   return proxy;
 }
@@ -122,13 +133,89 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
       own.run(dispatch('quiet(recover: true)->dualPublish').replace('Changed(1)', `Changed(${id})`), confirmed);
     await publish(1);
     proxy.isLossy = false;
-    await publish(2);
+    await own.whileHeld(() => publish(2));
     await own.relay(confirmed);
     await publish(3);
 
     const bodies = (await take(queue, 3)).map(({ content }) => content.toString());
     expect(bodies.map((body) => /orderId\W+i:(\d)/.exec(body)?.[1])).toEqual(['1', '2', '3']);
     expect((await own.rows()).map(({ error }) => error)).toEqual(['recovered', 'recovered', 'legacy publish: sent']);
+  });
+
+  describe('a backlog', () => {
+    let own: Shop;
+    beforeAll(async () => {
+      own = await Shop.create('postgresql', { recovers: true });
+    });
+    beforeEach(() => own.reset());
+    const noGrace = { OUTBOX_RECOVERY_GRACE_MS: '0' };
+    const publish = (id: number | string, stamp = "'stock.low'"): string =>
+      `$this->outbox->quiet(recover: true)->dualPublish([StockChanged::class], fn () => $this->send(new StockChanged(${id}), new AmqpStamp(${stamp})));`;
+    const ids = (messages: readonly amqp.GetMessage[]): number[] =>
+      messages.map(({ content }) => Number(/orderId\W+i:(\d+)/.exec(content.toString())?.[1]));
+
+    /** Runs the code during an outage. */
+    async function fill(code: string, options = (_queue: string) => '') {
+      const proxy = await lossyProxy();
+      const { queue, env: plain } = newQueue(proxy.url);
+      const env = { AMQP_DSN: `${plain.AMQP_DSN}&confirm_timeout=30${options(queue)}`, ...noGrace };
+      await own.run(code, env);
+      proxy.isLossy = false;
+      return { proxy, queue, env };
+    }
+
+    it('is sent in order without a round trip for each message', async () => {
+      const { proxy, queue, env } = await fill(`foreach (range(1, 30) as $id) ${publish('$id')}`);
+      // Only a sender that does not wait for each confirm gets past the second message.
+      proxy.withholds = (count) => count > 1 && count < 30;
+      await own.relay(env);
+      expect(ids(await take(queue, 30))).toEqual(Array.from({ length: 30 }, (_, at) => at + 1));
+    });
+
+    it('goes past a message that closes the channel', async () => {
+      const poison = publish(2, "'stock.low', AMQP_NOPARAM, ['user_id' => 'nobody']");
+      const { queue, env } = await fill(publish(1) + poison + publish(3) + publish(4));
+      await own.relay({ ...env, OUTBOX_MAX_ATTEMPTS: '1' });
+      expect(await statuses(own)).toEqual(['sent 0', 'failed 1', 'sent 0', 'sent 0']);
+      expect(ids(await take(queue, 3))).toEqual([1, 3, 4]);
+    });
+
+    it('repeats a refused message once, and does not begin with a refusal', async () => {
+      const full = (queue: string): string =>
+        `&queues[${queue}][binding_keys][1]=both&queues[${queue}_full][binding_keys][0]=both${limit(`${queue}_full`, 0)}`;
+      const { queue, env } = await fill(publish(1) + publish(2, "'both'") + publish(3), full);
+      for (const _ of [1, 2, 3]) {
+        await own.relay(env);
+        await own.age('outbox', ['available_at'], 3600);
+      }
+      await own.run(`$this->attempt(function () { ${publish(4, "'both'")} }); ${publish(5)}`, env);
+      expect(ids(await take(queue, 6))).toEqual([1, 2, 3, 2, 4, 5]);
+      const rows = await statuses(own);
+      expect([...rows.slice(0, 3), ...new Set(rows.slice(3))]).toEqual(['sent 0', 'failed 2', 'sent 0', 'sent 0']);
+    });
+
+    it('gives a message the rest of its lifetime, and a retried one all of it', async () => {
+      const living = (id: number, ms: number): string =>
+        publish(id, `'stock.low', AMQP_NOPARAM, ['expiration' => '${ms}']`);
+      const { queue, env } = await fill(living(1, 900_000) + living(2, 3_600_000) + living(3, 900_000));
+      await own.age('outbox', ['occurred_at'], 1000);
+      await own.relay(env);
+      const ended = {
+        status: 'failed',
+        error: expect.stringMatching(/^legacy publish: not confirmed; its lifetime has ended/) as unknown,
+      };
+      expect(await own.rows()).toMatchObject([ended, { status: 'sent' }, ended]);
+      await own.console(['app:outbox:retry-failed', (await own.rows())[0]?.id ?? ''], env);
+      await own.outboxify('ops', 'retry', '--all', '--db', own.database.url, '--write');
+      await own.age('outbox', ['available_at'], 1);
+      await own.relay(env);
+      const rest: unknown = expect.toSatisfy((ms: number) => ms > 2_000_000 && ms <= 2_601_000);
+      expect((await take(queue, 3)).map(({ properties }) => Number(properties.expiration))).toEqual([
+        rest,
+        900_000,
+        900_000,
+      ]);
+    });
   });
 
   it('the relay sends the bytes, routing key and properties of the legacy dispatch', async () => {

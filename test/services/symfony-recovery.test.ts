@@ -71,10 +71,12 @@ describe.each([...repetitions('postgresql'), 'mariadb'] as const)('the generated
 
     it('fails no request in an outage, and sends the backlog in order before what follows it', async () => {
       expect(await during('async.down', () => place([9, 8]))).toEqual([null, null]);
-      await place([7]);
-      await shop.run(`${RECOVERING} $publish(new StockChanged(1));
-        $this->em->wrapInTransaction(fn () => $publish(new OrderPlaced(6), inTransaction: true));
-        $this->inbox->handleOnce(new OrderPlaced(0), 'a', fn () => $publish(new OrderPlaced(5)));`);
+      await shop.whileHeld(async () => {
+        await place([7]);
+        await shop.run(`${RECOVERING} $publish(new StockChanged(1));
+          $this->em->wrapInTransaction(fn () => $publish(new OrderPlaced(6), inTransaction: true));
+          $this->inbox->handleOnce(new OrderPlaced(0), 'a', fn () => $publish(new OrderPlaced(5)));`);
+      });
       expect(shop.sent().map(({ transport }) => transport)).toEqual(['rabbit']);
       expect((await states()).filter((each) => each === waits('async'))).toHaveLength(5);
 
@@ -90,12 +92,108 @@ describe.each([...repetitions('postgresql'), 'mariadb'] as const)('the generated
         await shop.age('outbox', ['available_at'], 40);
         await work({});
       });
-      await place([2]);
+      expect(await shop.database.query('SELECT 1 FROM outbox WHERE available_at >= occurred_at')).toHaveLength(1);
+      await shop.whileHeld(() => place([2]));
       expect(orders()).toEqual([]);
-      await shop.database.run("UPDATE outbox SET available_at = '2020-01-01' WHERE aggregate_id = '1'");
-      await place([3]);
+      await shop.database.run('UPDATE outbox SET available_at = occurred_at');
+      await shop.age('outbox', ['available_at'], 11);
+      // A further row does not renew the hold.
+      await during('async.down', () => place([3]));
+      await place([4]);
       await shop.relay();
-      expect(orders()).toEqual([3, 1, 2]);
+      expect(orders()).toEqual([4, 1, 2, 3]);
+    });
+
+    it('goes past a row that does not move, also with a message of its own aggregate', async () => {
+      await during('async.down', () => place([1, 2]));
+      await shop.database.run("UPDATE outbox SET aggregate_id = '1'");
+      await shop.age('outbox', ['occurred_at'], 6);
+      await during('async.rejects-1', () => work({}));
+      expect(orders()).toEqual([2]);
+    });
+
+    it('keeps the order beside a row that no process can send', async () => {
+      await during('async.down', async () => {
+        await place([1, 2]);
+        await shop.database.run("UPDATE outbox SET message_type = 'RolledBack' WHERE aggregate_id = '1'");
+        await shop.age('outbox', ['available_at'], 7200);
+        await work({});
+      });
+      await shop.whileHeld(() => place([3]));
+      await work({});
+      await place([4]);
+      expect(orders()).toEqual([2, 3, 4]);
+    });
+
+    it('stops renewing the hold of a backlog that grows although the broker works', async () => {
+      await during('async.down', () => place([1]));
+      const renews = await shop.run(String.raw`${RECOVERING}
+        $sql = new Acme\Shop\Outbox\Runtime\Doctrine\Sql($this->em);
+        $table = new Acme\Shop\Outbox\Runtime\Storage\DoctrineOutboxRepository($this->em, $sql, new Acme\Shop\Outbox\Runtime\Doctrine\Transactions($this->em));
+        $backlog = new Acme\Shop\Outbox\Runtime\Storage\Backlog($this->em, $sql, $table);
+        $watch = new Acme\Shop\Outbox\Runtime\Storage\BacklogWatch($backlog, new Acme\Shop\Outbox\Runtime\Storage\HostMemory($this->em));
+        $renews = [$watch->noteAttempt('async', null, 100)];
+        touch(getenv('WORK_DIR').'/async.down');
+        $publish(new OrderPlaced(2));
+        foreach ([101, 110, 120] as $second) $renews[] = $watch->noteAttempt('async', null, $second);
+        return [...$renews, $watch->noteAttempt('async', new Exception('Down.'), 121)];`);
+      expect(renews).toEqual([true, true, false, false, true]);
+    });
+
+    it('does not look for a backlog in each healthy send', async () => {
+      const looks = await shop.run(`${RECOVERING} $publish(new OrderPlaced(0));
+        [$looks, $start] = [0, time()];
+        $GLOBALS['statementObserver'] = function ($moment, $sql) use (&$looks) {
+          $looks += (int) ('before' === $moment && preg_match('/^SELECT.*last_error = \\?/s', $sql));
+        };
+        foreach (range(1, 20) as $id) $publish(new OrderPlaced($id));
+        return $looks - intdiv(time() - $start, 4);`);
+      expect(looks).toBeLessThanOrEqual(1);
+    });
+
+    it('logs a backlog when it begins, changes and ends, and exports its gauges', async () => {
+      const scenario = shop.file('place.php');
+      writeFileSync(
+        scenario,
+        `<?php ${RECOVERING} foreach ([1, 2, 3] as $id) $publish(new Acme\\Shop\\Message\\OrderPlaced($id));`,
+      );
+      const lines = (log: string): string[] =>
+        log.split('\n').filter((line) => /backlog|Cannot send|Recovered/.test(line));
+      const outage = await during('async.leaks', async () => {
+        const { output } = await shop.start(['scenario', scenario, '-v']).ended;
+        return output + (await work({})) + (await work({}));
+      });
+      expect(lines(outage)[0]).toMatch(/"async" has begun.*amqp:\/\/\*\*\*@broker/);
+      // The line of each minute may be due on a slow machine.
+      expect(lines(outage).filter((line) => !line.includes('still'))).toHaveLength(1);
+      expect(outage).not.toMatch(/s3cret|orderId/);
+
+      await shop.age('outbox', ['occurred_at'], 100);
+      const gauges = await shop.console(['app:outbox:metrics']);
+      expect(gauges).toMatch(/^outbox_pending_seconds \d{3}$[^]*^outbox_pending_count 3$[^]*^outbox_failed_count 0$/m);
+      expect(
+        lines(
+          (await work({ OUTBOX_BATCH_SIZE: '1' })) +
+            (await shop.start(['app:outbox:dispatch', '--once', '-v']).ended).output,
+        ),
+      ).toEqual([
+        expect.stringMatching(/has 2 messages, the oldest \d{3} s old: the broker takes messages again/),
+        expect.stringContaining('"async" has ended'),
+      ]);
+    });
+
+    it('throws what Amazon SQS answers, and recovers from its outages', async () => {
+      const errors = await shop.run(String.raw`${RECOVERING}
+        eval('namespace AsyncAws\Core\Exception\Http; class NetworkException extends \RuntimeException {}
+          class ClientException extends \RuntimeException { function getAwsCode() { return $this->message; } }');
+        $http = fn ($code, $status) => new Symfony\Component\Messenger\Exception\TransportException($code, 0, new AsyncAws\Core\Exception\Http\ClientException($code, $status));
+        $network = new AsyncAws\Core\Exception\Http\NetworkException('Could not contact remote server.');
+        return array_map(function ($error) use ($publish) {
+          $this->em->getConnection()->executeStatement('DELETE FROM outbox');
+          $GLOBALS['transportError'] = $error;
+          return $publish(new OrderPlaced(1));
+        }, [$http('InvalidParameterValue', 400), $http('InvalidClientTokenId', 403), $http('RequestThrottled', 400), $network]);`);
+      expect(errors).toEqual(['InvalidParameterValue', 'InvalidClientTokenId', null, null]);
     });
 
     it('lets one worker at a time send a backlog', async () => {

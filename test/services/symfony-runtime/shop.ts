@@ -106,6 +106,8 @@ export class Shop {
   async reset(): Promise<void> {
     rmSync(this.file('.'), { recursive: true });
     mkdirSync(this.file('.'));
+    for (const env of ['prod', 'test'])
+      rmSync(path.join(this.root, 'var/cache', env, 'outbox'), { recursive: true, force: true });
     await this.database.run('DELETE FROM outbox; DELETE FROM inbox; DELETE FROM purchase');
   }
 
@@ -177,6 +179,13 @@ export class Shop {
   async age(table: string, columns: readonly string[], seconds: number): Promise<void> {
     const changes = columns.map((column) => `${column} = ${column} - INTERVAL '${seconds}' SECOND`);
     await this.database.run(`UPDATE ${table} SET ${changes.join(', ')}`);
+  }
+
+  /** Keeps the hold of a backlog from running out during the action, however slow the machine is. */
+  async whileHeld(action: () => Promise<unknown>): Promise<void> {
+    await this.age('outbox', ['available_at'], -3600);
+    await action();
+    await this.age('outbox', ['available_at'], 3600);
   }
 
   private allow(): void {

@@ -6,6 +6,7 @@ namespace App\Outbox\Runtime\Relay;
 
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Bridge\Amqp\Transport\Connection;
+use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
@@ -22,8 +23,12 @@ final class AmqpConfirms
     /** @var \WeakMap<AmqpTransport, Connection> connections that wait for confirms, and on which none is outstanding */
     private \WeakMap $clean;
 
+    /** @var \WeakMap<AmqpTransport, AmqpPipeline> */
+    private \WeakMap $pipelines;
+
     public function __construct()
     {
+        $this->pipelines = new \WeakMap();
         $this->clean = new \WeakMap();
     }
 
@@ -48,6 +53,8 @@ final class AmqpConfirms
         unset($this->clean[$transport]);
         // After missed heartbeats, channel() disconnects.
         if (null === $connection || !$connection->channel()->isConnected()) {
+            // What has broken this connection has probably broken that one too.
+            unset($this->pipelines[$transport]);
             $connection = self::connect($transport);
         }
         $channel = $connection->channel();
@@ -69,11 +76,41 @@ final class AmqpConfirms
         }
         $this->clean[$transport] = $connection;
         if ($isRefused) {
-            throw new RefusedException('RabbitMQ refused the message. A queue may be full.');
+            throw new RefusedException(RefusedException::NACK);
         }
     }
 
-    private static function connect(AmqpTransport $transport): Connection
+    /**
+     * Sends messages without a round trip for each.
+     *
+     * @param iterable<string, Envelope> $envelopes
+     *
+     * @return array<string, bool|null> see AmqpPipeline::sendAll()
+     */
+    public function sendAll(AmqpTransport $transport, iterable $envelopes): array
+    {
+        try {
+            $pipeline = $this->pipelines[$transport] ??= AmqpPipeline::open(self::connect($transport, waits: false));
+        } catch (\Exception) {
+            return [];
+        }
+        $sends = static function () use ($envelopes, $pipeline, $transport): \Generator {
+            foreach ($envelopes as $key => $envelope) {
+                $send = static fn() => $transport->send($envelope);
+
+                yield $key => static fn() => self::sendOn($pipeline->connection, $transport, $send);
+            }
+        };
+        $answers = $pipeline->sendAll($sends());
+        if ($pipeline->isBroken) {
+            unset($this->pipelines[$transport]);
+        }
+
+        return $answers;
+    }
+
+    /** @param bool $waits Messenger waits for the confirm of each message */
+    private static function connect(AmqpTransport $transport, bool $waits = true): Connection
     {
         try {
             $old = \Closure::bind(fn(): Connection => $this->connection, $transport, AmqpTransport::class)();
@@ -85,6 +122,9 @@ final class AmqpConfirms
             ];
             [$options, $exchange, $queues, $factory] = \Closure::bind($read, $old, Connection::class)();
             $options['confirm_timeout'] = $options['confirm_timeout'] ?? '' ?: self::CONFIRM_TIMEOUT_IN_SECONDS;
+            if (!$waits) {
+                unset($options['confirm_timeout']);
+            }
             // Closing a connection waits for the broker, and a persistent one would not be closed at all.
             $options['rpc_timeout'] ??= self::RPC_TIMEOUT_IN_SECONDS;
             unset($options['persistent']);

@@ -98,17 +98,15 @@ final class Metrics
         }
     }
 
-    public function text(): string
+    public function text(bool $onlyGauges = false): string
     {
         $text = '';
         foreach (self::HELP as $name => $help) {
-            $text .= sprintf(
-                "# HELP %s %s\n# TYPE %s %s\n",
-                $name,
-                $help,
-                $name,
-                str_ends_with($name, '_total') ? 'counter' : (self::LATENCY === $name ? 'histogram' : 'gauge'),
-            );
+            $type = str_ends_with($name, '_total') ? 'counter' : (self::LATENCY === $name ? 'histogram' : 'gauge');
+            if ($onlyGauges && 'gauge' !== $type) {
+                continue;
+            }
+            $text .= "# HELP $name $help\n# TYPE $name $type\n";
             foreach ($this->values[$name] ?? ['' => 0] as $labels => $value) {
                 $text .= "$name$labels $value\n";
             }

@@ -7,6 +7,9 @@ namespace App\Outbox\Runtime\Relay;
 /** The transports and ports that are down, and the message types that wait for them. The others keep flowing. */
 final class Outages
 {
+    /** Recovery has to try a backlog well before its hold of ten seconds runs out. */
+    private const MAX_RECOVERY_DELAY_IN_SECONDS = 4;
+
     /** @var array<string, array{failures: int, until: float, types: array<string, true>}> */
     private array $outages = [];
 
@@ -14,7 +17,7 @@ final class Outages
     public function noteFailure(string $destination, RelayOptions $options): float
     {
         $failures = $this->failures($destination) + 1;
-        $delay = $options->outageDelay($failures);
+        $delay = min($options->outageDelay($failures), $options->recovers ? self::MAX_RECOVERY_DELAY_IN_SECONDS : \INF);
         $this->outages[$destination] = ['failures' => $failures, 'until' => self::now() + $delay, 'types' => []];
 
         return $delay;

@@ -9,6 +9,7 @@ use App\Outbox\Runtime\Messenger\Servers;
 use App\Outbox\Runtime\Messenger\Transports;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Storage\Destination;
+use Symfony\Component\Messenger\Bridge\Amqp\Transport\AmqpTransport;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Stamp\SentStamp;
@@ -20,6 +21,7 @@ final class Publisher
     private const OUTAGES = [
         TransportException::class,
         'AMQPException',
+        'AsyncAws\Core\Exception\Http\NetworkException',
         'RedisException',
         'RdKafka\Exception',
         'Interop\Queue\Exception\Exception',
@@ -85,6 +87,29 @@ final class Publisher
         } else {
             $this->confirms->send($amqp, $amqp === $sender ? $send : $sendInSavepoint);
         }
+    }
+
+    /**
+     * Sends messages in order without waiting for each, if the target can do that. Otherwise it sends nothing.
+     *
+     * @param \Iterator<string, Envelope> $envelopes
+     *
+     * @return array<string, bool|null> see AmqpPipeline::sendAll()
+     */
+    public function publishTogether(\Iterator $envelopes, Envelope $example, string $target): array
+    {
+        $sender = $this->transports->get($target, $example);
+        // A decorator may publish more or less than one message, so that the confirms could not be matched.
+        if (!($sender instanceof AmqpTransport) || !$envelopes->valid()) {
+            return [];
+        }
+        $stamped = static function () use ($envelopes, $sender, $target): \Generator {
+            foreach ($envelopes as $key => $envelope) {
+                yield $key => $envelope->with(new SentStamp($sender::class, $target));
+            }
+        };
+
+        return $this->confirms->sendAll($sender, $stamped());
     }
 
     /**

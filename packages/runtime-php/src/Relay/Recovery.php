@@ -6,6 +6,7 @@ namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\RecoveryMode;
 use App\Outbox\Runtime\Storage\Backlog;
+use App\Outbox\Runtime\Storage\BacklogWatch;
 use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
 use App\Outbox\Runtime\Storage\LegacyNotes;
 use Doctrine\DBAL\Exception\DriverException;
@@ -16,7 +17,7 @@ use Psr\Log\LoggerInterface;
 final class Recovery
 {
     private const ROWS_PER_STATEMENT = 1000;
-    private const PURGE_INTERVAL_IN_SECONDS = 3600;
+    private const PURGE_INTERVAL_IN_SECONDS = 60;
 
     private float $purgeAt = 0;
 
@@ -25,6 +26,7 @@ final class Recovery
         private DoctrineOutboxRepository $table,
         private EntityManagerInterface $entityManager,
         private Backlog $backlog,
+        private BacklogWatch $watch,
         private ?LoggerInterface $logger = null,
     ) {}
 
@@ -52,16 +54,14 @@ final class Recovery
     private function recover(RelayOptions $options, \Closure $shouldStop, bool $isLastTry): int
     {
         // These two are the only queries while there is nothing to do.
-        $hasBacklog = [] !== $this->backlog->findDestinations();
+        $backlogs = $this->backlog->findDestinations();
+        $this->watch->notePoll($backlogs);
         $rows = $this->table->findNoted(self::ROWS_PER_STATEMENT, $options->graceMs, $this->relay->skippedTypes());
         $routed = array_filter($rows, fn(array $row): bool => $this->relay->isKnown($row['type']));
-        $settled = array_filter(
-            $routed,
-            static fn(array $row): bool => !str_starts_with($row['note'], LegacyNotes::NOT_CONFIRMED),
-        );
+        $settled = array_filter($routed, static fn(array $row): bool => !LegacyNotes::isUnconfirmed($row['note']));
         $this->table->close(array_column($settled, 'id'), $options->clearsSent);
         $unconfirmed = \count($routed) - \count($settled);
-        if (0 === $unconfirmed && !$hasBacklog) {
+        if (0 === $unconfirmed && [] === $backlogs) {
             return \count($rows);
         }
         $handled = $this->giveUpExpired($options) ?: $this->relay->relayBatch($options, $shouldStop, $isLastTry);
@@ -79,7 +79,7 @@ final class Recovery
         );
         $ids = array_keys(array_filter($types, [$this->relay, 'isKnown']));
         $reason = "older than $options->maxAgeHours hours. To send it all the same, run 'outboxify ops retry'";
-        $this->table->giveUp($ids, LegacyNotes::NOT_CONFIRMED . "; $reason");
+        $this->table->giveUp($ids, LegacyNotes::withReason($reason));
         if ([] !== $ids) {
             $this->logger?->error("Recovery has given up {count} of its messages, each $reason.", [
                 'count' => \count($ids),

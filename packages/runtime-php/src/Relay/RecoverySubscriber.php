@@ -20,6 +20,10 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
     /** After so long, the worker's own messages have their turn. */
     private const TURN_IN_SECONDS = 1;
 
+    /** For so long after it had work, the worker looks again at once: a backlog may be about to end or go on. */
+    private const ALERT_IN_SECONDS = 5;
+
+    private float $alertUntil = 0;
     private ?RelayOptions $options = null;
     private float $dueAt = 0;
     private int $failures = 0;
@@ -50,7 +54,9 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
             $this->options ??= $this->start();
             $isDone = $this->takeTurn($this->options);
             $this->failures = 0;
-            $this->dueAt = Outages::now() + ($isDone ? $this->options->idleMaxMs / 1000 : self::TURN_IN_SECONDS / 10);
+            $isIdle = $isDone && Outages::now() >= $this->alertUntil;
+            $this->dueAt =
+                Outages::now() + min($this->options->idleMaxMs / 1000, $isIdle ? \INF : self::TURN_IN_SECONDS / 10);
         } catch (\Throwable $error) {
             $this->dueAt = Outages::now() + ($this->options?->outageDelay($this->failures + 1) ?? \INF);
             if (0 === $this->failures++) {
@@ -93,6 +99,9 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
         $isOver = static fn(): bool => Outages::now() >= $end;
         do {
             $count = $this->services->get(Recovery::class)->runBatch($options, $isOver);
+            if ($count > 0) {
+                $this->alertUntil = Outages::now() + self::ALERT_IN_SECONDS;
+            }
         } while ($count > 0 && !$isOver());
 
         return 0 === $count;

@@ -6,5 +6,8 @@ namespace App\Outbox\Runtime\Relay;
 
 use Symfony\Component\Messenger\Exception\TransportException;
 
-/** The broker is up but has no room for the message. That is never the message's fault. */
-final class RefusedException extends TransportException {}
+/** The broker is up but has no room for the message in some queue. Other queues may have got it. */
+final class RefusedException extends TransportException
+{
+    public const NACK = 'RabbitMQ refused the message. A queue may be full.';
+}

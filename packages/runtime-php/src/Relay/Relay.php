@@ -5,8 +5,10 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\Messenger\OtherServerException;
+use App\Outbox\Runtime\Messenger\SendError;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Storage\Backlog;
+use App\Outbox\Runtime\Storage\BacklogWatch;
 use App\Outbox\Runtime\Storage\Destination;
 use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
 use App\Outbox\Runtime\Storage\LegacyNotes;
@@ -25,11 +27,26 @@ final class Relay
     /** How many rows beyond the batch may be that other message. */
     private const PROBE_ROWS = 20;
 
+    /** The first row of a backlog may be passed by one of its own aggregate once it is so old. */
+    private const STUCK_IN_SECONDS = 5;
+
+    /** So many bytes of payload may be on their way to the broker at once. */
+    private const MAX_BYTES_TOGETHER = 4_000_000;
+
     /** @var array<string, true> types that are not on the whitelist; their rows wait for a relay that knows them */
     private array $unknownTypes = [];
 
     /** @var array<string, array<string, true>> by row, the transports that have it already while another does not */
     private array $delivered = [];
+
+    /** @var array<string, array<string, true>> by row, the transports that have refused it ahead of its turn */
+    private array $refused = [];
+
+    /** @var array<string, bool> the rows that were sent together with others, and whether the broker has answered */
+    private array $sentAhead = [];
+
+    /** @var array<string, \Throwable|null> by target, the outcome of the last send in this batch */
+    private array $outcomes = [];
 
     /** @var list<array{OutboxRow, \Throwable}> */
     private array $failures = [];
@@ -59,6 +76,7 @@ final class Relay
         private ?LoggerInterface $logger = null,
         private ?Leader $leader = null,
         private ?Backlog $backlog = null,
+        private ?BacklogWatch $watch = null,
     ) {}
 
     /** Throws if the options cannot work. */
@@ -101,9 +119,11 @@ final class Relay
             return $this->repository->withLocks(function () use ($options, $shouldStop, $leader): int {
                 $rows = false === $leader?->take() ? [] : $this->fetch($options->batchSize, $options);
                 [$sent, $dropped] = [[], []];
-                foreach ($rows as [$row, $aggregate]) {
+                foreach ($rows as $at => [$row, $aggregate]) {
                     $this->seen[$row->id] = true;
-                    if ($shouldStop() || false === $leader?->keep()) {
+                    // What the broker has answered is noted first, or another worker would repeat it.
+                    $isAnswered = $this->sentAhead[$row->id] ?? false;
+                    if ((!$isAnswered && $shouldStop()) || false === $leader?->keep()) {
                         break;
                     }
                     if (!isset($this->delivered[$row->id]) && $this->backPressure?->drops($row, $options)) {
@@ -114,8 +134,16 @@ final class Relay
                         if ($this->relay($row, $options)) {
                             $sent[] = $row->id;
                             unset($this->heldUp[$aggregate]);
+                            if (null !== $row->waitsFor && !isset($this->sentAhead[$row->id]) && !$shouldStop()) {
+                                $this->sendAhead($row, array_column(\array_slice($rows, $at + 1), 0));
+                            }
+                            unset($this->sentAhead[$row->id]);
                         } else {
                             $this->assertLocks($row);
+                            if (null !== $row->waitsFor && \in_array($row, array_column($this->failures, 0), true)) {
+                                // The row leaves the backlog, which goes on without it.
+                                unset($this->heldUp[$aggregate], $this->sentAhead[$row->id]);
+                            }
                         }
                     }
                 }
@@ -130,20 +158,20 @@ final class Relay
                 }
                 $this->recordFailures($options);
                 if ($options->recovers) {
-                    $this->backlog?->renew($this->unknownTypes());
+                    $this->renewHolds();
                 }
 
                 return \count($rows);
             });
         } catch (\Throwable $error) {
             // What went to a `doctrine://` transport was rolled back.
-            $this->delivered = [];
+            [$this->delivered, $this->sentAhead] = [[], []];
             // A row whose failure spoilt the transaction must not block the others for ever.
             $this->recordFailures($options);
 
             throw $error;
         } finally {
-            [$this->failures, $this->seen, $this->heldUp] = [[], [], []];
+            [$this->failures, $this->seen, $this->heldUp, $this->outcomes] = [[], [], [], []];
         }
     }
 
@@ -220,6 +248,87 @@ final class Relay
         return $rows;
     }
 
+    /** Only an attempt renews a hold. */
+    private function renewHolds(): void
+    {
+        foreach (array_intersect($this->backlog?->findDestinations() ?? [], array_keys($this->outcomes)) as $target) {
+            if (false !== $this->watch?->noteAttempt($target, $this->outcomes[$target], time())) {
+                $this->backlog->renew($target, $this->unknownTypes());
+            }
+        }
+    }
+
+    /**
+     * Sends the rows that follow one which got through, all at once. Their turns then only note the outcome. A row
+     * without an answer is sent alone in its turn, which finds the one that is at fault.
+     *
+     * @param list<OutboxRow> $rows
+     */
+    private function sendAhead(OutboxRow $first, array $rows): void
+    {
+        [$envelope, $destination] = $this->factory->restore($first);
+        $targets = null === $destination->port ? $this->publisher->targetsOf($envelope, $destination) : [];
+        foreach ($targets as $target) {
+            $envelopes = $this->restoreRun($rows, $first->waitsFor, $targets, $target);
+            foreach ($this->publisher->publishTogether($envelopes, $envelope, $target) as $id => $isTaken) {
+                $this->sentAhead[$id] = null !== $isTaken && ($this->sentAhead[$id] ?? true);
+                if (true === $isTaken) {
+                    $this->delivered[$id][$target] = true;
+                } elseif (false === $isTaken) {
+                    $this->refused[$id][$target] = true;
+                }
+            }
+        }
+    }
+
+    /**
+     * Yields the messages for a target one at a time, up to the first row that needs a turn of its own.
+     *
+     * @param list<OutboxRow> $rows
+     * @param list<string>    $working the targets that have just taken a message
+     *
+     * @return \Generator<string, Envelope>
+     */
+    private function restoreRun(array $rows, string $backlog, array $working, string $target): \Generator
+    {
+        $bytes = 0;
+        foreach ($rows as $row) {
+            $isInDoubt = false === ($this->sentAhead[$row->id] ?? null);
+            if ($row->waitsFor !== $backlog || $isInDoubt || $bytes >= self::MAX_BYTES_TOGETHER) {
+                return;
+            }
+            try {
+                [$envelope, $destination] = $this->restore($row);
+                $targets = $this->publisher->targetsOf($envelope, $destination);
+                $this->publisher->assertServer($envelope, $destination, $target);
+                $bytes += \strlen($row->payload);
+            } catch (\Throwable) {
+                return;
+            }
+            if ([] !== array_diff($targets, $working)) {
+                return;
+            }
+            if (\in_array($target, $targets, true) && !$this->hasAnswered($target, $row)) {
+                yield $row->id => $envelope;
+            }
+        }
+    }
+
+    private function hasAnswered(string $target, OutboxRow $row): bool
+    {
+        return isset($this->delivered[$row->id][$target]) || isset($this->refused[$row->id][$target]);
+    }
+
+    /** @return array{Envelope, Destination} */
+    private function restore(OutboxRow $row): array
+    {
+        [$envelope, $destination] = $this->factory->restore($row);
+        // A message that has left in time is only waiting to be marked.
+        $hasLeft = isset($this->delivered[$row->id]) && ($this->sentAhead[$row->id] ?? false);
+
+        return [$hasLeft ? $envelope : Lifetime::deduct($envelope, $row), $destination];
+    }
+
     private function relay(OutboxRow $row, RelayOptions $options): bool
     {
         try {
@@ -237,7 +346,8 @@ final class Relay
         }
         unset($this->delivered[$row->id]);
         $this->metrics->addPublished($row);
-        if ($options->recovers) {
+        // A backlog is logged as a whole.
+        if ($options->recovers && null === $row->waitsFor) {
             $this->logger?->warning('Recovered {type} {id}, whose own send was never confirmed.', [
                 'type' => $row->type,
                 'id' => $row->id,
@@ -276,7 +386,7 @@ final class Relay
     /** Returns whether every target has the message. */
     private function publish(OutboxRow $row, RelayOptions $options): bool
     {
-        [$envelope, $destination] = $this->factory->restore($row);
+        [$envelope, $destination] = $this->restore($row);
         $isComplete = true;
         $targets = $this->publisher->targetsOf($envelope, $destination);
         // While a row waits for one target, no worker repeats it to the others.
@@ -316,10 +426,11 @@ final class Relay
         if (null === $error) {
             return true;
         }
-        if ($this->isInDoubt($row, $target, $options) && $this->takesAnother($target, $options)) {
+        if ($this->isPassed($row, $target, $error, $options)) {
             return $this->sendSuspect($row, $envelope, $destination, $target, $options);
         }
-        $delay = $this->noteOutage($row, $target, $error, $options);
+        $this->noteOutage($row, $target, $error, $options);
+        $delay = $options->outageDelay($this->outages->failures($target));
         $this->needsRestart =
             $this->needsRestart ||
             ($delay * 1000 >= $options->brokerWaitMaxMs &&
@@ -340,14 +451,54 @@ final class Relay
             if ($options->recovers) {
                 $this->publisher->assertServer($envelope, $destination, $target);
             }
+            if (isset($this->refused[$row->id][$target])) {
+                unset($this->refused[$row->id]);
+
+                throw new RefusedException(RefusedException::NACK);
+            }
             $this->publisher->publish($envelope, $destination, $target);
         } catch (\Throwable $error) {
+            if ($options->recovers && $error instanceof RefusedException) {
+                // A nack is an answer, so the broker works.
+                $this->noteAnswer($target);
+
+                throw $error;
+            }
+
             return Publisher::isOutage($error) ? $error : throw $error;
         }
-        $this->outages->noteSuccess($target);
+        $this->noteAnswer($target);
         $this->delivered[$row->id][$target] = true;
 
         return null;
+    }
+
+    private function noteAnswer(string $target): void
+    {
+        $this->outages->noteSuccess($target);
+        $this->outcomes[$target] = null;
+    }
+
+    /** Whether another row gets through where this one has failed. */
+    private function isPassed(OutboxRow $row, string $target, \Throwable $error, RelayOptions $options): bool
+    {
+        if (null === $row->waitsFor) {
+            return $this->isInDoubt($row, $target, $options) && $this->takesAnother($target, $options);
+        }
+        if (SendError::isUnreachable($error)) {
+            return false;
+        }
+        // New messages wait behind this row, and their delivery ranks above order. Each probe risks more of that.
+        $probes = $row->ageInSeconds >= self::STUCK_IN_SECONDS ? ['next', 'random', 'any'] : ['next', 'random'];
+        // A probe that hangs shows an outage, which could end during a further one.
+        $end = Outages::now() + 1;
+        foreach ($probes as $probe) {
+            if (Outages::now() < $end && $this->takesAnother($target, $options, $probe)) {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     /**
@@ -364,28 +515,33 @@ final class Relay
             $options->outageDelay($failures) * 1000 >= $options->brokerWaitMaxMs;
     }
 
-    /** Sends one later row to the target, and returns whether it got through. */
-    private function takesAnother(string $target, RelayOptions $options): bool
+    /**
+     * Sends one later row to the target, and returns whether it got through.
+     *
+     * @param 'next'|'random'|'any' $probe the next or a random row that is the first of its aggregate, or any row
+     */
+    private function takesAnother(string $target, RelayOptions $options, string $probe = 'random'): bool
     {
         $next = [];
         foreach ($this->fetch($options->batchSize + self::PROBE_ROWS, $options) as [$row, $aggregate]) {
             if (null !== $row->waitsFor) {
-                // Only a row about something else may pass the first of a backlog.
-                $next["$row->aggregateType $row->aggregateId"] ??= $row;
+                $next['any' === $probe ? $row->id : "$row->aggregateType $row->aggregateId"] ??= $row;
             } elseif (!isset($this->seen[$row->id])) {
                 $next[$aggregate] ??= $row;
             }
         }
         $others = array_filter(
             $next,
-            fn(OutboxRow $row): bool => !isset($this->seen[$row->id]) && !isset($this->delivered[$row->id][$target]),
+            fn(OutboxRow $row): bool => !isset($this->seen[$row->id]) && !$this->hasAnswered($target, $row),
         );
         // The next row may have the same fault, so chance decides. Rows that have not failed yet come first.
-        shuffle($others);
+        if ('next' !== $probe) {
+            shuffle($others);
+        }
         usort($others, static fn(OutboxRow $one, OutboxRow $other): int => $one->attempts <=> $other->attempts);
         foreach ($others as $row) {
             try {
-                [$envelope, $destination] = $this->factory->restore($row);
+                [$envelope, $destination] = $this->restore($row);
                 $targets = $this->publisher->targetsOf($envelope, $destination);
                 if (!\in_array($target, $targets, true)) {
                     continue;
@@ -397,6 +553,8 @@ final class Relay
                 }
 
                 return $isTaken;
+            } catch (RefusedException) {
+                return $this->refused[$row->id][$target] = true;
             } catch (\Throwable) {
                 // That row has a fault of its own, which is counted in its turn.
             }
@@ -421,7 +579,7 @@ final class Relay
         $this->repository->reschedule(
             $row->id,
             $row->attempts,
-            self::toNote($error->getMessage(), $options),
+            $error->getMessage(),
             (int) ceil($options->brokerWaitMaxMs / 1000),
         );
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
@@ -436,59 +594,84 @@ final class Relay
     }
 
     /** A broker that is down is not the message's fault, so it costs no attempt. */
-    private function noteOutage(OutboxRow $row, string $target, \Throwable $error, RelayOptions $options): float
+    private function noteOutage(OutboxRow $row, string $target, \Throwable $error, RelayOptions $options): void
     {
+        $this->outcomes[$target] = $error;
         $delay = $this->outages->noteFailure($target, $options);
         $this->outages->holdsBack($target, $row->type);
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'broker']);
-        if ($options->logsOutageOnce && $this->outages->failures($target) > 1) {
-            return $delay;
+        if (null !== $row->waitsFor || ($options->logsOutageOnce && $this->outages->failures($target) > 1)) {
+            return;
         }
         $this->logger?->error('Cannot send to "{target}"; waiting {delay} s: {error}', [
             'target' => $target,
             'delay' => $delay,
             'id' => $row->id,
-            'error' => $error->getMessage(),
-            'exception' => $error,
+            'error' => SendError::describe($error),
         ]);
-
-        return $delay;
     }
 
     private function noteFailure(OutboxRow $row, \Throwable $error, RelayOptions $options): void
     {
         $this->failures[] = [$row, $error];
         $this->metrics->add('outbox_publish_errors_total', ['fault' => 'message']);
-        if ($row->attempts + 1 >= $options->maxAttempts) {
+        if (self::isFinal($row, $error, $options)) {
             unset($this->delivered[$row->id]);
             $this->metrics->add('outbox_failed_total');
+        }
+        if (self::strikesMany($error)) {
+            return;
         }
         $this->logger?->error('Attempt {attempt} of {max} failed for {type} {id}: {error}', [
             'attempt' => $row->attempts + 1,
             'max' => $options->maxAttempts,
             'type' => $row->type,
             'id' => $row->id,
-            'error' => $error->getMessage(),
-            'exception' => $error,
+            'error' => SendError::describe($error),
+            'class' => get_debug_type($error),
         ]);
     }
 
-    /** Recovery finds its rows by their note, so that stays in front of the reason. */
-    private static function toNote(string $reason, RelayOptions $options): string
+    /**
+     * Each send of a refused message reaches the queues that have room. One outside a backlog may have been refused
+     * before, in a backlog or in its own send.
+     */
+    private static function isFinal(OutboxRow $row, \Throwable $error, RelayOptions $options): bool
     {
-        return $options->recovers ? LegacyNotes::NOT_CONFIRMED . "; $reason" : $reason;
+        return $row->attempts + 1 >= $options->maxAttempts ||
+            $error instanceof LifetimeEndedException ||
+            ($error instanceof RefusedException && null === $row->waitsFor);
+    }
+
+    /** Such failures are logged once for a batch. */
+    private static function strikesMany(\Throwable $error): bool
+    {
+        return $error instanceof LifetimeEndedException || $error instanceof RefusedException;
     }
 
     private function recordFailures(RelayOptions $options): void
     {
+        $unlogged = [];
         foreach ($this->failures as [$row, $error]) {
             $attempts = $row->attempts + 1;
-            $reason = self::toNote(get_debug_type($error) . ': ' . $error->getMessage(), $options);
-            if ($attempts >= $options->maxAttempts) {
-                $this->repository->markFailed($row->id, $attempts, $reason);
+            $reason = SendError::withoutPasswords($error->getMessage());
+            if (self::strikesMany($error)) {
+                $unlogged[] = $reason;
             } else {
-                $this->repository->reschedule($row->id, $attempts, $reason, $options->retryDelay($attempts));
+                $reason = get_debug_type($error) . ": $reason";
             }
+            $note = $options->recovers ? LegacyNotes::withReason($reason) : $reason;
+            if (self::isFinal($row, $error, $options)) {
+                $this->repository->markFailed($row->id, $attempts, $note);
+            } else {
+                $this->repository->reschedule($row->id, $attempts, $note, $options->retryDelay($attempts));
+            }
+        }
+        foreach (array_count_values($unlogged) as $reason => $count) {
+            $this->logger?->error('{count} outbox messages were not sent. The reason for each: {reason}', [
+                'count' => $count,
+                'reason' => $reason,
+            ]);
         }
     }
 }

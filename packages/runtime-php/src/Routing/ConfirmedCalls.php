@@ -5,7 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Routing;
 
 use App\Outbox\ClientCall;
-use Symfony\Component\Messenger\Exception\TransportException;
+use App\Outbox\Runtime\Relay\RefusedException;
 
 /**
  * Repeats stored calls in the relay. With php-amqplib or the AMQP extension, it returns only when RabbitMQ has the
@@ -42,7 +42,7 @@ final class ConfirmedCalls
         $this->channels[$channel] = true;
         ClientCall::invoke($client, $method, $call->arguments());
         if (!$this->waitForAnswer($channel)) {
-            throw new TransportException('RabbitMQ refused the message.');
+            throw new RefusedException(RefusedException::NACK);
         }
     }
 

@@ -8,6 +8,7 @@ use App\Outbox\Runtime\Doctrine\HeldTransaction;
 use App\Outbox\Runtime\Doctrine\HoldingConnection;
 use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\SendError;
 use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 use Psr\Log\LoggerInterface;
@@ -147,8 +148,7 @@ final class QuietScopes
                 throw $error;
             }
             $this->logger?->error('Could not send a message that stays in the outbox: {error}', [
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
         }
     }
@@ -222,8 +222,7 @@ final class QuietScopes
                 }
                 $this->logger?->error('Could not store {class} in the outbox, so it is only sent: {error}', [
                     'class' => get_debug_type($message),
-                    'error' => $error->getMessage(),
-                    'exception' => $error,
+                    'error' => SendError::describe($error),
                 ]);
             }
         }
@@ -302,8 +301,7 @@ final class QuietScopes
         } catch (\Throwable $error) {
             $this->logger?->error('Could not withdraw the outbox rows {ids}, so the relay will send them: {error}', [
                 'ids' => implode(', ', $publish->rowIds),
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
 
             return false;

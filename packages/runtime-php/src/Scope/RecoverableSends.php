@@ -5,10 +5,10 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Scope;
 
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\SendError;
 use App\Outbox\Runtime\RecoveryMode;
 use App\Outbox\Runtime\Relay\Publisher;
 use App\Outbox\Runtime\Routing\Whitelist;
-use App\Outbox\Runtime\Storage\Backlog;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\HttpKernel\KernelInterface;
 
@@ -16,7 +16,7 @@ use Symfony\Component\HttpKernel\KernelInterface;
 final class RecoverableSends
 {
     public function __construct(
-        private Backlog $backlog,
+        private BacklogGate $gate,
         private Whitelist $whitelist,
         private Transactions $transactions,
         private Scopes $scopes,
@@ -38,17 +38,27 @@ final class RecoverableSends
         try {
             ($publish->directSend)($messages);
         } catch (\Throwable $error) {
-            if (!$isRecoverable || !Publisher::isOutage($error)) {
+            if (!$isRecoverable || !Publisher::isOutage($error) || SendError::isRejection($error)) {
                 throw $error;
             }
-            [$destination] = $publish->destinations;
+            $this->leaveToRecovery($publish, $error);
+        }
+    }
+
+    private function leaveToRecovery(QuietPublish $publish, \Throwable $error): void
+    {
+        [$destination] = $publish->destinations;
+        $hasJoined = $this->tryWithBacklog(function () use ($publish, $destination, $error): bool {
+            $this->gate->joinAfterFailure($publish->rowIds, $destination, $error);
+
+            return true;
+        });
+        if (true !== $hasJoined) {
             $this->logger?->error('Cannot send {class} to "{target}", so recovery will send it: {error}', [
-                'class' => get_debug_type($messages[0]),
+                'class' => get_debug_type(reset($publish->messages)),
                 'target' => $destination,
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
-            $this->tryWithBacklog(fn() => $this->backlog->add($publish->rowIds, $destination));
         }
     }
 
@@ -76,9 +86,7 @@ final class RecoverableSends
         return true ===
             $this->tryWithBacklog(function () use ($publish): bool {
                 foreach ($publish->destinations as $destination) {
-                    if ($this->backlog->holdsBack($destination)) {
-                        $this->backlog->add($publish->rowIds, $destination);
-
+                    if ($this->gate->joinIfHeld($publish->rowIds, $destination)) {
                         return true;
                     }
                 }
@@ -94,8 +102,7 @@ final class RecoverableSends
             return RecoveryMode::recovers() ? $this->scopes->runAside($work) : null;
         } catch (\Throwable $error) {
             $this->logger?->warning("Cannot use the outbox's backlog, so messages may overtake it: {error}", [
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
 
             return null;

@@ -9,6 +9,7 @@ use App\Outbox\Runtime\Doctrine\HeldTransaction;
 use App\Outbox\Runtime\Doctrine\Transactions;
 use App\Outbox\Runtime\Messenger\CapturingSender;
 use App\Outbox\Runtime\Messenger\DeduplicationLocks;
+use App\Outbox\Runtime\Messenger\SendError;
 use App\Outbox\Runtime\Trace\TracedMessage;
 use App\Outbox\Runtime\Trace\Tracer;
 use Psr\Log\LoggerInterface;
@@ -114,8 +115,7 @@ final class Scopes
                 throw $error;
             }
             $this->logger?->error('Could not commit or send the work of a failed outbox scope: {error}', [
-                'error' => $error->getMessage(),
-                'exception' => $error,
+                'error' => SendError::describe($error),
             ]);
         }
 
@@ -499,8 +499,7 @@ final class Scopes
                 } else {
                     $this->logger?->error('Could not send {class} after the commit: {error}', [
                         'class' => $send->describe(),
-                        'error' => $error->getMessage(),
-                        'exception' => $error,
+                        'error' => SendError::describe($error),
                     ]);
                 }
             }

@@ -10,15 +10,20 @@ use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
 
 /**
- * The rows that wait for a transport or port which had an outage, each with a note that names it. `available_at` of the
- * oldest tells when recovery last worked on them.
+ * The rows that wait for a transport or port which had an outage, each with a note that names it. Their latest
+ * `available_at` tells when recovery last tried them. Release 0.6 reads that from the oldest row only.
  */
 final class Backlog
 {
     private const TABLE = StorageSettings::OUTBOX_TABLE;
 
-    /** A backlog that recovery has not looked at for so long holds nothing back. */
-    private const LEASE_IN_SECONDS = 30;
+    /** A backlog that recovery has not tried for so long holds nothing back. */
+    private const HOLD_IN_SECONDS = 10;
+
+    /** No index has the note, so a handler looks only at so many rows from each end of the index by status. */
+    private const WINDOW = 200;
+
+    private const MOVING_IN_SECONDS = 3;
 
     public function __construct(
         private EntityManagerInterface $entityManager,
@@ -26,22 +31,71 @@ final class Backlog
         private DoctrineOutboxRepository $table,
     ) {}
 
-    /** Whether a new message for the destination has to wait. */
-    public function holdsBack(string $destination): bool
+    /**
+     * Returns whether a new message has to wait, since when, and the number of rows, which is exact for a short backlog.
+     *
+     * @return array{isFresh: bool, renewedAt: ?string, count: int}
+     */
+    public function readHold(string $destination): array
     {
-        $isFresh = "available_at > {$this->sql->now(self::TABLE, 'occurred_at', -self::LEASE_IN_SECONDS)}";
-        [$oldest] = $this->selectOldest("CASE WHEN $isFresh THEN 1 ELSE 0 END", $destination, 1) + [0];
+        $end = fn(string $order): string => "SELECT * FROM (
+            SELECT id, available_at, last_error FROM {$this->sql->tableByStatus(self::TABLE)}
+            WHERE status = 'pending' ORDER BY occurred_at $order LIMIT " .
+            self::WINDOW .
+            ") rows_$order";
+        [$isFresh, $renewedAt, $count] = $this->entityManager->getConnection()->fetchNumeric(
+            "SELECT CASE WHEN MAX(available_at) > {$this->ago(self::HOLD_IN_SECONDS)} THEN 1 ELSE 0 END AS is_fresh,
+            MAX(available_at) AS renewed_at, COUNT(*) AS row_count
+            FROM ({$end('ASC')} UNION {$end('DESC')}) both_ends WHERE last_error = ?",
+            [LegacyNotes::waitingFor($destination)],
+        );
 
-        return 1 === (int) $oldest;
+        return ['isFresh' => 1 === (int) $isFresh, 'renewedAt' => $renewedAt, 'count' => (int) $count];
     }
 
-    /** @param string[] $ids */
-    public function add(array $ids, string $destination): void
+    /** Whether recovery has just sent something. */
+    public function isMoving(): bool
     {
+        $newest =
+            "SELECT sent_at, last_error FROM {$this->sql->tableByStatus(self::TABLE)}
+            WHERE status = 'sent' ORDER BY occurred_at DESC LIMIT " . self::WINDOW;
+
+        return false !==
+            $this->entityManager
+                ->getConnection()
+                ->fetchOne(
+                    "SELECT 1 FROM ($newest) newest WHERE last_error = ? AND sent_at > {$this->ago(
+                        self::MOVING_IN_SECONDS,
+                    )}",
+                    [LegacyNotes::RECOVERED],
+                );
+    }
+
+    /** @return array{count: int, seconds: int} the number of rows, and the age of the oldest */
+    public function measure(string $destination): array
+    {
+        [$count, $seconds] = $this->entityManager->getConnection()->fetchNumeric(
+            "SELECT COUNT(*) AS row_count, {$this->sql->secondsSince('MIN(occurred_at)')} AS age
+            FROM {$this->sql->tableByStatus(self::TABLE)} WHERE status = 'pending' AND last_error = ?",
+            [LegacyNotes::waitingFor($destination)],
+        );
+
+        return ['count' => (int) $count, 'seconds' => (int) $seconds];
+    }
+
+    /**
+     * @param string[]    $ids
+     * @param string|null $renewedAt from readHold(). The rows take it over, so that they do not renew the hold
+     */
+    public function add(array $ids, string $destination, ?string $renewedAt = null): void
+    {
+        $time = null === $renewedAt ? [] : ['available_at = ?' => $renewedAt];
+        $changes = ['last_error = ?' => LegacyNotes::waitingFor($destination)] + $time;
+        $assignments = implode(', ', array_keys($changes));
         $this->entityManager->getConnection()->executeStatement(
-            "UPDATE {$this->sql->tableById(self::TABLE)} SET last_error = ?
+            "UPDATE {$this->sql->tableById(self::TABLE)} SET $assignments
             WHERE id IN ({$this->sql->ids($ids)}) AND status = 'pending'",
-            [self::noteOf($destination)],
+            array_values($changes),
         );
     }
 
@@ -53,10 +107,7 @@ final class Backlog
             WHERE status = 'pending' AND " . LegacyNotes::IS_WAITING,
         );
 
-        return array_map(
-            static fn(string $note): string => substr($note, \strlen(LegacyNotes::WAITS_FOR) + 1, -1),
-            $notes,
-        );
+        return array_map([LegacyNotes::class, 'toDestination'], $notes);
     }
 
     /**
@@ -86,17 +137,23 @@ final class Backlog
     }
 
     /**
-     * Tells the other processes that recovery works on each backlog. Call it in the transaction of a batch.
+     * Tells the other processes that recovery has tried a backlog, on its first and last row that recovery can send.
+     * Call it in the transaction of a batch.
      *
      * @param string[] $exceptTypes
      */
-    public function renew(array $exceptTypes): void
+    public function renew(string $destination, array $exceptTypes): void
     {
-        foreach ($this->findDestinations() as $destination) {
-            $oldest = $this->selectOldest($this->sql->hex('id'), $destination, 1, $exceptTypes);
-            foreach ($this->table->lockPending(array_map([EventId::class, 'fromHex'], $oldest)) as $row) {
-                $this->table->reschedule($row->id, $row->attempts, self::noteOf($destination), 0);
-            }
+        $note = LegacyNotes::waitingFor($destination);
+        $newest = $this->entityManager->getConnection()->fetchFirstColumn(
+            "SELECT {$this->sql->hex('id')} AS hex_id FROM {$this->sql->tableByStatus(self::TABLE)}
+            WHERE status = 'pending' AND last_error = ? {$this->table->excluding($exceptTypes)}
+            ORDER BY occurred_at DESC LIMIT 1",
+            [$note, ...$exceptTypes],
+        );
+        $ends = [...$this->selectOldest($this->sql->hex('id'), $destination, 1, $exceptTypes), ...$newest];
+        foreach ($this->table->lockPending(array_map([EventId::class, 'fromHex'], $ends)) as $row) {
+            $this->table->reschedule($row->id, $row->attempts, $note, 0);
         }
     }
 
@@ -112,7 +169,7 @@ final class Backlog
             "SELECT {$this->sql->hex('id')} FROM {$this->sql->tableByStatus(self::TABLE)}
             WHERE status = 'pending' AND occurred_at <= ? AND last_error = ? {$this->table->excluding($exceptTypes)}
             ORDER BY occurred_at, {$this->sql->payloadText('storedAt')}, id LIMIT $limit",
-            [end($seconds), self::noteOf($destination), ...$exceptTypes],
+            [end($seconds), LegacyNotes::waitingFor($destination), ...$exceptTypes],
         );
 
         return array_map([EventId::class, 'fromHex'], $ids);
@@ -123,12 +180,12 @@ final class Backlog
         return $this->entityManager->getConnection()->fetchFirstColumn(
             "SELECT $value AS selected FROM {$this->sql->tableByStatus(self::TABLE)}
             WHERE status = 'pending' AND last_error = ? {$this->table->oldest($limit, $exceptTypes)}",
-            [self::noteOf($destination), ...$exceptTypes],
+            [LegacyNotes::waitingFor($destination), ...$exceptTypes],
         );
     }
 
-    private static function noteOf(string $destination): string
+    private function ago(int $seconds): string
     {
-        return LegacyNotes::WAITS_FOR . "'$destination'";
+        return $this->sql->now(self::TABLE, 'occurred_at', -$seconds);
     }
 }

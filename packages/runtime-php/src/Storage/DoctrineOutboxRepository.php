@@ -284,7 +284,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             null === $type ? [] : [$type],
         );
         // Without its note, recovery would leave the row to the relay.
-        $note = 'CASE WHEN ' . LegacyNotes::IS_UNCONFIRMED . " THEN '" . LegacyNotes::NOT_CONFIRMED . "' END";
+        $note = 'CASE WHEN ' . LegacyNotes::IS_UNCONFIRMED . " THEN '" . LegacyNotes::RETRIED . "' END";
 
         return $this->update(
             $failed,
@@ -374,18 +374,23 @@ final class DoctrineOutboxRepository implements OutboxRepository
         }
         $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
         $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
+        // A retry leaves the relay's rows without a note.
+        $isRetried =
+            "last_error = '" . LegacyNotes::RETRIED . "' OR (last_error IS NULL AND available_at > occurred_at)";
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn, $this->aggregateColumns,
-            CASE WHEN $isSmall THEN $text END, attempts, {$this->sql->secondsSince('occurred_at')}
+            CASE WHEN $isSmall THEN $text END, attempts, {$this->sql->secondsSince('occurred_at')},
+            CASE WHEN $isRetried THEN 1 ELSE 0 END AS is_retried
             FROM $table
             WHERE $isDue AND $condition {$this->sql->skipLocked()}",
             $values,
         );
 
         return array_map(function (array $columns): OutboxRow {
-            [$hex, $type, $aggregate, $aggregateId, $json, $attempts, $age] = $columns;
+            [$hex, $type, $aggregate, $aggregateId, $json, $attempts, $age, $isRetried] = $columns;
             $id = EventId::fromHex($hex);
             $row = OutboxRow::create($id, $type, $aggregate, $aggregateId, $json ?? '', (int) $attempts, (int) $age);
+            $row->isRetried = 1 === (int) $isRetried;
 
             return null === $json ? $row->loadLazily(fn(): string => $this->readPayload($id)) : $row;
         }, $rows);

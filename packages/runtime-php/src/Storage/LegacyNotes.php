@@ -22,12 +22,13 @@ final class LegacyNotes
     public const SENT = 'legacy publish: sent';
     public const CANNOT_BE_CONFIRMED = 'legacy publish: cannot be confirmed';
     public const RECOVERED = 'recovered';
+    public const RETRIED = self::NOT_CONFIRMED . '; retried';
 
     /** A failed recovery adds its reason to the note. */
     public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
 
     /** A row of a backlog has its destination after this, in quotes. */
-    public const WAITS_FOR = self::NOT_CONFIRMED . '; waits for ';
+    private const WAITS_FOR = self::NOT_CONFIRMED . '; waits for ';
     public const IS_WAITING = "last_error LIKE '" . self::WAITS_FOR . "%'";
 
     private const TABLE = StorageSettings::OUTBOX_TABLE;
@@ -37,6 +38,29 @@ final class LegacyNotes
         private Sql $sql,
         private Transactions $transactions,
     ) {}
+
+    /** Returns the note of a row in the backlog of a transport or port. */
+    public static function waitingFor(string $destination): string
+    {
+        return self::WAITS_FOR . "'$destination'";
+    }
+
+    /** Reads what waitingFor() has written. */
+    public static function toDestination(string $note): string
+    {
+        return substr($note, \strlen(self::WAITS_FOR) + 1, -1);
+    }
+
+    /** Recovery finds its rows by their note, so that stays in front of the reason. */
+    public static function withReason(string $reason): string
+    {
+        return self::NOT_CONFIRMED . "; $reason";
+    }
+
+    public static function isUnconfirmed(string $note): bool
+    {
+        return str_starts_with($note, self::NOT_CONFIRMED);
+    }
 
     /**
      * Deletes the rows of messages that were not sent, unless a relay has sent them since.

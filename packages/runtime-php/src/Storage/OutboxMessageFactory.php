@@ -92,6 +92,7 @@ final class OutboxMessageFactory
             ...Decoder::decode($payload['stamps']),
             ...$class === $row->type ? [new EventIdStamp($row->id)] : [],
         ]);
+        $row->isDelayed = $envelope->last(DelayStamp::class)?->getDelay() > 0;
 
         return [self::withRemainingDelay($envelope, $row->ageInSeconds), Destination::fromPayload($payload)];
     }

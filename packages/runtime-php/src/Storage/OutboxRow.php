@@ -16,6 +16,12 @@ final class OutboxRow
     /** The transport or port in whose backlog recovery has found the row. */
     public ?string $waitsFor = null;
 
+    /** Whether an operator has made the failed row pending again. */
+    public bool $isRetried = false;
+
+    /** Whether the message was dispatched with a delay. It is known once the row has been restored. */
+    public bool $isDelayed = false;
+
     private ?\Closure $readPayload = null;
 
     private function __construct(

@@ -11,7 +11,7 @@ use Symfony\Component\Messenger\Transport\Serialization\SerializerInterface;
 use Symfony\Component\Messenger\Transport\TransportFactoryInterface;
 use Symfony\Component\Messenger\Transport\TransportInterface;
 
-/** Appends what it sends to `sent.jsonl`. The files `<name>.down`, `.refuses`, `.rejects-<order>`, `.slow` and `.hangs` make it misbehave. */
+/** Appends what it sends to `sent.jsonl`. The files `<name>.down`, `.leaks`, `.refuses`, `.rejects-<order>`, `.slow` and `.hangs` make it misbehave. */
 final class FileTransport implements TransportInterface, TransportFactoryInterface
 {
     public function __construct(private string $name = '')
@@ -33,6 +33,8 @@ final class FileTransport implements TransportInterface, TransportFactoryInterfa
         $is = fn (string $state): bool => file_exists(getenv('WORK_DIR')."/$this->name.$state");
         clearstatcache();
         match (true) {
+            isset($GLOBALS['transportError']) => throw $GLOBALS['transportError'],
+            $is('leaks') => throw new TransportException("No answer from amqp://shop:s3cret@broker/%2f\n".serialize($envelope->getMessage())),
             $is('down') => throw new TransportException('The broker is down.'),
             $is('rejects-'.($envelope->getMessage()->orderId ?? '')) => throw new TransportException('HTTP 400.'),
             $is('refuses') => throw new \DomainException("Refused \xFF\0 ü."),

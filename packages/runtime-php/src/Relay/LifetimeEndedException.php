@@ -1,0 +1,8 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Relay;
+
+/** The broker would have dropped the message by now. */
+final class LifetimeEndedException extends \RuntimeException {}
