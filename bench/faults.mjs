@@ -10,6 +10,7 @@
 //   node bench/faults.mjs --point recovery             only recovery: three replicas at dual-publish, without inbox or relay
 //   node bench/faults.mjs --point outage               only the broker's outage of a minute, on services that the command line has rewritten
 //   node bench/faults.mjs --point 'outage: KafkaJS' --down 10      one of those, with an outage of ten seconds
+//   node bench/faults.mjs --point symfony              only such an outage in a Symfony application, at 30 requests a second
 // First it shows that it would notice: without the outbox events are lost, and without the inbox effects come twice. Settings of the
 // relay are taken from the environment (OUTBOX_…). With OUTBOXIFY_TEST_POSTGRES_URL and the like it uses those servers, and leaves out
 // the runs that stop one.
@@ -19,6 +20,7 @@ import { parseArgs } from 'node:util';
 import { brokers } from './faults/brokers.mjs';
 import { buildCode } from './faults/code.mjs';
 import { runCutOver } from './faults/cut-over.mjs';
+import { runSymfonyOutage } from './faults/outage-symfony.mjs';
 import { outages, runOutage } from './faults/outage.mjs';
 import { points } from './faults/points.mjs';
 import { recoveryFaults, runRecovery } from './faults/recovery.mjs';
@@ -48,7 +50,7 @@ const strikes = options.quick ? 1 : 3;
 
 const servers = createServers(shared);
 // The outages rewrite services of their own.
-const code = options.point?.startsWith('outage') ? null : buildCode();
+const code = /^(?:outage|symfony)/.test(options.point ?? '') ? null : buildCode();
 const results = options.keep !== undefined && existsSync(options.keep) ? readFileSync(options.keep, 'utf8').split('\n').filter(Boolean).map((line) => JSON.parse(line)) : [];
 const wrong = [];
 /** Losses that no client without confirms can prevent. */
@@ -153,7 +155,7 @@ function named(name) {
 
 try {
   // Recovery's rows have no such proof: their column of recovered events shows what would be lost.
-  const proving = /^(?:recovery|outage)/.test(options.point ?? '') ? null : prove();
+  const proving = /^(?:recovery|outage|symfony)/.test(options.point ?? '') ? null : prove();
   if (!options.quick) await proving;
   const all = Array.from({ length: runs }, (_, run) => run);
   if (options.quick) await Promise.all(all.map(breakOne));
@@ -162,6 +164,7 @@ try {
   await cutOver();
   await recover();
   if (!options.quick) await sitOutOutages();
+  if (options.point === 'symfony' && !(await runSymfonyOutage(servers))) wrong.push('symfony');
   if (options.write && results.length > 0) writeTable(proof);
 } finally {
   await end();

@@ -115,7 +115,7 @@ async function startHotel(variables, cleanUps) {
   cpSync(inRepository('fixtures/apps/hotel'), root, { recursive: true });
   mkdirSync(path.join(root, 'vendor'));
   writeFileSync(path.join(root, 'vendor/autoload.php'), "<?php (require getenv('PACKAGES'))(dirname(__DIR__));");
-  for (const args of [['migration', 'outbox'], ['rewrite', 'GuestController.register']]) await run(process.execPath, [inRepository('bin/outboxify.js'), ...args, '--write', '--no-cache'], options);
+  for (const args of [['migration', 'outbox'], ['rewrite', 'GuestController.register', '--to', 'dual-publish']]) await run(process.execPath, [inRepository('bin/outboxify.js'), ...args, '--write', '--no-cache'], options);
   await run(php, ['bin/console', 'doctrine:migrations:migrate', '--no-interaction'], options);
 
   const groups = new Set();
