@@ -32,7 +32,7 @@ final class Backlog
     ) {}
 
     /**
-     * Returns whether a new message has to wait, since when, and the number of rows, which is exact for a short backlog.
+     * Returns whether a new message has to wait, and since when. The count is exact only for a short backlog.
      *
      * @return array{isFresh: bool, renewedAt: ?string, count: int}
      */
