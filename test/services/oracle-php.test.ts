@@ -165,7 +165,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     ),
     ['an outage that fails the request', 'outage-fails-request', 'recover: true', 'withdraw: true'],
     ['an error that a catch does not get', 'error-withheld', 'withdraw: true', 'recover: true', undoing],
-    ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $oldest', 'false', twoMessages],
+    ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $isFresh', 'false', twoMessages],
   ])('notices %s', async (_, rule, sound, broken, subject = program) => {
     const sabotage = (text: string): string => text.replaceAll(sound, broken);
     expect(await brokenRules({ programs: [subject], sabotage })).toEqual([rule]);
