@@ -1,5 +1,6 @@
 // Requests at a steady rate, whether or not the earlier ones have been answered.
 import { Agent, request } from 'node:http';
+import { text } from 'node:stream/consumers';
 
 const perSecond = 200;
 /** A key has one request at a time, and then rests: a send on a plain channel is still under way when its request has ended. */
@@ -9,7 +10,7 @@ const [maxKeys, maxAtOnce, maxMs, patienceMs] = [4_000, 50, 180_000, 60_000];
 
 /** Each request takes the first key that is free, and a key takes the replicas in turn. `end` resolves to the rate that was reached. */
 export function startLoad(replicas) {
-  const agent = new Agent({ keepAlive: true, timeout: 2_000 });
+  const agent = new Agent({ keepAlive: true });
   const [requests, keys, open] = [new Map(), [], new Set()];
   const started = Date.now();
   let stopped = null;
@@ -21,8 +22,9 @@ export function startLoad(replicas) {
     Object.assign(key, { version: key.version + 1, freeAt: Infinity });
     const [id, sent] = [`sku-${key.number}/${key.version}`, { began: now }];
     requests.set(id, sent);
-    const answered = post(agent, replicas[(key.number + key.version) % replicas.length].port, id).then((isOk) => {
-      Object.assign(sent, { isOk, ended: Date.now() });
+    const answered = post(agent, replicas[(key.number + key.version) % replicas.length].port, id).then((failure) => {
+      if (failure !== null && process.env.BENCH_DEBUG) console.log(`${id} failed: ${failure}`);
+      Object.assign(sent, { isOk: failure === null, ended: Date.now() });
       key.freeAt = sent.ended + restMs;
       open.delete(answered);
     });
@@ -49,10 +51,13 @@ export function startLoad(replicas) {
   };
 }
 
+/** Resolves to null, or to why the request has failed. */
 function post(agent, port, id) {
   return new Promise((resolve) => {
-    const sending = request({ host: '127.0.0.1', port, path: `/${id}`, method: 'POST', agent }, (response) => resolve(response.resume().statusCode === 200));
+    const sending = request({ host: '127.0.0.1', port, path: `/${id}`, method: 'POST', agent }, (response) => {
+      resolve(response.statusCode === 200 ? (response.resume(), null) : text(response).catch(String));
+    });
     sending.setTimeout(patienceMs, () => sending.destroy());
-    sending.on('error', () => resolve(false)).end();
+    sending.on('error', (error) => resolve(String(error))).end();
   });
 }

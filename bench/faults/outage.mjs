@@ -100,6 +100,7 @@ async function sitOut({ database, addReplica, startLoad }, { server, link }, { h
   while (!hasCaughtUp && Date.now() - back < catchUpMs) {
     await sleep(1_000);
     const [count, unsent] = [await database.countRecovered(), await database.countUnsent()];
+    if (process.env.BENCH_DEBUG) console.log(`${Date.now() - back} ms after the outage: ${count} recovered, ${unsent} unsent`);
     if (count !== recovered || unsent > fewRows) [recovered, changedAt] = [count, Date.now()];
     hasCaughtUp = Date.now() - changedAt >= quietMs;
   }
