@@ -29,10 +29,12 @@ export async function markSent(
 export async function markUnsent(run: RunStatement, rows: readonly UnsentRow[], lease: string | null): Promise<void> {
   if (rows.length === 0) return;
   const isOwn = lease === null ? 'outbox.sent_at IS NULL' : "outbox.status = 'pending' AND outbox.available_at = $2";
+  // The planner expects 100 rows of the function, and for the join alone it would read all of a small table, in each request.
+  const byKey = 'outbox.id = ANY (ARRAY(SELECT id FROM json_to_recordset($1::text::json) AS given (id uuid)))';
   const mark = `UPDATE ${names.outbox} AS outbox SET attempts = row.attempts, last_error = coalesce(row.reason, outbox.last_error),
     status = CASE WHEN row."retryInMs" IS NULL THEN 'failed' ELSE outbox.status END,
     available_at = clock_timestamp() + coalesce(row."retryInMs", 0) * interval '1 millisecond'
-    FROM json_to_recordset($1::text::json) AS row (id uuid, reason text, "retryInMs" float8, attempts int) WHERE outbox.id = row.id AND ${isOwn}`;
+    FROM json_to_recordset($1::text::json) AS row (id uuid, reason text, "retryInMs" float8, attempts int) WHERE outbox.id = row.id AND ${byKey} AND ${isOwn}`;
   await run(mark, [JSON.stringify(rows), ...(lease === null ? [] : [lease])]);
 }
 

@@ -40,18 +40,21 @@ export async function surveyRows(handle: Handle, selection: Selection): Promise<
 export async function listRows(handle: Handle, search: Search): Promise<readonly ListedRow[]> {
   const { backlog, claimedWithinMs, minAgeMs } = search;
   const isClaimed = claimedWithinMs === null ? '' : ` OR available_at > ${ago(claimedWithinMs)}`;
+  const range = `occurred_at >= ${ago(search.maxAgeMs)}${minAgeMs === undefined ? '' : ` AND occurred_at <= ${ago(minAgeMs)}`}`;
+  const byTime = `occurred_at${search.isNewestFirst ? ' DESC' : ''}`;
+  // The statistics do not know a new backlog, so the planner would read and sort all of it. A limit that it cannot see makes it
+  // follow the index instead, and the outer limit ends that early.
+  const pending = `SELECT * FROM ${names.outbox} WHERE status = 'pending' AND ${range} ORDER BY ${byTime} LIMIT (SELECT NULL::bigint)`;
   const conditions = [
     isSelected(search),
-    `occurred_at >= ${ago(search.maxAgeMs)}`,
-    ...(minAgeMs === undefined ? [] : [`occurred_at <= ${ago(minAgeMs)}`]),
     `(available_at <= ${ago(search.dueAfterMs)}${isClaimed})`,
     `${names.messageType} = ${listIn(1)}`,
     backlog === null ? `coalesce(last_error, '') NOT LIKE '${backlogNote}%'` : 'last_error = $2::text',
   ];
-  const order = `occurred_at${search.isNewestFirst ? ' DESC' : ''}${minAgeMs === undefined ? '' : ', listed.id'}`;
+  const order = `${byTime}${minAgeMs === undefined ? '' : ', listed.id'}`;
   const select = `SELECT id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", attempts::int AS attempts,
     ${since('occurred_at')} AS "ageMs", ${since('available_at')} AS "availableMs"
-    FROM ${names.outbox} AS listed WHERE ${conditions.join(' AND ')} ORDER BY ${order} LIMIT ${search.limit}`;
+    FROM (${pending}) AS listed WHERE ${conditions.join(' AND ')} ORDER BY ${order} LIMIT ${search.limit}`;
   const values = [JSON.stringify(search.types), ...(backlog === null ? [] : [backlog])];
   return (await run<ListedRow>(handle, select, values)).rows;
 }
