@@ -65,7 +65,7 @@ export async function runOutage({ servers, outage }) {
     await other.addReplica();
     other.startLoad();
     await sleep(warmUpMs / 2);
-    const addresses = { AMQP_URL: far.url, KAFKA_BROKERS: far.url, REDIS_URL: far.url };
+    const addresses = { BROKER_URL: far.url, AMQP_URL: far.url, KAFKA_BROKERS: far.url, REDIS_URL: far.url };
     const env = { ...addresses, DATABASE_URL: service.database.url, DESTINATION: name, OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z', OUTBOX_MONITORING_PORT: '0' };
     keep(startProcess('src/outbox/relay/main.js', relayFolder, env), 'kill');
     await waitUntilSent(service.database);
