@@ -1,6 +1,6 @@
 // What a scope and a joined pool cost with recovery on, as ratios in one run, and whether memory grows. See "Scopes" in docs/measurements.md.
-//   npm run build && node bench/scope.mjs [--stacks pg,knex,mysql2] [--rounds 40] [--scopes 100000]
-// It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio, the share of early commits or the growth is above its limit.
+//   npm run build && node bench/scope.mjs [--stacks pg,knex,mysql2] [--rounds 40] [--scopes 100000] [--pending 200000]
+// It starts its own PostgreSQL and MariaDB. Exits with 1 if a ratio, the share of early commits, the growth or the purge's rate misses its limit.
 import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import { refuse, startKeeper } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
-const limits = { scope: 1.25, quiet: 1.5, earlyShare: 0.001, pool: 1.03, growthMb: 2 };
+const limits = { scope: 1.25, quiet: 1.4, earlyShare: 0.001, pool: 1.03, growthMb: 2, purgedPerSecond: 2000 };
 const callsPerTurn = 100;
 const insert = { postgresql: 'INSERT INTO items (id) VALUES ($1)', mariadb: 'INSERT INTO items (id) VALUES (?)' };
 
@@ -55,7 +55,7 @@ const stacks = {
   },
 };
 
-const options = { stacks: Object.keys(stacks).join(), rounds: '40', scopes: '100000' };
+const options = { stacks: Object.keys(stacks).join(), rounds: '40', scopes: '100000', pending: '200000' };
 const { values } = parseArgs({
   options: Object.fromEntries(
     Object.entries(options).map(([name, value]) => [name, { type: 'string', default: value }]),
@@ -67,7 +67,7 @@ else process.send(await measure((await once(process, 'message'))[0]), () => proc
 async function main() {
   const names = values.stacks.split(',');
   if (!names.every((name) => name in stacks)) refuse(`--stacks is '${values.stacks}'. Choose from ${options.stacks}.`);
-  for (const name of ['rounds', 'scopes'])
+  for (const name of ['rounds', 'scopes', 'pending'])
     if (!/^[1-9]\d*$/.test(values[name])) refuse(`--${name} is '${values[name]}'. Give a positive whole number.`);
   const ask = await startKeeper();
   let isWithinLimits = true;
@@ -78,9 +78,12 @@ async function main() {
     });
     child.on('exit', (code) => code !== 0 && process.exit(2));
     child.send({ name, url, hasMemoryRun: at === 0 });
-    const [{ byHandMs, scope, dualPublish, quiet, pool, heapsMb, earlyCommits }] = await once(child, 'message');
+    const [{ byHandMs, scope, dualPublish, quiet, pool, heapsMb, earlyCommits, ...large }] = await once(child, 'message');
     console.log(
-      `${name}: by hand ${byHandMs.toFixed(2)} ms; scope ${scope.toFixed(2)} times that, at dual-publish ${dualPublish.toFixed(2)}; quiet scope at dual-publish ${quiet.toFixed(2)}; joined pool ${pool.toFixed(3)} times a plain one`,
+      `${name}: by hand ${byHandMs.toFixed(2)} ms; scope ${scope.toFixed(2)} times that, at dual-publish ${dualPublish.toFixed(2)}; the scope that a rewrite writes ${quiet.toFixed(2)}; joined pool ${pool.toFixed(3)} times a plain one`,
+    );
+    console.log(
+      `  beside ${values.pending} pending rows: ${large.quietBesidePending.toFixed(2)}; recovery purges ${Math.round(large.purgedPerSecond)} rows a second`,
     );
     if (heapsMb.length > 0)
       console.log(
@@ -88,7 +91,8 @@ async function main() {
       );
     isWithinLimits &&=
       scope <= limits.scope &&
-      quiet <= limits.quiet &&
+      Math.max(quiet, large.quietBesidePending) <= limits.quiet &&
+      large.purgedPerSecond >= limits.purgedPerSecond &&
       earlyCommits < (limits.earlyShare * Number(values.scopes)) / 2 &&
       pool <= limits.pool &&
       !(heapsMb.at(-1) - heapsMb[0] > limits.growthMb);
@@ -101,7 +105,7 @@ async function measure({ name, url, hasMemoryRun }) {
   const { createDatabase } = await import('../test/drivers/server.ts');
   const { engine, open, write, read, transact, close } = stacks[name];
   const runtime = joined(placeRuntime(name, engine));
-  runtime.load('./recovery/start.js').startRecovery({ relay: 'none' });
+  const recoverOnce = runtime.load('./recovery/start.js').startRecovery({ relay: 'none' });
   const database = await createDatabase(engine, url);
   const [plain, db] = [open(runtime.load, database.url), runtime.join(open(runtime.load, database.url))];
   const { insertRows } = runtime.load('./rows.js');
@@ -115,6 +119,9 @@ async function measure({ name, url, hasMemoryRun }) {
     read: ({ args }, newId) => ({ messages: [message(newId())], args, result: undefined }),
   };
   const events = [{ type: 'item.added', transport: 'bench', destinations: ['items'] }];
+  const resender = { send: () => Promise.resolve() };
+  runtime.load('./recovery/routes.js').recoverRoute(events[0], { client: 'bench', resender });
+  runtime.load('./recover-with.js').recoverWith('bench', (send) => send({}));
   const scopeAt = (stage) => () =>
     runtime.withOutbox({ stage, events }, async () => {
       await write(db);
@@ -122,7 +129,7 @@ async function measure({ name, url, hasMemoryRun }) {
     });
   const quietBus = { ...bus, read: (call, newId) => ({ ...bus.read(call, newId), result: Promise.resolve() }) };
   const quietScope = () =>
-    runtime.withOutbox({ stage: 'dual-publish', events, quiet: true }, async () => {
+    runtime.withOutbox({ stage: 'dual-publish', events, quiet: true, recover: true }, async () => {
       await write(db);
       await runtime.capture(quietBus, { send: () => Promise.resolve() }).send();
     });
@@ -158,6 +165,16 @@ async function measure({ name, url, hasMemoryRun }) {
     globalThis.gc();
     heapsMb.push(process.memoryUsage().heapUsed / 2 ** 20);
   }
+  await database.reset();
+  await addRows(database, Number(values.pending));
+  const [, quietBesidePending] = await compare([byHand, quietScope]);
+  await database.query("UPDATE outbox SET status = 'sent', sent_at = '2001-01-01', occurred_at = '2001-01-01' WHERE message_type = 'other'");
+  const purgeStart = performance.now();
+  // It purges by the same loop, with the same pauses, as recovery does in the background.
+  await recoverOnce();
+  const purgeSeconds = (performance.now() - purgeStart) / 1000;
+  const [{ kept }] = await database.query("SELECT count(*) AS kept FROM outbox WHERE message_type = 'other'");
+  const purgedPerSecond = (Number(values.pending) - Number(kept)) / purgeSeconds;
   await Promise.all([close(plain), close(db)]);
   await database.drop();
   rmSync(runtime.folder, { recursive: true });
@@ -165,7 +182,18 @@ async function measure({ name, url, hasMemoryRun }) {
     (sum, [, count]) => sum + Number(count),
     0,
   );
-  return { byHandMs, scope, dualPublish, quiet, pool, heapsMb, earlyCommits };
+  return { byHandMs, scope, dualPublish, quiet, pool, heapsMb, earlyCommits, quietBesidePending, purgedPerSecond };
+}
+
+/** Adds the backlog of another queue, which this process has no route for. */
+async function addRows({ engine, query }, count) {
+  const [id, now, numbers] =
+    engine === 'postgresql'
+      ? ["lpad(to_hex(seq), 32, '0')::uuid", 'now()', `generate_series(1, ${count}) AS seq`]
+      : ["UNHEX(LPAD(HEX(seq), 32, '0'))", 'UTC_TIMESTAMP(6)', `seq_1_to_${count}`];
+  await query(`INSERT INTO outbox (id, aggregate_type, aggregate_id, message_type, payload, occurred_at, available_at, status, last_error)
+    SELECT ${id}, 'other', 'other', 'other', '{}', ${now}, ${now}, 'pending', 'legacy publish: not confirmed; waits for ''other'' on bench' FROM ${numbers}`);
+  await query(engine === 'postgresql' ? 'ANALYZE outbox' : 'ANALYZE TABLE outbox');
 }
 
 /** Lets the calls take turns, so that all meet the same noise. Returns the median time of the first, and the median ratio of each other to it. */
