@@ -122,7 +122,7 @@ describe("the check on a team's database", () => {
     ['rollback', 'join', 'joinDriverPool(poolBelow(pool));', ''],
     ['quiet', 'pool/quiet-scope', 'const rows = messages.flatMap(rowsOf);', 'const rows = [];'],
     ['duplicate', 'rows', 'rows[0]?.first === true', 'true'],
-    ['relay', 'relay/rows', "SET status = 'sent'", "SET status = 'pending'"],
+    ['relay', 'dispatch/store-postgres', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
     const [root, at] = [place(['pg', 'postgresql', 'cjs']), await migrated('postgresql')];
     const file = path.join(root, `source/outbox/runtime/${stem}.js`);
