@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
@@ -322,6 +322,40 @@ ${code}`;
     run.output = '';
     await run.database.query(reopen);
     await printed(run, 'sent');
+  });
+
+  it('a script ends with 1 if it leaves its message behind, and the next run sends that first', async () => {
+    const { folder } = placeRuntime('pg', 'postgresql');
+    const database = await createDatabase('postgresql', postgres.url);
+    onTestFinished(() => database.drop().then(() => rmSync(folder, { recursive: true })));
+    const script = `const [name] = process.argv.slice(1);
+const send = async (text) => {
+  if (name === 'down') throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED', args: [text] });
+  console.log(JSON.parse(text).name);
+};
+const route = { type: 'lent', transport: 'test', destinations: ['loans'] };
+const delivery = { destination: 'loans', encoding: 'json' };
+const bus = { transport: 'test', read: ({ args }, id) => ({ messages: [{ id: id(), payload: args[0], delivery }], args, result: Promise.resolve() }) };
+require('./recovery/start.js').startRecovery({ relay: 'none' });
+require('./recovery/routes.js').recoverRoute(route, { client: 'own', resender: { send: (_, { payload }) => send(payload) } });
+require('./recover-with.js').recoverWith('own', (use) => use({}));
+const pool = require('./join.js').joinPool(new (require('pg').Pool)({ connectionString: '${database.url}' }));
+require('./scope.js')
+  .withOutbox({ stage: 'dual-publish', events: [route], quiet: true, recover: true }, () =>
+    require('./capture.js').capture(bus, { send }).send(JSON.stringify({ name, code: 'secret' })),
+  )
+  .then(() => pool.end());`;
+    const run = (name) => spawnSync(process.execPath, ['-e', script, name], { cwd: folder, env: {}, encoding: 'utf8' });
+    const [down, up] = [run('down'), run('up')];
+    expect([down.status, down.stderr]).toEqual([1, expect.stringContaining('ends with messages that are not sent')]);
+    expect(down.stderr).not.toContain('secret');
+    // On a busy machine, a run may stop waiting for the backlog. It then fails too, and leaves its rows to a further one.
+    const runs = [up];
+    while (runs.at(-1).status === 1 && runs.length < 20) runs.push(run('up'));
+    expect([runs.at(-1).status, runs.map(({ stdout }) => stdout).join('')]).toEqual([
+      0,
+      `down\n${'up\n'.repeat(runs.length)}`,
+    ]);
   });
 
   it.each([

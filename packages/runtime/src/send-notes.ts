@@ -9,6 +9,7 @@ import { heldRows, recovery } from './under-way.js';
 
 export { backlogNote, notConfirmed, sentNote, unconfirmable };
 
+/** @public Release 0.6.0 exports it. */
 export function isInBacklog(note: string | null): boolean {
   return readNote(note)?.kind === 'backlog';
 }

@@ -6,6 +6,8 @@ import type { ListedRow } from './types.js';
 const aloneAfterAttempts = 2;
 /** Once other messages pass, a row that has no answer holds back those of its key for this long. */
 const keyWaitMs = 4_000;
+/** While nothing passes, that takes longer than the retries of a client in an outage, which would otherwise cost the key its order. */
+const silentKeyWaitMs = 30_000;
 
 export function isDue({ availableMs }: ListedRow, { selection }: Settings): boolean {
   return availableMs >= selection.dueAfterMs;
@@ -27,22 +29,22 @@ export function hasKey({ id, aggregateId }: Pick<ListedRow, 'id' | 'aggregateId'
 
 /** Follows the stuck rows of a backlog: those that are claimed, and whose client is silent or whose process is gone. */
 export class StuckRows {
-  /** By id: when another message first passed it. */
-  private passedAt = new Map<string, number | null>();
+  /** By id: until when it holds other rows back. */
+  private stuck = new Map<string, { readonly hasKey: boolean; readonly until: number }>();
 
-  /** Returns the rows that still hold others back. In an outage that is all of them, as nothing passes. */
+  /** Returns the rows without those that no longer hold others back. */
   filter(rows: readonly ListedRow[], settings: Settings, now: number): readonly ListedRow[] {
+    const find = (row: ListedRow) => this.stuck.get(row.id) ?? { hasKey: hasKey(row), until: now + silentKeyWaitMs };
     const stuck = rows.filter((row) => !isDue(row, settings) && !isBeingSent(row, settings));
-    this.passedAt = new Map(stuck.map(({ id }) => [id, this.passedAt.get(id) ?? null] as const));
-    return rows.filter((row) => {
-      const passedAt = this.passedAt.get(row.id) ?? null;
-      return passedAt === null || (hasKey(row) && now - passedAt < keyWaitMs);
-    });
+    this.stuck = new Map(stuck.map((row) => [row.id, find(row)] as const));
+    return rows.filter(({ id }) => now < (this.stuck.get(id)?.until ?? Infinity));
   }
 
   /** Notes that the broker has taken a message. */
   onPassed(now: number): void {
-    this.passedAt.forEach((passedAt, id) => this.passedAt.set(id, passedAt ?? now));
+    this.stuck.forEach((row, id) =>
+      this.stuck.set(id, { ...row, until: Math.min(row.until, row.hasKey ? now + keyWaitMs : now) }),
+    );
   }
 }
 

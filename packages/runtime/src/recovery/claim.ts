@@ -106,9 +106,16 @@ export class Claims {
 
 /** Returns a row as it was before its claim: an outage counts no attempt. In a backlog it is due at once. */
 export function toWaiting({ id, attempts, lastError }: RecoveredRow, settings: Settings, fault?: unknown): UnsentRow {
-  const { selection, graceMs, isRelay, tickMs } = settings;
-  const isPostponed = fault !== undefined && readNote(lastError)?.kind !== 'backlog';
+  const { selection, graceMs, tickMs } = settings;
+  const hasNoClient = fault instanceof NoClient;
+  const isInBacklog = readNote(lastError)?.kind === 'backlog';
   // An attempt without a client is none, and must not make other processes hold their messages back.
-  const dueSinceMs = selection.dueAfterMs + (fault instanceof NoClient ? graceMs : 0);
-  return { id, attempts, reason: null, retryInMs: isPostponed ? (isRelay ? tickMs : 0) : -dueSinceMs };
+  const backlogDueInMs = hasNoClient ? -graceMs : 0;
+  const otherDueInMs = fault === undefined ? 0 : hasNoClient ? graceMs : tickMs;
+  return {
+    id,
+    attempts,
+    reason: null,
+    retryInMs: (isInBacklog ? backlogDueInMs : otherDueInMs) - selection.dueAfterMs,
+  };
 }

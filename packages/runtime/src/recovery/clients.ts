@@ -90,9 +90,11 @@ export class ClientPublisher implements Publisher {
       try {
         return void (await sending);
       } catch (error) {
-        fault = 'client' in way ? toFault(resender, error, names) : (error as Error);
-        // The newest client of a name may be one that its request has closed.
-        if (!(fault instanceof BrokerFault) || fault instanceof DestinationFull) throw fault;
+        const own = 'client' in way ? toFault(resender, error, names) : (error as Error);
+        if (!(own instanceof BrokerFault) || own instanceof DestinationFull) throw own;
+        // The newest client of a name may be one that its request has closed, so the next is tried. If any failure may be the
+        // message's own, that one counts: the message may have cut the connection of the others.
+        if (fault === null || fault instanceof BrokerDown) fault = own;
       }
     }
   }

@@ -33,9 +33,10 @@ export class Hold {
   private lookedAt: number | null = null;
   private isHolding = false;
   private isShort = true;
+  private ageMs = 0;
   private movedAt: number;
-  /** The count of rows at the start of a stretch in which the broker has worked. */
-  private sample: { readonly at: number; readonly count: number } | null = null;
+  /** The backlog at the start of a stretch in which the broker has worked. */
+  private sample: { readonly at: number; readonly count: number; readonly ageMs: number } | null = null;
   /** Rows have joined faster than they left, so this backlog would never end. */
   private isOutrun = false;
 
@@ -78,6 +79,7 @@ export class Hold {
   onLook({ at, rows, isWorkedOn }: Look): void {
     const [first] = rows;
     this.lookedAt = at;
+    this.ageMs = first?.ageMs ?? 0;
     this.isShort = rows.length < shortCount || (first?.ageMs ?? 0) < shortMs;
     if (first === undefined) this.isOutrun = false;
     this.isHolding = first !== undefined && isWorkedOn && !this.isOutrun;
@@ -117,8 +119,10 @@ export class Hold {
       return false;
     }
     if (sample !== null && now - sample.at < stallMs) return false;
-    this.sample = { at: now, count };
-    this.isOutrun = sample !== null && count >= sample.count && !this.isShort;
+    this.sample = { at: now, count, ageMs: this.ageMs };
+    if (sample === null || this.isShort) return false;
+    // Once other processes have stopped holding, the count may fall a little while the wait still grows.
+    this.isOutrun = count >= sample.count || (this.ageMs > sample.ageMs && count > 0.75 * sample.count);
     if (this.isOutrun) this.isHolding = false;
     return this.isOutrun;
   }

@@ -56,7 +56,7 @@ export class Lane implements Source {
   private readonly dispatcher: Dispatcher;
   private readonly breaker: Breaker;
   private readonly sender: RowSender;
-  private readonly stuck = new StuckRows();
+  private readonly stuck: StuckRows;
   private readonly witnesses = new Witnesses();
   /** It starts at one row after each failure, and grows while batches pass. */
   private limit = 1;
@@ -74,11 +74,12 @@ export class Lane implements Source {
   readonly name: string;
   readonly isBacklog: boolean;
 
-  constructor(owner: LaneOwner, name: string, isBacklog: boolean) {
+  constructor(owner: LaneOwner, name: string, isBacklog: boolean, stuck = new StuckRows()) {
     const { host, settings, reports } = owner;
     this.owner = owner;
     this.name = name;
     this.isBacklog = isBacklog;
+    this.stuck = stuck;
     this.from = host.clock.now() - lateJoinMs;
     this.hold = new Hold(host.clock);
     const retryMs = Math.min(1_000, settings.tickMs);

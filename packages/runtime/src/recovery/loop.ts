@@ -1,5 +1,6 @@
 // Recovery in one process. It polls the outbox, and runs the relay's loop for each lane that has rows.
 import { settlesWithin } from '../dispatch/clock.js';
+import { StuckRows } from './choose-rows.js';
 import { Heartbeat } from './heartbeat.js';
 import { maxWaitMs } from './hold.js';
 import { processHost } from './host.js';
@@ -28,6 +29,8 @@ export class RecoveryLoop implements LaneOwner {
   readonly reports: Reports;
   /** By the note of the backlog, or by type. */
   private readonly lanes = new Map<string, Lane>();
+  /** By backlog. A row may stay stuck for longer than its lane runs, and must not hold the next one up. */
+  private readonly stuck = new Map<string, StuckRows>();
   private readonly running = new Set<Lane>();
   private readonly queued = new Set<Lane>();
   private failures = 0;
@@ -224,6 +227,8 @@ export class RecoveryLoop implements LaneOwner {
   }
 
   private startLanes(groups: readonly RowGroup[]): void {
+    const backlogs = new Set(groups.map(({ backlog }) => backlog));
+    this.stuck.forEach((_, name) => backlogs.has(name) || this.lanes.has(name) || this.stuck.delete(name));
     const counts = new Map<Lane, number>();
     for (const { type, backlog, count, dueCount, ageMs } of groups) {
       const name = backlog ?? type;
@@ -243,7 +248,9 @@ export class RecoveryLoop implements LaneOwner {
   }
 
   private openLane(name: string, isBacklog: boolean): Lane {
-    const lane = this.lanes.get(name) ?? new Lane(this, name, isBacklog);
+    const stuck = this.stuck.get(name) ?? new StuckRows();
+    const lane = this.lanes.get(name) ?? new Lane(this, name, isBacklog, stuck);
+    this.stuck.set(name, stuck);
     this.lanes.set(name, lane);
     return lane;
   }

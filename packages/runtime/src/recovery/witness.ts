@@ -12,6 +12,8 @@ export class Witnesses {
   /** The first row's failure has taken the connection with it, so the next witness has to go alone. */
   goesAlone = false;
   private triedAt = -Infinity;
+  /** The last witness has failed in a way that may be its own fault, so the next one may overtake its key. */
+  private isBold = false;
   private readonly failed = new Set<string>();
 
   /** Returns the witness for the first of the free rows, if it is time for one. `listNewest` returns the backlog's last rows, in order. */
@@ -21,8 +23,7 @@ export class Witnesses {
     listNewest: () => Promise<readonly ListedRow[]>,
   ): Promise<ListedRow | undefined> {
     if (head === undefined || head.ageMs < witnessMs || now - this.triedAt < witnessMs) return undefined;
-    // Among the newest rows, one with a key would overtake that key.
-    const looksFar = others.length >= shortCount && !hasKey(head);
+    const looksFar = others.length >= shortCount && (this.isBold || !hasKey(head));
     const rows = looksFar ? await listNewest() : others;
     if (rows.every(({ id }) => this.failed.has(id))) this.failed.clear();
     const untried = rows.filter(({ id }) => !this.failed.has(id));
@@ -30,7 +31,7 @@ export class Witnesses {
     const keys = new Set([head.aggregateId]);
     const firsts = rows.filter(({ aggregateId }) => !keys.has(aggregateId) && keys.add(aggregateId));
     const harmless = firsts.filter((row) => untried.includes(row));
-    const candidates = (harmless.length > 0 ? harmless : untried).reverse();
+    const candidates = (harmless.length > 0 && !this.isBold ? harmless : untried).reverse();
     return candidates.find(({ type }) => type !== head.type) ?? candidates[0];
   }
 
@@ -41,12 +42,14 @@ export class Witnesses {
     this.goesAlone = wasUnreached && isDoubtful(headFault);
     if (this.goesAlone) return;
     this.triedAt = now;
+    this.isBold = !this.isBold && isDoubtful(fault) && isDoubtful(headFault);
     if (!wasUnreached) this.failed.add(id);
   }
 
   /** A message has passed. */
   reset(): void {
     this.goesAlone = false;
+    this.isBold = false;
     this.failed.clear();
   }
 }

@@ -1,0 +1,111 @@
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { createFolder, placeRuntime } from '../drivers/runtime.js';
+import { isLong } from '../repetitions.js';
+import { createMemoryStore } from './memory-store.js';
+import { createSimulation } from './simulation.js';
+import { itIsARecoveryStore } from './store-contract.js';
+
+const runtime = placeRuntime('pg', 'postgresql');
+afterAll(() => rmSync(runtime.folder, { recursive: true }));
+
+describe('in memory', () => itIsARecoveryStore(() => createMemoryStore(Date.now)));
+
+/** `OUTBOXIFY_TEST_SEEDS=20000-30000` chooses others. */
+const [first, end] = (process.env.OUTBOXIFY_TEST_SEEDS ?? (isLong() ? '0-10000' : '0-100')).split('-').map(Number);
+
+it(`delivery keeps its promises for the seeds from ${first} to ${end}`, { timeout: 3_600_000 }, async () => {
+  const simulate = createSimulation(runtime.load);
+  const wrong = [];
+  for (let seed = first; seed < end && wrong.length < 10; seed += 1) {
+    const { scenario, faults } = await simulate(seed);
+    if (faults.length > 0) wrong.push(`${seed}: ${faults[0]}. ${JSON.stringify(scenario)}`);
+  }
+  expect(wrong).toEqual([]);
+});
+
+describe('in an outage of 130 seconds', async () => {
+  const outages = [
+    { at: 10_000, end: 70_000, kind: 'refused' },
+    { at: 70_000, end: 140_000, kind: 'doubtful' },
+  ];
+  const calm = { poisons: [], kills: [], scripts: [], isOff: false, largeShare: 0, directAt: 170_000 };
+  const fleet = {
+    replicas: 1,
+    order: 'connection',
+    rate: 10,
+    keys: 200,
+    latencyMs: 1,
+    wordings: { ECONNREFUSED: 'refused amqp://me:secret@broker', ECONNRESET: 'reset' },
+  };
+  const { faults, services } = await createSimulation(runtime.load)(1, { ...calm, ...fleet, outages });
+  const [{ lines, gauges, waits }] = services;
+
+  it('the log says when the backlog begins, changes and ends, and reminds of it each minute', () => {
+    expect([faults, lines.map((line) => line.replace(/\d+/g, 'N'))]).toEqual([
+      [],
+      [
+        "messages for 'items' on test cannot be sent for now, and wait in the outbox: refused amqp://me:***@broker",
+        "messages for 'items' on test still wait: reset",
+        "N messages for 'items' on test wait, the oldest for N s: reset",
+        "N messages for 'items' on test wait, the oldest for N s: reset",
+        "the backlog of messages for 'items' on test has ended, after about N s.",
+      ],
+    ]);
+  });
+
+  it("the relay's gauges rise and fall", () => {
+    const read = (wanted) => gauges.filter(([name]) => name === wanted).map(([, value]) => value);
+    expect(Math.max(...read('outbox_pending_seconds'))).toBeGreaterThan(120);
+    expect(Math.max(...read('outbox_pending_count'))).toBeGreaterThan(1_000);
+    expect([read('outbox_pending_seconds').at(-1) < 1, read('outbox_failed_count').at(-1)]).toEqual([true, 0]);
+  });
+
+  it('only the first send of a process, and those near the backlog, ask for one', () => {
+    expect(waits.filter((at) => at < 10_000 || at > 150_000)).toEqual([0]);
+  });
+});
+
+/** Each takes one mechanism out of the engine. The seed is where the search for a failure begins. */
+const mutations = [
+  ['sends that start together', 'recovery/lane', 'batchSize = 500', 'batchSize = 1', /^(order|end)/, 76],
+  ['sends key by key', 'recovery/send-rows', "order === 'connection'", 'true', /^order/, 2],
+  ['the bound on bytes', 'recovery/claim', /maxBatchBytes = \S+;/, 'maxBatchBytes = Infinity;', /^memory/, 33],
+  ["a handler's wait for the end", 'recovery/hold', 'return this.isShort &&', 'return false &&', /^(end|order)/, 76],
+  ['the end of that wait in an outage', 'recovery/hold', 'return this.isShort &&', 'return true ||', /^wait/, 1],
+  ['asking after the end', 'recovery/lane', /lingerMs = \S+;/, 'lingerMs = 0;', /^order/, 30],
+  ['the end of a growing hold', 'recovery/hold', 'sample === null || this.isShort', 'true', /^end/, 181],
+  ['the witness', 'recovery/lane', 'this.limit === 1', 'false', /^stall/, 5],
+  ['the witness that goes alone', 'recovery/witness', 'wasUnreached && isDoubtful(headFault)', 'false', /^stall/, 54],
+  ["trust after a witness's evidence", 'recovery/send-rows', /provenMs = \S+;/, 'provenMs = 0;', /^(end|stall)/, 15],
+  [
+    'a nack as an answer',
+    'recovery/send-rows',
+    'if (error instanceof DestinationFull)',
+    'if (false)',
+    /^(stall|end)/,
+    33,
+  ],
+  ['names left out of the wording', 'recovery/backlog', '({ names }) => names', '() => []', /^wording/, 19],
+  ['passing a silent row', 'recovery/choose-rows', '< settings.freshClaimMs', '< Infinity', /^stall/, 18],
+  ['a hold that only attempts renew', 'recovery/lane', '|| isTried ||', '|| true ||', /^end/, 14],
+  ['leaving out unknown types', 'recovery/lane', '? sendable :', "? [...sendable, 'unknown'] :", /^(stall|end)/, 19],
+];
+
+it.each(mutations)('the simulation fails without %s', async (_, file, from, to, rule, start) => {
+  const folder = createFolder();
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  cpSync(runtime.folder, folder, { recursive: true });
+  const target = path.join(folder, `${file}.js`);
+  const text = readFileSync(target, 'utf8');
+  expect(text.replace(from, to)).not.toBe(text);
+  writeFileSync(target, text.replace(from, to));
+  const simulate = createSimulation(createRequire(path.join(folder, 'package.json')));
+  let faults = [];
+  let seed = start;
+  for (; seed < start + 250 && !faults.some((fault) => rule.test(fault)); seed += 1)
+    ({ faults } = await simulate(seed));
+  expect(faults).toContainEqual(expect.stringMatching(rule));
+});
