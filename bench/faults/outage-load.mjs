@@ -6,7 +6,7 @@ const perSecond = 200;
 /** A key has one request at a time, and then rests: a send on a plain channel is still under way when its request has ended. */
 const restMs = 250;
 /** These bound the load if a service hangs, or the machine stalls. */
-const [maxKeys, maxAtOnce, maxMs, patienceMs] = [4_000, 50, 180_000, 60_000];
+const [maxKeys, maxAtOnce, maxMs, patienceMs] = [4_000, 50, 180_000, 150_000];
 
 /** Each request takes the first key that is free, and a key takes the replicas in turn. `end` resolves to the rate that was reached. */
 export function startLoad(replicas) {

@@ -142,20 +142,21 @@ async function writeRelay(folder) {
 function judge(requests, written, arrived, wasUnderWay) {
   const idOf = ({ sku, version }) => `${sku}/${version}`;
   const [seen, newest, copies] = [new Set(), new Map(), []];
-  let overtaken = 0;
+  const overtaken = [];
   for (const event of arrived) {
     if (seen.has(idOf(event))) copies.push(requests.get(idOf(event)));
-    else if (event.version < newest.get(event.sku)) overtaken += 1;
+    else if (event.version < newest.get(event.sku)) overtaken.push(idOf(event));
     else newest.set(event.sku, event.version);
     seen.add(idOf(event));
   }
+  if (process.env.BENCH_DEBUG) for (const id of overtaken.slice(0, 20)) console.log(`${id} was overtaken: ${JSON.stringify(requests.get(id))}`);
   const lost = written.map(idOf).filter((id) => !seen.has(id));
   return {
     requests: requests.size,
     failed: [...requests.values()].filter(({ isOk }) => !isOk).length,
     lost: lost.length,
     lostOtherwise: lost.filter((id) => !wasUnderWay(requests.get(id))).length,
-    overtaken,
+    overtaken: overtaken.length,
     twice: copies.length,
     needlessly: copies.filter((each) => !wasUnderWay(each)).length,
   };
