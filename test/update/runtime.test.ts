@@ -38,7 +38,9 @@ describe('the run time', () => {
       [...readTree(cwd).keys()].filter((file) => /\/(?:store|inbox|enlist|delivery-column)\.js$/.test(file)),
     ).toEqual([]);
     expect(read('src/loans.js').match(/\.\/outbox[^']*/g)).toEqual(['./outbox']);
-    expect(read(record).length).toBeLessThan(9000);
+    // The record has a checksum for each file, and no copy.
+    const files = [...readTree(cwd).keys()].filter((file) => file.startsWith('src/outbox/'));
+    expect(read(record).length / files.length).toBeLessThan(100);
   });
 
   it('is replaced whole, though a formatter has been over it, and stops the update if it was edited', async () => {

@@ -293,7 +293,7 @@ const { errorMonitor } = EventEmitter as unknown as { readonly errorMonitor: sym
 const refusals = new WeakMap<Channel, Error | null>();
 
 /**
- * amqplib tells a confirm's callback only "channel closed", and the channel's listeners why. Returns a function that gives that
+ * RabbitMQ's client tells a confirm's callback only "channel closed", and the channel's listeners why. Returns a function that gives that
  * reason, unless it names another exchange than this message's.
  */
 function watchRefusal(channel: Channel, exchange: unknown): () => Error | null {

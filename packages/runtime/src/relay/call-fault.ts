@@ -18,7 +18,7 @@ const codes: Signs = [
   [/^(?:MessageSizeExceeded|MessagingEntity(?:NotFound|Disabled)|UnauthorizedAccess)$/, 'rejected'],
 ];
 
-/** The classes of amqplib, ioredis, node-redis, NATS, kafkajs and JavaScript itself. */
+/** The classes of RabbitMQ's client, ioredis, node-redis, NATS, kafkajs and JavaScript itself. */
 const classes: Signs = [
   [/^(?:IllegalOperation|MaxRetriesPerRequest|ClientClosed|ClientOffline|ClosedConnection)Error$/, 'down'],
   [/^(?:Type|Range|Syntax|Reference|KafkaJSSASLAuthentication)Error$/, 'rejected'],
@@ -76,7 +76,7 @@ function judgeStatus(chain: readonly unknown[]): Verdict | undefined {
   return status >= 500 || transientStatuses.includes(status) ? 'unsure' : 'rejected';
 }
 
-/** node-redis leaves `name` as it is, and amqplib has no class of the same name. */
+/** node-redis leaves `name` as it is, and RabbitMQ's client has no class of the same name. */
 function listClasses(error: unknown): string[] {
   const { name, constructor } = fieldsOf(error);
   return [String(name), String(fieldsOf(constructor)['name'])];
