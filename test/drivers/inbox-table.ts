@@ -137,7 +137,7 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
       const work = (): Promise<unknown> =>
         scope(() => add('a')).then(() => runtime.afterCommit(() => sent.push('ack')));
       await deliver(work, { message: given });
-      expect(log).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('item.added failed'), failure);
+      expect(log).toHaveBeenCalledExactlyOnceWith('outbox: item.added failed after the commit. no stock');
       expect(await state()).toEqual({ items: ['a'], stored: ['a'], sent: ['ack'] });
     });
 

@@ -85,6 +85,7 @@ describe('the migration of the outbox', () => {
         'conflicts',
         'crash-pass',
         'delivery',
+        'logger',
         'process-wide',
         'recovered-send',
         'scope-quiet',
@@ -96,7 +97,6 @@ describe('the migration of the outbox', () => {
         'under-way',
         'driver-types',
         'driver',
-        'logger',
         'scope-turns',
         'capture-quiet',
         'mocks',
@@ -106,8 +106,9 @@ describe('the migration of the outbox', () => {
         'trace-context',
         'read-back',
         'scope-metrics',
-        'scope-trace-calls',
+        'dispatch/notes',
         'error-text',
+        'scope-trace-calls',
         'pending-call',
         'runtime-settings',
         'metric-sources',
@@ -261,7 +262,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 20 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 21 } });
   });
 
   it('a second table of another name is known to the statements of an earlier release', () => {

@@ -20,8 +20,8 @@ export interface PublisherCall {
   isBuffered: boolean;
 }
 
-/** The caller may itself hold the last connection of the pool. */
-const connectionPatienceMs = 500;
+/** The caller may itself hold the last connection of the pool. A row that joins its backlog after the request can be overtaken. */
+const connectionPatienceMs = 2_000;
 
 /** The send of a stored message that recovery takes over in an outage. */
 export class RecoveredSend {

@@ -20,7 +20,7 @@ export interface PromotedParameter {
 
 const CONSTRUCTOR = /\bfunction\s+&?\s*__construct\s*\(/gi;
 const TOKEN =
-  /\/\*[^]*?\*\/|(?:\/\/|#(?!\[)).*|'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|(?:public|protected|private)\(set\)|[$\\\w]+|[()[\]{},]/gi;
+  /\/\*[^]*?\*\/|(?:\/\/|#(?!\[)).*|'(?:[^'\\]|\\[^])*'|"(?:[^"\\]|\\[^])*"|\w+\([sS][eE][tT]\)|[$\\\w]+|[()[\]{},]/g;
 
 /** Returns the parameters of a file's constructors that the grammar cannot parse. */
 export function findPromotedParameters(text: string): readonly PromotedParameter[] {

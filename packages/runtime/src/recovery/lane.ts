@@ -42,6 +42,8 @@ const lingerMs = 5_000;
 /** Between two searches while another process sends, and while handlers wait for that. */
 const watchMs = 100;
 const urgentMs = 20;
+/** A process that is sending a long backlog keeps it for this long between two batches. */
+const handOverMs = 500;
 /** Longer than the time after which pools close an idle connection by default, so that a script can end. */
 export const sparsePollMs = 45_000;
 
@@ -64,6 +66,7 @@ export class Lane implements Source {
   private from: number;
   private head: { readonly id: string; readonly storedAt: number } | null = null;
   private movedAt = -Infinity;
+  private sentAt = -Infinity;
   private emptySince: number | null = null;
   private hasFailed = false;
   /** Set for a run without pauses, which also makes the clients that a script lacks. */
@@ -248,8 +251,9 @@ export class Lane implements Source {
       this.hold.onLook({ at, rows, isWorkedOn });
       this.emptySince = rows.length === 0 ? (this.emptySince ?? at) : null;
       if (listed.length === 0) this.hasOwnRows = false;
-      if (isTaken) this.limit = Math.min(this.limit, shortCount);
-      return free;
+      const isLeftToOther = !isWhole && at - this.movedAt < handOverMs && at - this.sentAt > handOverMs;
+      if (isLeftToOther) this.limit = 1;
+      return isLeftToOther ? [] : free;
     }
   }
 
@@ -268,6 +272,7 @@ export class Lane implements Source {
   private onMove(): void {
     this.movedAt = this.owner.host.clock.now();
     this.hold.onMove();
+    this.owner.reports.moving(this.name);
     this.stuck.onPassed(this.movedAt);
   }
 
@@ -306,6 +311,7 @@ export class Lane implements Source {
   private onSent({ down }: BatchResult): void {
     this.witnesses.reset();
     this.outage = null;
+    this.sentAt = this.owner.host.clock.now();
     this.onMove();
     // The broker has taken some, so the next attempt comes soon.
     if (down.length > 0) this.breaker.answered(this.name);

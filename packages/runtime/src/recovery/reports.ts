@@ -48,6 +48,12 @@ export class Reports {
     this.host.log.warn(`${describe(name)} ${state}: ${reason}`);
   }
 
+  /** Notes that rows of a lane are leaving, so that a reminder does not repeat the error of an outage that is over. */
+  moving(lane: string): void {
+    const episode = this.episodes.get(lane);
+    if (episode !== undefined) episode.reason = 'they are being sent';
+  }
+
   /** Logs that a backlog no longer keeps new messages behind it. */
   outrun(lane: string, count: number): void {
     const state = `${count} wait, and they come faster than they are sent`;
@@ -99,7 +105,7 @@ export class Reports {
       const lane = group.backlog ?? group.type;
       if (group.backlog === null && group.ageMs <= overdueMs && !this.episodes.has(lane)) continue;
       const name = this.nameEpisode(lane);
-      if (!this.episodes.has(name) && group.backlog !== null) this.waiting(name, 'an earlier send has failed');
+      if (!this.episodes.has(name) && group.backlog !== null) this.found(name);
       if (!this.episodes.has(name)) this.notice(name, 'they are not confirmed, or wait for a further attempt');
       waiting.set(name, [...(waiting.get(name) ?? []), group]);
     }
@@ -110,6 +116,12 @@ export class Reports {
       // The poll may have begun before the first row was committed.
       else if (episode.noticedAt < startedAt - 1_000) this.end(name, episode);
     });
+  }
+
+  private found(name: string): void {
+    const reason = 'an earlier send has failed';
+    this.notice(name, reason).loggedReasons.add(reason);
+    this.host.log.warn(`${describe(name)} wait in the outbox, because ${reason}. Recovery sends them.`);
   }
 
   private remind(name: string, episode: Episode, rows: readonly RowGroup[]): void {

@@ -203,8 +203,12 @@ export class Relay {
 function reportTo(log: Log): Reporter {
   return {
     rejected({ row: { id, type, attempts }, reason }, isLast) {
-      const fields = { id, type, attempts: attempts + 1, reason };
-      log(isLast ? 'error' : 'warn', isLast ? 'message-failed' : 'message-fault', fields);
+      log(isLast ? 'error' : 'warn', isLast ? 'message-failed' : 'message-fault', {
+        id,
+        type,
+        attempts: attempts + 1,
+        reason,
+      });
     },
     destinationFull: (type, reason, waitMs) => log('warn', 'destination-full', { type, reason, waitMs }),
     async brokerDown({ broker, publisher, reason }, waitMs) {
