@@ -104,10 +104,10 @@ describe('the migration of the outbox', () => {
         'payload-cipher',
         'current-settings',
         'trace-context',
-        'read-back',
-        'scope-metrics',
         'dispatch/notes',
+        'read-back',
         'error-text',
+        'scope-metrics',
         'scope-trace-calls',
         'pending-call',
         'runtime-settings',
@@ -262,7 +262,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 21 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 23 } });
   });
 
   it('a second table of another name is known to the statements of an earlier release', () => {

@@ -31,7 +31,7 @@ export async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: 
   } as const;
   const style = { importExtension: '', quotes: 'single', language: 'cjs' } as const;
   const root = temporaryProject({});
-  mkdirSync(path.join(root, 'outbox/relay'), { recursive: true });
+  for (const name of ['dispatch', 'relay']) mkdirSync(path.join(root, 'outbox', name), { recursive: true });
   for (const { file, content } of [
     ...renderOutboxFiles(own, tables, style, { hasDelivery }),
     ...inLanguage(placeWithImports({ service: own, tables, style }, ['stored-events.ts']), style),

@@ -324,7 +324,7 @@ async function generated(orm: string, dialect: Dialect) {
   const files = placeWithImports(target, ['store.ts', 'inbox.ts', 'relay/relay.ts']);
   if (dialect === 'mysql' || dialect === 'mariadb')
     files.push(placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }));
-  mkdirSync(path.join(folder, 'relay'));
+  for (const name of ['dispatch', 'relay']) mkdirSync(path.join(folder, name));
   for (const { file, content: text } of files) {
     writeFileSync(
       path.join(folder, file.replace(/ts$/, 'js')),

@@ -20,6 +20,8 @@ import { layoutOf } from '../legacy/layouts.js';
 
 /** The application's files, the routes, and what every outbox has from its set-up. */
 const SET_UP_FILES = /^(?:\.\.|routes|check|database|rows|types)[./]/;
+/** The relay, and the engine that it shares with recovery. */
+const RELAY_FOLDERS = /^(?:relay|dispatch)\//;
 
 /** A relay runs in a Nest application with its database and clients, with its clients alone, or by itself. */
 type RelayHost = 'nest' | 'nest-clients' | 'standalone';
@@ -68,11 +70,11 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
     const placed = placeRelayFile({ service, tables }, plan, target);
     const file = relayDriver(service) === null ? placed : withOwnDatabase(placed);
     for (const name of importsOf(target, file.content))
-      if (name.startsWith('relay/')) targets.add(name);
+      if (RELAY_FOLDERS.test(name)) targets.add(name);
       else if (!SET_UP_FILES.test(name)) outer.add(name);
     files.push(target === 'relay/main.ts' && appModule !== null ? withAppModule(file, appModule, style) : file);
   }
-  files.push(...placeWithImports({ service, tables, style }, [...outer]));
+  files.push(...placeWithImports({ service, tables, style, has: (name) => targets.has(name) }, [...outer]));
   files.sort((a, b) => (a.file < b.file ? -1 : 1));
   return inLayout(service, inLanguage(files, style), style);
 }
@@ -109,6 +111,7 @@ function placeRelayFile(
 }
 
 function templateOf(service: ServiceConfig, frame: RelayHost, target: string): string {
+  if (target.startsWith('dispatch/')) return `outbox/${target}`;
   const name = variantOf(target === 'relay/check-database.ts' ? 'open-database.ts' : path.posix.basename(target), {
     ...service,
     orm: relayDriver(service) ?? service.orm,
