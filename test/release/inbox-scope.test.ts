@@ -1,4 +1,4 @@
-import { readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openContext } from '../../src/cli/context.js';
@@ -16,6 +16,7 @@ async function openService(folder: string) {
 
 async function addInboxScope(folder: string): Promise<void> {
   const { workspace, config, service } = await openService(folder);
+  mkdirSync(path.join(folder, 'src/outbox/dispatch'), { recursive: true });
   for (const name of ['with-inbox.ts', 'capture.ts'])
     for (const { file, content } of renderSupportFiles(workspace, service, config.tables, name))
       writeFileSync(path.join(folder, file), content);

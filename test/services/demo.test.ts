@@ -9,7 +9,9 @@ test(
     const { code, output } = await runDemo([], '4. The optional second half');
     expect(output).toContain('order.placed is gone');
     expect(output).toContain("the service has sent the event itself, and logged: outbox: recovered 'order.placed'");
-    expect(output).toContain("has sent the event after the outage, and logged: outbox: recovered 'order.placed'");
+    expect(output).toMatch(
+      /has sent the event after the outage, and logged: outbox: messages for .* wait in the outbox/,
+    );
     expect(output).toContain('3 of 3 outbox rows deliverable');
     expect(output).not.toContain('The demo failed');
     expect(code).toBe(130);

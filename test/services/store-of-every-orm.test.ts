@@ -323,7 +323,10 @@ async function generated(orm: string, dialect: Dialect) {
   } as const;
   const files = placeWithImports(target, ['store.ts', 'inbox.ts', 'relay/relay.ts']);
   if (dialect === 'mysql' || dialect === 'mariadb')
-    files.push(placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }));
+    files.push(
+      placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }),
+      ...placeWithImports(target, ['dispatch/store-mysql.ts']),
+    );
   for (const name of ['dispatch', 'relay']) mkdirSync(path.join(folder, name));
   for (const { file, content: text } of files) {
     writeFileSync(

@@ -26,9 +26,11 @@ export function withoutQuotedValues(message: string): string {
   return quotes.reduce((text, quote) => text.replace(quote, ''), message);
 }
 
-/** Removes user and password from each address in a text, also where the password is a parameter. */
+/** Removes user and password from each address in a text, also where the password is a parameter. Our own example stays. */
 export function withoutCredentials(text: string): string {
-  return text.replace(/:\/\/\S*@/g, '://').replace(/\b(password|pwd|SharedAccessKey)=[^\s&;]+/gi, '$1=***');
+  return text
+    .replace(/:\/\/(?!user:password@host\b)\S*@/g, '://')
+    .replace(/\b(password|pwd|SharedAccessKey)=[^\s&;]+/gi, '$1=***');
 }
 
 function findMessage(error: unknown, depth: number): string {

@@ -136,7 +136,8 @@ export function findWaiting(sends: Iterable<RecoveredSend>): Promise<ReadonlySet
   const backlogs = new Map(Array.from(sends, ({ backlog }): [string, Backlog] => [backlog.name, backlog]));
   const waiting = new Set<string>();
   const asked = Array.from(backlogs).flatMap(
-    ([name, backlog]) => backlog.isAhead()?.then((isAhead) => isAhead && waiting.add(name)) ?? [],
+    ([name, backlog]): Promise<unknown> | never[] =>
+      backlog.isAhead()?.then((isAhead) => isAhead && waiting.add(name)) ?? [],
   );
   return asked.length === 0 ? null : Promise.all(asked).then(() => waiting);
 }

@@ -73,10 +73,11 @@ export function readPayloads(session: Transaction, ids: readonly string[]): Prom
 
 /** Deletes up to `limit` documents that were sent longer ago than this. Returns their number. */
 export async function purgeSent(session: Transaction, ageMs: number, limit: number): Promise<number> {
-  const before = { $lt: new Date(Date.now() - ageMs) };
-  const isOld = { status: 'sent', occurred_at: before, sent_at: before };
-  const pipeline = [{ $match: isOld }, { $sort: { occurred_at: 1 } }, { $limit: limit }, { $project: { id: '$_id' } }];
-  const ids = (await read<{ readonly id: string }>(session, pipeline)).map(({ id }) => id);
+  const before = new Date(Date.now() - ageMs);
+  // The first time keeps the search on the index.
+  const isOld = { status: 'sent', occurred_at: { $not: { $gte: before } }, sent_at: { $lt: before } };
+  const pipeline = [{ $match: isOld }, { $limit: limit }, { $project: { id: '$_id' } }];
+  const ids = (await read<{ readonly id: unknown }>(session, pipeline)).map(({ id }) => id);
   if (ids.length === 0) return 0;
-  return (await documentsOf(session).deleteMany({ ...ofIds(ids), ...isOld })).deletedCount ?? 0;
+  return (await documentsOf(session).deleteMany({ _id: { $in: ids }, ...isOld })).deletedCount ?? 0;
 }

@@ -47,7 +47,7 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
         noted.flatMap(({ names }) => names),
       ),
     isAhead() {
-      const asked = notes.flatMap((note) => apart(() => loop.isAhead(note)) ?? []);
+      const asked = notes.flatMap((note): Promise<boolean> | never[] => apart(() => loop.isAhead(note)) ?? []);
       return asked.length === 0 ? null : Promise.all(asked).then((answers) => answers.includes(true));
     },
     async add(handle, failure) {

@@ -61,6 +61,9 @@ export function readSettings(options: RecoveryOptions): Settings {
   };
 }
 
+/** Counting a table that has grown is what takes a database down, so a survey stops at this many pending rows. */
+export const surveyLimit = 1_000_000;
+
 const noCutOver = new Date('2000-01-01T00:00:00Z');
 
 /** Returns the instant from which the relay inside sends every row, or null while it has to wait for one. */

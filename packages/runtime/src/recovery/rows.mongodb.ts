@@ -7,7 +7,7 @@ import type { SentMark } from '../dispatch/store.js';
 import { randomUUID } from '../random-uuid.js';
 import { maxInlineBytes, sampleLimit } from '../relay/claimed-row.js';
 import type { StoredPayload, UnsentRow } from '../relay/claimed-row.js';
-import { surveyLimit } from './types.js';
+import { surveyLimit } from './options.js';
 import type { ListedRow, RecoveredRow, RowGroup, Search, Selection } from './types.js';
 
 const since = (time: string): object => ({ $subtract: ['$$NOW', time] });

@@ -7,7 +7,7 @@ import type { StoredPayload, UnsentRow } from '../relay/claimed-row.js';
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { ifTraced, SqlNames } from '../sql-names.js';
-import { surveyLimit } from './types.js';
+import { surveyLimit } from './options.js';
 import type { ListedRow, RecoveredRow, RowGroup, Search, Selection } from './types.js';
 
 const names = new SqlNames('"');

@@ -61,7 +61,7 @@ export class RowSender {
   async send(batch: Batch): Promise<BatchResult> {
     const { rows, claims, settings } = batch;
     const routes = Array.from(new Set(rows.map(({ type }) => type))).flatMap(
-      (type) => this.host.routes.get(type) ?? [],
+      (type): RecoveredRoute | never[] => this.host.routes.get(type) ?? [],
     );
     this.faults.clear();
     const result = await this.publish(batch, routes);

@@ -42,9 +42,6 @@ export interface RowGroup {
   readonly ageMs: number;
 }
 
-/** Counting a table that has grown is what takes a database down, so a survey stops at this many pending rows. */
-export const surveyLimit = 1_000_000;
-
 export interface Search extends Selection {
   readonly types: readonly string[];
   /** The note of a backlog, or null for the rows that are in none. */

@@ -164,8 +164,8 @@ export class Turns {
     const { ordering, lowPriority } = this.parts;
     const dropped = new Set(claimed.filter((row) => lowPriority?.isDropped(row, this.options)));
     const rows: readonly ClaimedRow[] = claimed.filter((row) => !dropped.has(row));
-    const [wornOut] = rows.flatMap((row) => findWornOut(row, this.options) ?? []);
-    if (wornOut !== undefined) return { ...nothing, faulty: [wornOut] };
+    const wornOut = rows.map((row) => findWornOut(row, this.options)).find(Boolean);
+    if (wornOut) return { ...nothing, faulty: [wornOut] };
     const batch = { ...this.batch, trustsRetries: rows.length > 2 && rows.every(({ id }) => this.refused.has(id)) };
     const result =
       ordering !== undefined && areInOrder(rows)
