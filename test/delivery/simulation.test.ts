@@ -26,12 +26,13 @@ it(`delivery keeps its promises for the seeds from ${first} to ${end}`, { timeou
   expect(wrong).toEqual([]);
 });
 
+const calm = { poisons: [], kills: [], scripts: [], isOff: false, largeShare: 0 };
+
 describe('in an outage of 130 seconds', async () => {
   const outages = [
     { at: 10_000, end: 70_000, kind: 'refused' },
     { at: 70_000, end: 140_000, kind: 'doubtful' },
   ];
-  const calm = { poisons: [], kills: [], scripts: [], isOff: false, largeShare: 0, directAt: 170_000 };
   const fleet = {
     replicas: 1,
     order: 'connection',
@@ -40,7 +41,12 @@ describe('in an outage of 130 seconds', async () => {
     latencyMs: 1,
     wordings: { ECONNREFUSED: 'refused amqp://me:secret@broker', ECONNRESET: 'reset' },
   };
-  const { faults, services } = await createSimulation(runtime.load)(1, { ...calm, ...fleet, outages });
+  const { faults, services } = await createSimulation(runtime.load)(1, {
+    ...calm,
+    ...fleet,
+    outages,
+    directAt: 170_000,
+  });
   const [{ lines, gauges, waits }] = services;
 
   it('the log says when the backlog begins, changes and ends, and reminds of it each minute', () => {
@@ -66,6 +72,19 @@ describe('in an outage of 130 seconds', async () => {
   it('only the first send of a process, and those near the backlog, ask for one', () => {
     expect(waits.filter((at) => at < 10_000 || at > 150_000)).toEqual([0]);
   });
+});
+
+it('the backlogs of 200 destinations take turns, keep their order, and share their log lines', async () => {
+  const fleet = { replicas: 1, order: 'connection', rate: 50, keys: 200, latencyMs: 25, hasManyDestinations: true };
+  const outages = [{ at: 1_000, end: 21_000, kind: 'refused' }];
+  const { faults, services } = await createSimulation(runtime.load)(1, {
+    ...calm,
+    ...fleet,
+    outages,
+    directAt: 31_000,
+  });
+  expect(faults).toEqual([]);
+  expect(services[0].lines.filter((line) => line.includes('cannot be sent'))).toHaveLength(21);
 });
 
 /** Each takes one mechanism out of the engine. The seed is where the search for a failure begins. */

@@ -6,7 +6,7 @@ import { createMemoryStore } from './memory-store.js';
 import { createRandom, drawScenario } from './scenario.js';
 
 const unconfirmed = 'legacy publish: not confirmed';
-const route = { type: 'item.closed', transport: 'test', destinations: ['items'] };
+const route = { type: 'item.closed', transport: 'test', destinations: ['items*'] };
 const never = new Promise(() => undefined);
 const ignore = () => undefined;
 /** Each replica's resender has the real one. */
@@ -107,7 +107,8 @@ async function simulate(engine, random, given) {
     const id = `00000000-0000-7000-8000-${String((count += 1)).padStart(12, '0')}`;
     const bytes = random() < scenario.largeShare ? largeBytes : 2;
     const message = { id, number: count, key, poison, bytes, name: 'connection closed', copies: 0 };
-    const delivery = JSON.stringify({ destination: 'items', name: message.name, encoding: 'json' });
+    const destination = scenario.hasManyDestinations ? `items of ${key}` : 'items';
+    const delivery = JSON.stringify({ destination, name: message.name, encoding: 'json' });
     const row = { id, type: route.type, aggregateId: scenario.hasKeys ? key : id, payload: '{}', delivery, bytes };
     judge.onStored(message);
     return { message, row: table.insert({ ...row, note: unconfirmed, ...fields }) };

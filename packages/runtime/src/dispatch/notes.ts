@@ -13,6 +13,8 @@ const fixedTexts = {
   sent: sentNote,
   unconfirmable,
   retried: `${notConfirmed}; retried`,
+  /** What `ops retry` leaves on a row that is not recovery's. */
+  retriedForRelay: 'retried',
   recovered: 'recovered',
   dropped: 'dropped: low priority',
 } as const;

@@ -66,6 +66,7 @@ export class Lane implements Source {
   private from: number;
   private head: { readonly id: string; readonly storedAt: number } | null = null;
   private movedAt = -Infinity;
+  private addedAt = -Infinity;
   private sentAt = -Infinity;
   private emptySince: number | null = null;
   private hasFailed = false;
@@ -152,6 +153,7 @@ export class Lane implements Source {
   /** A handler of this process has added a row. */
   onAdded(hasFailed: boolean): void {
     this.hasOwnRows = true;
+    this.addedAt = this.owner.host.clock.now();
     if (hasFailed) this.hold.onFailedSend();
     if (hasFailed && this.breaker.failures(this.name) === 0) this.breaker.failed(this.name);
     if (this.emptySince !== null) this.wake();
@@ -250,7 +252,7 @@ export class Lane implements Source {
       const isWorkedOn = (host.isOn() && !this.lacksClient) || isTried || at - this.movedAt < stallMs;
       this.hold.onLook({ at, rows, isWorkedOn });
       this.emptySince = rows.length === 0 ? (this.emptySince ?? at) : null;
-      if (listed.length === 0) this.hasOwnRows = false;
+      if (listed.length === 0 && at >= this.addedAt) this.hasOwnRows = false;
       const isLeftToOther = !isWhole && at - this.movedAt < handOverMs && at - this.sentAt > handOverMs;
       if (isLeftToOther) this.limit = 1;
       return isLeftToOther ? [] : free;

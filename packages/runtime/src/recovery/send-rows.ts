@@ -173,7 +173,7 @@ export class RowSender {
       .then(onSent, onFailure)
       // A row whose release has failed is due again when its claim ends.
       .then(this.onLateAnswer, (): undefined => undefined)
-      .then(() => void this.lateAnswers.delete(answer));
+      .then((): void => void this.lateAnswers.delete(answer));
     this.lateAnswers.add(answer);
   }
 }

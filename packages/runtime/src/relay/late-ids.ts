@@ -1,6 +1,7 @@
 // A broker drops a message whose id it has seen shortly before, and counts that time from arrival. A backlog arrives all at
 // once, so the broker would drop messages that were published far apart.
 import { createHash } from 'crypto';
+import { isUnconfirmed, readNote } from '../dispatch/notes.js';
 import { log } from '../logger.js';
 import { jsonLog } from './log.js';
 import type { OutboxMessage } from './publisher.js';
@@ -9,7 +10,7 @@ const longestId = 100;
 
 /** Whether the service's own send of this message is known to have succeeded. */
 export function wasSentByService({ lastError }: OutboxMessage): boolean {
-  return lastError === 'legacy publish: sent';
+  return readNote(lastError)?.kind === 'sent';
 }
 
 /**
@@ -22,7 +23,7 @@ export function idForWindow(
   windowMs: number,
   publishedAt = occurredAt,
 ): string {
-  const lateAfterMs = lastError?.startsWith('legacy publish: not confirmed') === true ? windowMs : windowMs / 10;
+  const lateAfterMs = isUnconfirmed(readNote(lastError)) ? windowMs : windowMs / 10;
   if (publishedAt === undefined || !(windowMs > 0) || Date.now() - publishedAt < lateAfterMs) return id;
   const stem = id.length > longestId ? createHash('sha256').update(id).digest('hex') : id;
   return `${stem}-${Math.floor(publishedAt / windowMs)}`;

@@ -1,5 +1,6 @@
 // A broker counts a message's lifetime from its arrival. The sender meant it to count from the publish.
 import type { Delivery } from '../delivery.js';
+import { readNote } from '../dispatch/notes.js';
 import type { Route } from '../route-types.js';
 import { optionsOf } from './captured.js';
 import type { Fields } from './captured.js';
@@ -37,9 +38,6 @@ const durationUnitsMs: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_
 /** Up to this age a row is on time, and keeps its whole lifetime. RabbitMQ's may be 0. */
 const lateAfterMs = 1_000;
 
-/** What `outboxify ops retry` leaves in `last_error`. */
-const retriedNote = /^(?:legacy publish: not confirmed; )?retried$/;
-
 /**
  * Returns the delivery with what is left of its lifetime. If that has ended, it returns null for a message that the service has
  * sent, and throws for any other.
@@ -69,7 +67,8 @@ function shorten<Holder>(
   message: OutboxMessage,
 ): Holder | null {
   const ageMs = Date.now() - Math.max(message.occurredAt ?? Infinity, dueAt);
-  if (ageMs < lateAfterMs || retriedNote.test(message.lastError ?? '')) return holder;
+  const kind = readNote(message.lastError)?.kind;
+  if (ageMs < lateAfterMs || kind === 'retried' || kind === 'retriedForRelay') return holder;
   if (ageMs < lifetimeMs) return replace(holder, path, Math.ceil((lifetimeMs - ageMs) / unitMs)) as Holder;
   if (wasSentByService(message)) return null;
   // The row must not vanish: a queue may dead-letter its expired messages, as a delay.
