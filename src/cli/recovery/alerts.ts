@@ -24,7 +24,7 @@ export async function addAlerts(
   if (service.orm === 'doctrine')
     return unchanged(
       'refused',
-      "Symfony's recovery has no metrics. Alert on the age of the oldest pending row in the outbox table.",
+      "These rules are for Node. On Symfony, 'bin/console app:outbox:metrics' prints the gauges: alert on 'outbox_pending_seconds' and 'outbox_failed_count'.",
     );
   if (readRecovery(workspace, service) === null)
     return unchanged('refused', `'${service.name}' has no recovery. Run this command without '--with' first.`);

@@ -11,11 +11,11 @@ import { layoutOf } from '../../scaffold/legacy/layouts.js';
 export const NOTICE =
   'The service will itself send an event that was stored but not sent within 30 s; a subscriber gets a duplicate only if the process died just after a send, or if a send failed that had arrived.';
 
-/** Says what to alert on. Symfony's recovery has no metrics, so there the table tells. */
+/** Says what to alert on. On Symfony, a command prints the gauge. */
 export function describeAlert({ orm }: Pick<ServiceConfig, 'orm'>): string {
   const sign =
     orm === 'doctrine'
-      ? "the outbox table has a 'pending' row that is older than two minutes"
+      ? "'outbox_pending_seconds' of 'bin/console app:outbox:metrics' is above 120"
       : "the metric 'outbox_pending_seconds' stays above 30 for a minute";
   return `Failed requests will no longer show an outage of the broker, so alert when ${sign}.`;
 }

@@ -24,7 +24,8 @@ export async function createTableLike(
   await createTable(database, table);
   const indexes = await (await open(database, model)).indexes().catch((): never[] => []);
   const copy = await open(database, table);
-  return Promise.all(indexes.map(({ key, name = '' }) => name === '_id_' || copy.createIndex(key, { name })));
+  const own = indexes.filter(({ name }) => name !== '_id_');
+  return Promise.all(own.map(({ key, name = '' }) => copy.createIndex(key, { name })));
 }
 
 export async function dropTable({ database }: { url: string; database: Database }, table: string): Promise<unknown> {
