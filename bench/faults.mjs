@@ -53,8 +53,6 @@ const servers = createServers(shared);
 const code = /^(?:outage|symfony)/.test(options.point ?? '') ? null : buildCode();
 const results = options.keep !== undefined && existsSync(options.keep) ? readFileSync(options.keep, 'utf8').split('\n').filter(Boolean).map((line) => JSON.parse(line)) : [];
 const wrong = [];
-/** Losses that no client without confirms can prevent. */
-const known = [];
 let ending = null;
 const end = () => {
   code?.remove();
@@ -122,22 +120,21 @@ async function sitOutOutages() {
   const shorter = options.down === undefined ? {} : { downMs: 1_000 * Number(options.down) };
   for (const outage of outages.filter(({ point, broker }) => point.includes(options.point ?? '') && !shared[broker])) {
     const result = await runOutage({ servers, outage: { ...shorter, ...outage } });
-    const { requests, rate, failed, recovered, lost, lostOtherwise, overtaken, twice, needlessly, stuck, catchUpSeconds, recoveryRate, relayRate } = result;
+    const { requests, rate, failed, recovered, lost, overtaken, twice, needlessly, stuck, catchUpSeconds, recoveryRate, relayRate } = result;
     const hasBacklog = !outage.isLegacy && !outage.holds;
     const drain = hasBacklog ? [`${catchUpSeconds} s`, recoveryRate, relayRate ?? 0, (recoveryRate / relayRate).toFixed(2)] : ['', '', '', ''];
-    console.log(`${outage.point.padEnd(60)} ${requests} requests at ${rate}/s, ${failed} failed; ${recovered} recovered, ${lost} lost (${lostOtherwise} not under way), ${overtaken} overtaken, ${twice} twice (${needlessly} not under way), ${stuck} stuck${hasBacklog ? `; caught up in ${catchUpSeconds} s, at ${recoveryRate} rows/s, the relay at ${relayRate}` : ''}`);
+    console.log(`${outage.point.padEnd(60)} ${requests} requests at ${rate}/s, ${failed} failed; ${recovered} recovered, ${lost} lost, ${overtaken} overtaken, ${twice} twice (${needlessly} not under way), ${stuck} stuck${hasBacklog ? `; caught up in ${catchUpSeconds} s, at ${recoveryRate} rows/s, the relay at ${relayRate}` : ''}`);
     rows.push(`| ${[outage.title, requests, failed, recovered, lost, overtaken, twice, ...drain].map((figure) => figure.toLocaleString('en')).join(' | ')} |`);
     const checks = outage.isLegacy ? { 'the bench does not see failures and losses': failed > 0 && lost > 0 } : {
       'the load was not kept up': result.isSteady,
       'requests failed': failed === 0,
-      'events were lost or are stuck': (outage.mayLose ? lostOtherwise : lost) + stuck === 0,
+      'events were lost or are stuck': lost + stuck === 0,
       'events were overtaken': overtaken === 0,
       'events were repeated': needlessly === 0,
       'the handlers did not send by themselves within 30 s': result.hasCaughtUp && catchUpSeconds <= 30,
       "recovery had less than 0.7 of the relay's rate": !hasBacklog || (relayRate > 0 && recoveryRate >= 0.7 * relayRate),
     };
     for (const [fault, isRight] of Object.entries(checks)) if (!isRight) wrong.push(`${outage.point}: ${fault}`);
-    if (outage.mayLose && lost > 0) known.push(`\nExcept: ${lost} lost that RabbitMQ got just before its kill, on a channel without confirms.`);
   }
   if (!options.write || rows.length < outages.length) return;
   writeBlock('outage', ['| Client | Requests | Failed | Recovered | Lost | Overtaken | Duplicates | Caught up after | Recovery, rows/s | Relay, rows/s | Ratio |', `|---${'|--:'.repeat(10)}|`, ...rows].join('\n'));
@@ -169,7 +166,7 @@ try {
 } finally {
   await end();
 }
-console.log(wrong.length === 0 ? `\n${runs} runs: nothing lost, nothing twice, nothing stuck.${known.join('')}` : `\nWRONG:\n${wrong.join('\n')}`);
+console.log(wrong.length === 0 ? `\n${runs} runs: nothing lost, nothing twice, nothing stuck.` : `\nWRONG:\n${wrong.join('\n')}`);
 process.exit(wrong.length === 0 ? 0 : 1);
 
 function writeTable(proof) {

@@ -21,7 +21,7 @@ const answerMs = 1_000;
 const [quietMs, fewRows] = [3_000, 200];
 
 /**
- * `mayLose`: without confirms, nothing tells whether RabbitMQ has written the messages that it read just before a kill.
+ * `how`: RabbitMQ stops cleanly, since a kill loses the messages that it has read on a channel without confirms and not yet written.
  * `holds`: the client keeps its sends, so the requests wait, and there is no backlog.
  * `isLegacy`: the service is not rewritten, which shows that the run would notice.
  */
@@ -30,7 +30,7 @@ export const outages = [
   { title: 'KafkaJS', client: 'kafkajs', broker: 'kafka' },
   { title: 'BullMQ without its offline queue', client: 'bullmq-failing', broker: 'redis' },
   { title: 'MariaDB, BullMQ without its offline queue', client: 'bullmq-failing', broker: 'redis', dialect: 'mariadb' },
-  { title: 'MongoDB, amqplib, plain channel', client: 'amqplib', broker: 'rabbitmq', dialect: 'mongodb', mayLose: true },
+  { title: 'MongoDB, amqplib, plain channel; RabbitMQ stops cleanly', client: 'amqplib', broker: 'rabbitmq', dialect: 'mongodb', how: 'stop' },
   { title: 'BullMQ, which holds its sends; 3 s', client: 'bullmq', broker: 'redis', downMs: 3_000, holds: true },
   { title: 'for comparison, BullMQ before the rewrite; 3 s', client: 'bullmq-failing', broker: 'redis', downMs: 3_000, isLegacy: true },
 ].map((outage) => ({ ...outage, point: `outage: ${outage.title}` }));
@@ -155,7 +155,6 @@ function judge(requests, written, arrived, wasUnderWay) {
     requests: requests.size,
     failed: [...requests.values()].filter(({ isOk }) => !isOk).length,
     lost: lost.length,
-    lostOtherwise: lost.filter((id) => !wasUnderWay(requests.get(id))).length,
     overtaken: overtaken.length,
     twice: copies.length,
     needlessly: copies.filter((each) => !wasUnderWay(each)).length,
