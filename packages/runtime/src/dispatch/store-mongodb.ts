@@ -25,6 +25,9 @@ export async function read<Row>(session: Transaction, pipeline: object[]): Promi
 export const inMs = (milliseconds: number): object => ({ $add: ['$$NOW', milliseconds] });
 export const ofIds = (ids: readonly string[]): object => ({ _id: { $in: ids.map((id) => id.toLowerCase()) } });
 
+/** An expression that no index serves. Beside a list of ids, a plain filter makes the planner read every pending document. */
+export const isPending = { $in: ['$status', ['pending']] };
+
 /** A payload that is no string must fail by itself, and not fail the claim. */
 export const payloadSize = { $strLenBytes: { $convert: { input: '$payload', to: 'string', onError: '', onNull: '' } } };
 
@@ -42,7 +45,7 @@ export async function markSent(
     ...(clears ? { payload: '{}' } : {}),
     ...(lease === null ? {} : { attempts: { $max: [0, { $subtract: ['$attempts', 1] }] } }),
   };
-  const filter = { ...ofIds(ids), ...(lease === null ? {} : { status: 'pending', lease }) };
+  const filter = { ...ofIds(ids), ...(lease === null ? {} : { $expr: isPending, lease }) };
   const update = [{ $set: sent }, { $unset: clears ? ['lease', 'delivery'] : 'lease' }];
   return (await documentsOf(session).updateMany(filter, update)).matchedCount;
 }
@@ -60,7 +63,7 @@ export async function markUnsent(
       available_at: inMs(retryInMs ?? 0),
       ...(reason === null ? {} : { last_error: { $literal: reason } }),
     };
-    const filter = { _id: id, status: 'pending', ...(lease === null ? {} : { lease }) };
+    const filter = { _id: id, $expr: isPending, ...(lease === null ? {} : { lease }) };
     return { updateOne: { filter, update: [{ $set: unsent }, { $unset: 'lease' }] } };
   });
   await documentsOf(session).bulkWrite(updates);
@@ -79,5 +82,5 @@ export async function purgeSent(session: Transaction, ageMs: number, limit: numb
   const pipeline = [{ $match: isOld }, { $limit: limit }, { $project: { id: '$_id' } }];
   const ids = (await read<{ readonly id: unknown }>(session, pipeline)).map(({ id }) => id);
   if (ids.length === 0) return 0;
-  return (await documentsOf(session).deleteMany({ _id: { $in: ids }, ...isOld })).deletedCount ?? 0;
+  return (await documentsOf(session).deleteMany({ _id: { $in: ids }, sent_at: isOld.sent_at })).deletedCount ?? 0;
 }

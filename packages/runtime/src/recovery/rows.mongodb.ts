@@ -2,7 +2,7 @@
 import type { Transaction } from '../database.mongodb.js';
 import { backlogNote, notConfirmed, sentNote, unconfirmable } from '../dispatch/notes.js';
 import * as store from '../dispatch/store-mongodb.js';
-import { documentsOf, inMs, ofIds, payloadSize, read } from '../dispatch/store-mongodb.js';
+import { documentsOf, inMs, isPending, ofIds, payloadSize, read } from '../dispatch/store-mongodb.js';
 import type { SentMark } from '../dispatch/store.js';
 import { randomUUID } from '../random-uuid.js';
 import { maxInlineBytes, sampleLimit } from '../relay/claimed-row.js';
@@ -76,7 +76,7 @@ export async function claimRows(
 ): Promise<readonly RecoveredRow[]> {
   const lease = randomUUID();
   const taking = { lease, attempts: { $add: ['$attempts', 1] }, available_at: inMs(holdMs) };
-  const free = { ...ofIds(ids), status: 'pending', $expr: isDue(dueAfterMs) };
+  const free = { ...ofIds(ids), $expr: { $and: [isPending, isDue(dueAfterMs)] } };
   // What a failover could take back must not be sent.
   await documentsOf(session).updateMany(free, [{ $set: taking }], { writeConcern: { w: 'majority' } });
   const fields = {
@@ -100,7 +100,7 @@ export async function extendRows(
   holdMs: number,
 ): Promise<void> {
   const isWaiting = { last_error: { $regex: `^${backlogNote}` }, $expr: isDue(dueAfterMs) };
-  await documentsOf(session).updateMany({ ...ofIds(ids), status: 'pending', $nor: [isWaiting] }, [
+  await documentsOf(session).updateMany({ ...ofIds(ids), $expr: isPending, $nor: [isWaiting] }, [
     { $set: { available_at: inMs(holdMs) } },
   ]);
 }

@@ -147,7 +147,7 @@ export async function leaseRows(
     },
   ];
   const { matchedCount } = await documentsOf(transaction).updateMany(
-    { _id: { $in: ids }, status: 'pending', ...isDue },
+    { _id: { $in: ids }, $expr: { $and: [store.isPending, isDue.$expr] } },
     taking,
     { session: transaction, ...majority },
   );
