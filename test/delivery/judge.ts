@@ -27,7 +27,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
 
   function checkOrder(message, isDirect) {
     const earlier = awaited.get(message.key).filter(({ number }) => number < message.number);
-    if (earlier.length === 0 || !keepsOrder || (isOutrun && mayBeOutrun)) return;
+    if (earlier.length === 0 || !keepsOrder || (isOutrun && (mayBeOutrun || scenario.mayOvertake))) return;
     const isUnaware = isDirect && message.knewAt < backlogBeganAt;
     const isWitness = !isDirect && outages.filter(({ kind }) => kind === 'doubtful').length > overtakers;
     if (isWitness) overtakers += 1;

@@ -87,6 +87,20 @@ it('the backlogs of 200 destinations take turns, keep their order, and share the
   expect(services[0].lines.filter((line) => line.includes('cannot be sent'))).toHaveLength(21);
 });
 
+it.each([100, 400])('a backlog ends under 100 requests a second, with a broker %i ms away', async (latencyMs) => {
+  const fleet = { replicas: 2, order: 'connection', hasKeys: true, rate: 100, keys: 200, latencyMs };
+  const outages = [{ at: 1_000, end: 5_000, kind: 'refused' }];
+  const { faults, services } = await createSimulation(runtime.load)(1, {
+    ...calm,
+    ...fleet,
+    outages,
+    directAt: 35_000,
+    mayOvertake: latencyMs > 250,
+  });
+  expect(faults).toEqual([]);
+  expect(services.flatMap(({ waits }) => waits).filter((at) => at > 37_000)).toEqual([]);
+});
+
 /** Each takes one mechanism out of the engine. The seed is where the search for a failure begins. */
 const mutations = [
   ['sends that start together', 'recovery/lane', 'batchSize = 500', 'batchSize = 1', /^(order|end)/, 76],
@@ -95,7 +109,7 @@ const mutations = [
   ["a handler's wait for the end", 'recovery/hold', 'return this.isShort &&', 'return false &&', /^(end|order)/, 76],
   ['the end of that wait in an outage', 'recovery/hold', 'return this.isShort &&', 'return true ||', /^wait/, 1],
   ['asking after the end', 'recovery/lane', /lingerMs = \S+;/, 'lingerMs = 0;', /^order/, 30],
-  ['the end of a growing hold', 'recovery/hold', 'sample === null || this.isShort', 'true', /^end/, 181],
+  ['the end of a growing hold', 'recovery/hold', 'if (sample === null)', 'if (true)', /^end/, 181],
   ['the witness', 'recovery/lane', 'this.limit === 1', 'false', /^stall/, 5],
   ['the witness that goes alone', 'recovery/witness', 'wasUnreached && isDoubtful(headFault)', 'false', /^stall/, 54],
   ["trust after a witness's evidence", 'recovery/send-rows', /provenMs = \S+;/, 'provenMs = 0;', /^(end|stall)/, 15],

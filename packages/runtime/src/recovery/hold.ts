@@ -18,12 +18,16 @@ export interface Look {
   readonly at: number;
   /** The first rows of the backlog. */
   readonly rows: readonly ListedRow[];
+  /** False if there are further rows. */
+  readonly isWhole: boolean;
   /** Whether this process or another one tries to send them. */
   readonly isWorkedOn: boolean;
 }
 
 interface Waiter {
   readonly askedAt: number;
+  /** The rows that it waits for. One that joins later is of a concurrent request, and would keep the backlog from ending. */
+  earlier: ReadonlySet<string> | null;
   answer(isBehind: boolean): void;
 }
 
@@ -35,8 +39,14 @@ export class Hold {
   private isShort = true;
   private ageMs = 0;
   private movedAt: number;
+  private waitedInVainAt = -Infinity;
   /** The backlog at the start of a stretch in which the broker has worked. */
-  private sample: { readonly at: number; readonly count: number; readonly ageMs: number } | null = null;
+  private sample: {
+    readonly at: number;
+    readonly count: number;
+    readonly ageMs: number;
+    readonly hasLateWaiters: boolean;
+  } | null = null;
   /** Rows have joined faster than they left, so this backlog would never end. */
   private isOutrun = false;
 
@@ -68,26 +78,37 @@ export class Hold {
         this.waiters.delete(waiter);
         resolve(isBehind);
       };
-      const waiter = { askedAt, answer };
+      const waiter: Waiter = { askedAt, earlier: null, answer };
       // A database that cannot tell holds nothing back.
       const isLate = (): boolean => this.isHolding && this.clock.now() - (this.lookedAt ?? askedAt) < stallMs;
-      const cancel = this.clock.after(waitMs, () => answer(isLate()), true);
+      const cancel = this.clock.after(
+        waitMs,
+        () => {
+          this.waitedInVainAt = this.clock.now();
+          answer(isLate());
+        },
+        true,
+      );
       this.waiters.add(waiter);
     });
   }
 
-  onLook({ at, rows, isWorkedOn }: Look): void {
+  onLook({ at, rows, isWhole, isWorkedOn }: Look): void {
     const [first] = rows;
     this.lookedAt = at;
     this.ageMs = first?.ageMs ?? 0;
     this.isShort = rows.length < shortCount || (first?.ageMs ?? 0) < shortMs;
     if (first === undefined) this.isOutrun = false;
     this.isHolding = first !== undefined && isWorkedOn && !this.isOutrun;
+    const ids = isWhole && this.hasWaiters ? new Set(rows.map(({ id }) => id)) : null;
     for (const waiter of Array.from(this.waiters)) {
       // An earlier search may have missed a row that another process had just added.
       if (waiter.askedAt > at) continue;
-      const isFirstOlder = at - (first?.ageMs ?? 0) <= waiter.askedAt;
-      if (!this.isHolding || !isFirstOlder) waiter.answer(false);
+      waiter.earlier ??= ids;
+      const { askedAt, earlier } = waiter;
+      const isFirstOlder = at - (first?.ageMs ?? 0) <= askedAt;
+      const hasEarlier = earlier === null || !isWhole || rows.some(({ id }) => earlier.has(id));
+      if (!this.isHolding || !isFirstOlder || !hasEarlier) waiter.answer(false);
       else if (!this.isEnding()) waiter.answer(true);
     }
   }
@@ -106,8 +127,7 @@ export class Hold {
   /** A handler's send has failed, and its row is the first that this process knows of, or joins the others. */
   onFailedSend(): void {
     this.onOutage();
-    this.isOutrun = false;
-    this.isHolding = true;
+    this.isHolding = !this.isOutrun;
   }
 
   /** Takes the number of rows, and returns true at the moment when the backlog stops holding because it grows. */
@@ -119,10 +139,12 @@ export class Hold {
       return false;
     }
     if (sample !== null && now - sample.at < stallMs) return false;
-    this.sample = { at: now, count, ageMs: this.ageMs };
-    if (sample === null || this.isShort) return false;
+    this.sample = { at: now, count, ageMs: this.ageMs, hasLateWaiters: this.waitedInVainAt > now - movingMs };
+    if (sample === null) return false;
     // Once other processes have stopped holding, the count may fall a little while the wait still grows.
-    this.isOutrun = count >= sample.count || (this.ageMs > sample.ageMs && count > 0.75 * sample.count);
+    const grows = count >= sample.count || (this.ageMs > sample.ageMs && count > 0.75 * sample.count);
+    // With a broker that is slower than a handler's wait, a short backlog would never end either.
+    this.isOutrun = this.isShort ? sample.hasLateWaiters && this.sample.hasLateWaiters : grows;
     if (this.isOutrun) this.isHolding = false;
     return this.isOutrun;
   }

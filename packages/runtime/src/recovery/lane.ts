@@ -250,7 +250,7 @@ export class Lane implements Source {
       if (free.length === 0 && !isTaken && !isWhole && limit < maxListed) continue;
       const isTried = rows.some(({ availableMs }) => availableMs < settings.selection.dueAfterMs + stallMs);
       const isWorkedOn = (host.isOn() && !this.lacksClient) || isTried || at - this.movedAt < stallMs;
-      this.hold.onLook({ at, rows, isWorkedOn });
+      this.hold.onLook({ at, rows, isWhole, isWorkedOn });
       this.emptySince = rows.length === 0 ? (this.emptySince ?? at) : null;
       if (listed.length === 0 && at >= this.addedAt) this.hasOwnRows = false;
       const isLeftToOther = !isWhole && at - this.movedAt < handOverMs && at - this.sentAt > handOverMs;
