@@ -8,7 +8,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
   const awaited = new Map();
   const backlog = new Set();
   let [backlogEndedAt, backlogBeganAt, movedAt, failedAt] = [-Infinity, 0, 0, 0];
-  let [isOutrun, overtakers] = [false, 0];
+  let isOutrun = false;
   const time = () => clock.now() - startedAt;
   const fail = (rule, detail) => void (faults.size < 5 && faults.add(`${rule}: ${detail}, at ${time()} ms`));
 
@@ -29,9 +29,13 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
     const earlier = awaited.get(message.key).filter(({ number }) => number < message.number);
     if (earlier.length === 0 || !keepsOrder || (isOutrun && (mayBeOutrun || scenario.mayOvertake))) return;
     const isUnaware = isDirect && message.knewAt < backlogBeganAt;
-    const isWitness = !isDirect && outages.filter(({ kind }) => kind === 'doubtful').length > overtakers;
-    if (isWitness) overtakers += 1;
-    else if (!isUnaware) fail('order', `${message.number} has overtaken ${earlier[0].number}`);
+    // The broker may return between the first row's attempt and that of the later rows, once in each outage.
+    const isWitness =
+      !isDirect &&
+      outages.some(
+        ({ kind, end }) => kind === 'doubtful' && time() >= end && time() - end <= 4 * scenario.latencyMs + 5,
+      );
+    if (!isUnaware && !isWitness) fail('order', `${message.number} has overtaken ${earlier[0].number}`);
   }
 
   return {

@@ -42,7 +42,9 @@ async function simulate(engine, random, given) {
   const startedAt = clock.now();
   const services = [];
   const world = { clock, random, scenario, startedAt };
-  const broker = createBroker({ ...world, onDelivery: (...delivery) => judge.onDelivery(...delivery) });
+  let deliveredAt = 0;
+  const onDelivery = (...delivery) => ((deliveredAt = clock.now()), judge.onDelivery(...delivery));
+  const broker = createBroker({ ...world, onDelivery });
   const hasService = () => services.some(({ isAlive, isOn }) => isAlive && isOn);
   const judge = createJudge({ ...world, findOutage: broker.findOutage, hasService });
   const table = createMemoryStore(clock.now, judge.onRow);
@@ -194,8 +196,9 @@ async function simulate(engine, random, given) {
   const watch = () => (judge.checkStall(), clock.after(1_000, watch));
   watch();
 
+  const isStill = () => clock.now() > Math.max(startedAt + loadEndsAt, deliveredAt) + 60_000;
   const isOver = () => clock.now() - startedAt > loadEndsAt && judge.findMissing().length === 0;
-  await clock.runUntil(() => isOver() || judge.faults.size > 0 || clock.now() - startedAt > loadEndsAt + 60_000);
+  await clock.runUntil(() => isOver() || judge.faults.size > 0 || isStill());
   const [missing] = judge.faults.size > 0 ? [] : judge.findMissing();
   if (missing !== undefined)
     judge.fail('loss', `${missing.number} has not arrived: ${table.rows.get(missing.id)?.note}`);

@@ -1,15 +1,16 @@
 import type { ClaimedRow, StoredPayload } from '../relay/claimed-row.js';
 
-/** Returns as many of the first rows as fit into `maxBytes`, and at least one, each with its payload. */
+/** Returns as many of the first rows as fit into `maxBytes`, and at least `least`, each with its payload. */
 export async function fitRows(
   claimed: readonly ClaimedRow[],
   maxBytes: number,
   readPayloads: (ids: readonly string[]) => Promise<readonly StoredPayload[]>,
+  least = 1,
 ): Promise<readonly ClaimedRow[]> {
   let total = 0;
   const end = claimed.findIndex(({ bytes, payload, storedDelivery }, index) => {
     total += (bytes ?? payload.length) + (storedDelivery?.length ?? 0);
-    return total > maxBytes && index > 0;
+    return total > maxBytes && index >= least;
   });
   const rows = end === -1 ? claimed : claimed.slice(0, end);
   const unread = rows.filter(({ payload }) => payload === '').map(({ id }) => id);

@@ -32,7 +32,7 @@ export class Claims {
 
   /**
    * Claims the rows that are still free, and returns those that fit one batch. Two processes may have listed the same rows, so with
-   * `isInOrder` each keeps only those that no row of the other precedes. A witness is a second row, which is kept whatever its size.
+   * `isInOrder` each keeps only those that no row of the other precedes. The first witness is kept whatever its size.
    */
   async take(wanted: readonly ListedRow[], isInOrder: boolean, hasWitness: boolean): Promise<readonly ClaimedRow[]> {
     const { host, heartbeat, store, settings } = this.parts;
@@ -49,7 +49,7 @@ export class Claims {
         const row = byId.get(id);
         return row === undefined ? [] : [{ ...row, occurredAt: Date.now() - ageMs }];
       });
-      const fitting = await fitRows(own, hasWitness ? Infinity : maxBatchBytes, (large) => store.readPayloads(large));
+      const fitting = await fitRows(own, maxBatchBytes, (large) => store.readPayloads(large), hasWitness ? 2 : 1);
       for (const { id } of fitting) byId.delete(id);
       if (byId.size > 0) await store.markUnsent(Array.from(byId.values(), (row) => toWaiting(row, settings)));
       rows = fitting;

@@ -185,9 +185,10 @@ export class Lane implements Source {
     const maySend = waitMs === 0 && (isOnce || host.isOn());
     const free = await (this.isBacklog ? this.searchBacklog(store, maySend) : this.searchDue(store, maySend));
     const mayClaim = maySend && free.length > 0 && !this.isOver();
-    const witness = mayClaim ? await this.findWitness(store, free) : undefined;
+    const witnesses = mayClaim ? await this.findWitnesses(store, free) : [];
+    const [witness] = witnesses;
     const heads = witness !== undefined && this.witnesses.goesAlone ? [] : takeBatch(free, this.limit);
-    const wanted = witness === undefined ? heads : [...heads, witness];
+    const wanted = [...heads, ...witnesses];
     const onDatabaseFault = (error: unknown): void => this.owner.onDatabaseFault(error);
     const claims = new Claims({ host, heartbeat, store, settings, onDatabaseFault });
     const rows = mayClaim ? await claims.take(wanted, this.isBacklog, witness !== undefined) : [];
@@ -278,12 +279,12 @@ export class Lane implements Source {
     this.stuck.onPassed(this.movedAt);
   }
 
-  private async findWitness(store: RecoveryStore, free: readonly ListedRow[]): Promise<ListedRow | undefined> {
+  private async findWitnesses(store: RecoveryStore, free: readonly ListedRow[]): Promise<readonly ListedRow[]> {
     const { host, settings } = this.owner;
     const listNewest = async (): Promise<readonly ListedRow[]> =>
       (await this.list(store, shortCount, true)).filter((row) => isDue(row, settings)).reverse();
     const isProbe = this.isBacklog && this.limit === 1;
-    return isProbe ? this.witnesses.choose(free, host.clock.now(), listNewest) : undefined;
+    return isProbe ? this.witnesses.choose(free, host.clock.now(), listNewest) : [];
   }
 
   private hearWitness(id: string, headId: string | undefined, { sent }: BatchResult): void {

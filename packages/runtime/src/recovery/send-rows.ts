@@ -31,7 +31,7 @@ class NoAnswer extends BrokerDown {}
 
 export interface Batch {
   readonly rows: readonly ClaimedRow[];
-  /** The first row goes alone, and the second only to tell whose fault its failure is. */
+  /** The first row goes alone, and the others only to tell whose fault its failure is. */
   readonly hasWitness: boolean;
   readonly claims: Claims;
   readonly settings: Settings;
@@ -186,9 +186,9 @@ export function isDoubtful(error: unknown): boolean {
 }
 
 /** In an outage for certain, only another key may fare better, as on another partition. A silent client may yet send the first row. */
-function mayTest([first, witness]: readonly ClaimedRow[], error: unknown): boolean {
+function mayTest([first, witness, ...further]: readonly ClaimedRow[], error: unknown): boolean {
   if (first === undefined || witness === undefined || error instanceof NoAnswer) return false;
-  return isDoubtful(error) || (hasKey(first) && first.aggregateId !== witness.aggregateId);
+  return isDoubtful(error) || (further.length === 0 && hasKey(first) && first.aggregateId !== witness.aggregateId);
 }
 
 /** Returns a `BrokerFault` if the row keeps its place, and another error if it counts an attempt and steps aside. */

@@ -12,17 +12,17 @@ export class Witnesses {
   /** The first row's failure has taken the connection with it, so the next witness has to go alone. */
   goesAlone = false;
   private triedAt = -Infinity;
-  /** The last witness has failed in a way that may be its own fault, so the next one may overtake its key. */
+  /** The last witness has failed in a way that may be its own fault, so the next round tries many rows, whatever their keys. */
   private isBold = false;
   private readonly failed = new Set<string>();
 
-  /** Returns the witness for the first of the free rows, if it is time for one. `listNewest` returns the backlog's last rows, in order. */
+  /** Returns the witnesses for the first of the free rows, if it is time for any. `listNewest` returns the backlog's last rows, in order. */
   async choose(
     [head, ...others]: readonly ListedRow[],
     now: number,
     listNewest: () => Promise<readonly ListedRow[]>,
-  ): Promise<ListedRow | undefined> {
-    if (head === undefined || head.ageMs < witnessMs || now - this.triedAt < witnessMs) return undefined;
+  ): Promise<readonly ListedRow[]> {
+    if (head === undefined || head.ageMs < witnessMs || now - this.triedAt < witnessMs) return [];
     const looksFar = others.length >= shortCount && (this.isBold || !hasKey(head));
     const rows = looksFar ? await listNewest() : others;
     if (rows.every(({ id }) => this.failed.has(id))) this.failed.clear();
@@ -32,7 +32,10 @@ export class Witnesses {
     const firsts = rows.filter(({ aggregateId }) => !keys.has(aggregateId) && keys.add(aggregateId));
     const harmless = firsts.filter((row) => untried.includes(row));
     const candidates = (harmless.length > 0 && !this.isBold ? harmless : untried).reverse();
-    return candidates.find(({ type }) => type !== head.type) ?? candidates[0];
+    const best = candidates.find(({ type }) => type !== head.type) ?? candidates[0];
+    if (best === undefined) return [];
+    // A message that would pass may stand between many that fail.
+    return this.isBold && !this.goesAlone ? [best, ...others.filter(({ id }) => id !== best.id)] : [best];
   }
 
   /** Takes the errors of a witness that has failed, and of the first row if that went before it. */

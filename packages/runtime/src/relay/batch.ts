@@ -52,7 +52,7 @@ export interface BatchParts {
   readonly timeoutMs: number;
   /** Messages that were tried before go together: others like them got through. */
   readonly trustsRetries?: boolean;
-  /** Makes the first row go alone. If it fails, the next is tried only if this returns true for the error. */
+  /** Makes the first row go alone. If it fails, the others are tried only if this returns true for the error. */
   readonly doubts?: ((error: unknown) => boolean) | undefined;
 }
 
@@ -136,12 +136,13 @@ async function doubt(
   const isInDoubt = doubts?.(answer.error) ?? (answer.row.attempts > 0 || breaker.failures(broker) >= doubtAfter);
   if (!isInDoubt || other === undefined) return [answer];
   await publisher.reset(broker).catch((): undefined => undefined);
-  const second = await publishOne(other, timeoutMs);
-  // Recovery would choose the same row again, so a rejection counts there. The relay tries it in a later batch.
-  if (second.kind === 'message' && doubts !== undefined) return [answer, second];
-  if (second.kind !== 'sent' && second.kind !== 'full') return [answer];
+  const witnesses = doubts === undefined ? [other] : others;
+  const answers = await Promise.all(witnesses.map((item) => publishOne(item, timeoutMs)));
+  // Recovery would choose a rejected row again, so its rejection counts there. The relay tries it in a later batch.
+  const counted = answers.filter(({ kind }) => kind !== 'broker' && (kind !== 'message' || doubts !== undefined));
+  if (counted.every(({ kind }) => kind === 'message')) return [answer, ...counted];
   const again = await publishOne(answer, timeoutMs); // the broker may have come back in between
-  return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, second];
+  return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, ...counted];
 }
 
 async function publishOne({ row, message, destination }: Item, timeoutMs: number): Promise<Answer> {
