@@ -8,7 +8,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
   const awaited = new Map();
   const backlog = new Set();
   let [backlogEndedAt, backlogBeganAt, movedAt, failedAt] = [-Infinity, 0, 0, 0];
-  let isOutrun = false;
+  let [isOutrun, isCutShort, directAt] = [false, false, scenario.directAt];
   const time = () => clock.now() - startedAt;
   const fail = (rule, detail) => void (faults.size < 5 && faults.add(`${rule}: ${detail}, at ${time()} ms`));
 
@@ -27,7 +27,8 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
 
   function checkOrder(message, isDirect) {
     const earlier = awaited.get(message.key).filter(({ number }) => number < message.number);
-    if (earlier.length === 0 || !keepsOrder || (isOutrun && (mayBeOutrun || scenario.mayOvertake))) return;
+    if (earlier.length === 0 || !keepsOrder || isCutShort || (isOutrun && (mayBeOutrun || scenario.mayOvertake)))
+      return;
     const isUnaware = isDirect && message.knewAt < backlogBeganAt;
     // The broker may return between the first row's attempt and that of the later rows, once in each outage.
     const isWitness =
@@ -61,6 +62,11 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
       const left = awaited.get(message.key).filter((other) => other !== message);
       awaited.set(message.key, left);
     },
+    /** A script that ends while its client has a message is like a killed process. */
+    onScriptCutShort() {
+      isCutShort = true;
+      directAt = Math.max(directAt, time() + 55_000);
+    },
     onFailedSend: () => void (failedAt = clock.now()),
     onLog: (line) => void (isOutrun ||= line.includes('overtake')),
     /** A handler has waited this long, and then sends by itself or not. */
@@ -72,7 +78,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
         fail('wait', 'a handler has waited in an outage');
       // The retry of a message that cuts its connection begins a new backlog.
       const isOld = clock.now() - failedAt > 15_000;
-      if (isBehind && isOld && !isSlow && time() > scenario.directAt) fail('end', 'a handler does not send by itself');
+      if (isBehind && isOld && !isSlow && time() > directAt) fail('end', 'a handler does not send by itself');
     },
     /** Runs each second. The rows that a killed process has claimed wait for the grace period, as after any crash. */
     checkStall() {

@@ -190,6 +190,7 @@ async function simulate(engine, random, given) {
       // The close of the pool waits for the sends under way.
       script.host.isStopping = () => true;
       for (let waitedMs = 0; script.host.heldRows.size > 0 && waitedMs < 2_000; waitedMs += 5) await clock.sleep(5);
+      if (script.host.heldRows.size > 0) judge.onScriptCutShort();
       script.isAlive = false;
     }),
   );

@@ -27,6 +27,8 @@ export class Heartbeat {
     if (this.isBeating) return;
     const { heldRows } = this.host;
     for (const retry of this.retries.splice(0)) retry();
+    // The handler that stored a row may let go of it after recovery has claimed it.
+    this.claimed.forEach((_, id) => heldRows.set(id, heldRows.get(id) ?? true));
     const ids = Array.from(heldRows).flatMap(([id, isSeen]) => (isSeen ? [id] : []));
     heldRows.forEach((_, id) => heldRows.set(id, true));
     this.isBeating = true;

@@ -65,8 +65,9 @@ export class RowSender {
     );
     this.faults.clear();
     const result = await this.publish(batch, routes);
-    const hasStepAside = result.faulty.some(({ row }) => isDoubtful(this.faults.get(row.id)));
-    if (hasStepAside && result.sent.length > 0) this.trustBroker();
+    // A witness may have cut the connection, so the first row's last error need not be the one in doubt.
+    const suspects = batch.hasWitness && result.faulty.length > 0 ? rows : result.faulty.map(({ row }) => row);
+    if (result.sent.length > 0 && suspects.some(({ id }) => isDoubtful(this.faults.get(id)))) this.trustBroker();
     const done = new Set([...result.sent, ...result.faulty.map(({ row }) => row)].map(({ id }) => id));
     const open = rows.filter(({ id }) => !done.has(id));
     const silent = open.filter(({ id }) => this.faults.get(id) instanceof NoAnswer);
