@@ -54,6 +54,9 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'send-notes.ts',
       'note-rows.ts',
       'under-way.ts',
+      'logger.ts',
+      'error-text.ts',
+      'dispatch/notes.ts',
     ])
       cpSync(path.join(root, 'packages/runtime/src', file), path.join(project.folder, 'src/outbox', file));
     execFileSync(process.execPath, [

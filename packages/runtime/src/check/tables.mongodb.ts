@@ -22,7 +22,9 @@ export async function createTableLike(
   model: string,
 ): Promise<unknown> {
   await createTable(database, table);
-  const indexes = await (await open(database, model)).indexes().catch((): never[] => []);
+  // Older versions of the driver have no type for an index.
+  const listed: unknown = await (await open(database, model)).indexes().catch((): never[] => []);
+  const indexes = listed as readonly { readonly key: Record<string, 1 | -1>; readonly name?: string }[];
   const copy = await open(database, table);
   const own = indexes.filter(({ name }) => name !== '_id_');
   return Promise.all(own.map(({ key, name = '' }) => copy.createIndex(key, { name })));
