@@ -328,7 +328,7 @@ ${code}`;
     const { folder } = placeRuntime('pg', 'postgresql');
     const database = await createDatabase('postgresql', postgres.url);
     onTestFinished(() => database.drop().then(() => rmSync(folder, { recursive: true })));
-    const script = `const [name] = process.argv.slice(1);
+    const script = `const [name, exit] = process.argv.slice(1);
 const send = async (text) => {
   if (name === 'down') throw Object.assign(new Error('refused'), { code: 'ECONNREFUSED', args: [text] });
   console.log(JSON.parse(text).name);
@@ -344,8 +344,10 @@ require('./scope.js')
   .withOutbox({ stage: 'dual-publish', events: [route], quiet: true, recover: true }, () =>
     require('./capture.js').capture(bus, { send }).send(JSON.stringify({ name, code: 'secret' })),
   )
-  .then(() => pool.end());`;
-    const run = (name) => spawnSync(process.execPath, ['-e', script, name], { cwd: folder, env: {}, encoding: 'utf8' });
+  .then(() => pool.end())
+  .then(() => exit && process.exit(0));`;
+    const run = (...args) =>
+      spawnSync(process.execPath, ['-e', script, ...args], { cwd: folder, env: {}, encoding: 'utf8' });
     const [down, up] = [run('down'), run('up')];
     expect([down.status, down.stderr]).toEqual([1, expect.stringContaining('ends with messages that are not sent')]);
     expect(down.stderr).not.toContain('secret');
@@ -356,6 +358,7 @@ require('./scope.js')
       0,
       `down\n${'up\n'.repeat(runs.length)}`,
     ]);
+    expect(run('down', 'exit')).toMatchObject({ status: 0, stderr: expect.stringContaining('not sent') });
   });
 
   it.each([

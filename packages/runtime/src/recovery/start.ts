@@ -61,12 +61,15 @@ function startLoop(options: RecoveryOptions): RecoveryLoop {
 
 /** A script that succeeds tells its caller that all is done. A server, or a process that was told to stop, has others to take over. */
 function watchExit(loop: RecoveryLoop): void {
+  let endsByItself = false;
+  process.once('beforeExit', (): void => void (endsByItself = true));
   process.on('exit', (code) => {
     if (code !== 0 || !loop.hasLeftRows || loop.hasServed || recovery.isStopping || isSwitchedOff()) return;
     log.error(
       'this process ends with messages that are not sent. They wait in the outbox for the next run, or for the service.',
     );
-    process.exitCode = 1;
+    // A code that is given to `process.exit` is the script's own decision.
+    if (endsByItself) process.exitCode = 1;
   });
 }
 
