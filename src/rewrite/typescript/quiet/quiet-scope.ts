@@ -14,7 +14,6 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import {
   describeOtherGap,
   describeProtection,
-  describeUseless,
   gapQuestion,
   libraryReadId,
   ONLY_READS,
@@ -30,10 +29,11 @@ import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import { Code } from '../shared/trace/code.js';
 import { describe, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
-import { writeScope, type QuietScope } from './capture.js';
+import { writeScope } from './capture.js';
 import { listLibraryCalls } from './gaps.js';
 import { chooseParts } from './parts.js';
 import type { Part } from './spans.js';
+import { refuseUseless } from './useless-scopes.js';
 
 /** Plans the quiet scopes of a handler. `gapId` is the id of the question that it asks if they leave a gap. */
 export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
@@ -94,31 +94,6 @@ function listProtections({ findings, protection, protections }: Part): readonly 
     const matches = onPath.length > 0 ? onPath : ofSameCall;
     return [id, weakestOf(matches.map(([, each]) => each)) ?? protection];
   });
-}
-
-/** Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. */
-function refuseUseless(
-  parts: readonly Part[],
-  scopes: readonly QuietScope[],
-  cause: string | null,
-  verdict: Verdict,
-): void {
-  const withdrawals = scopes.flatMap(({ failedSend }) => ('cause' in failedSend ? failedSend.cause : []));
-  const protectsAny = parts.some(({ protections }) => [...protections.values()].some((each) => each !== 'gap'));
-  const [withdrawal] = withdrawals;
-  const [send] = parts.flatMap(({ draft }) => draft.sends);
-  if (withdrawal === undefined || send === undefined) return;
-  const recoversAny = withdrawals.length < scopes.length;
-  if (recoversAny || protectsAny) return;
-  const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null);
-  const publish = describe(levelsOf(send.step).at(-1)?.node ?? send.step.call);
-  let gap = cause ?? '';
-  let move = `Move ${publish} to directly after the commit of its write.`;
-  if (call !== undefined) {
-    gap = `The write has to commit before ${describe(call.node)}.`;
-    move = 'Move that call before the write, or after the publish.';
-  }
-  verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
 }
 
 /**

@@ -1,0 +1,31 @@
+/** The refusal `nothing-to-protect`, for a handler whose scopes would store rows that never deliver an event. */
+import { describeUseless } from '../../engine/questions/protection.js';
+import type { Verdict } from '../../engine/verdict.js';
+import { describe, levelsOf } from '../shared/trace/trace.js';
+import type { QuietScope } from './capture.js';
+import type { Part } from './spans.js';
+
+/** Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. */
+export function refuseUseless(
+  parts: readonly Part[],
+  scopes: readonly QuietScope[],
+  cause: string | null,
+  verdict: Verdict,
+): void {
+  const withdrawals = scopes.flatMap(({ failedSend }) => ('cause' in failedSend ? failedSend.cause : []));
+  const protectsAny = parts.some(({ protections }) => [...protections.values()].some((each) => each !== 'gap'));
+  const [withdrawal] = withdrawals;
+  const [send] = parts.flatMap(({ draft }) => draft.sends);
+  if (withdrawal === undefined || send === undefined) return;
+  const recoversAny = withdrawals.length < scopes.length;
+  if (recoversAny || protectsAny) return;
+  const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null);
+  const publish = describe(levelsOf(send.step).at(-1)?.node ?? send.step.call);
+  let gap = cause ?? '';
+  let move = `Move ${publish} to directly after the commit of its write.`;
+  if (call !== undefined) {
+    gap = `The write has to commit before ${describe(call.node)}.`;
+    move = 'Move that call before the write, or after the publish.';
+  }
+  verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
+}
