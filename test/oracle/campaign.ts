@@ -173,6 +173,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         keepsSendErrors,
         told,
         protection,
+        claims: rewrite.claims,
         withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): /.test(text)),
         hasTransactions: syntax.own !== undefined,
         hasTimeouts: hasTimeouts(syntax),

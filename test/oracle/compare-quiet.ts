@@ -27,6 +27,8 @@ function isOfRound({ program }: Runs, id: string, step: string): boolean {
 function isLoose(runs: Runs, step: string): boolean {
   const each = statementOf(runs, step);
   if (each === undefined) return true;
+  const isTogether = (around: Statement): boolean => around.kind === 'together' && around.body.includes(each);
+  if (all(runs.program.body).some(isTogether)) return true;
   if (each.kind === 'default') return each.shape.startsWith('unawaited');
   return each.kind === 'publish' ? !each.isAwaited : /^(?:unawaited|for-each|background)-write$/.test(each.kind);
 }
@@ -107,17 +109,19 @@ function announcesFailure({ program }: Runs, step: string): boolean {
   return catches.some((each) => each.kind === 'try' && idsOf(each.response ?? [])[0] === idOf(step));
 }
 
-/** Whether a crash between two commits would leave more than the stated protection allows. */
+/** Whether a crash between two commits would leave more than the protection of a message allows. */
 function breaksProtection(runs: Runs): boolean {
-  const { program, protection, fault, old, rewritten, responses } = runs;
+  const { program, claims, fault, old, rewritten, responses } = runs;
   const { commits } = rewritten;
-  if (protection === 'gap' || commits === null || fault !== null || old.error !== null) return false;
+  if (commits === null || fault !== null || old.error !== null) return false;
   const sends = old.observed.filter(
     ({ kind, step }) => kind === 'send' && step in commits && !responses.includes(idOf(step)),
   );
   // The protection is that of the handler, and not of its caller.
   const handler = idsOf(all(all(program.body).find(({ kind }) => kind === 'callee')?.body ?? program.body));
   return sends.some(({ step, begun }, at) => {
+    const protection = claims?.protections[idOf(step)] ?? runs.protection;
+    if (protection === 'gap') return false;
     const announced = sends.slice(0, at).findLast((earlier) => earlier.begun.length < begun.length)?.begun ?? [];
     // In a loop, a write that follows the publish belongs to the round before.
     const leading = handler.slice(0, handler.indexOf(idOf(step)));
@@ -128,7 +132,11 @@ function breaksProtection(runs: Runs): boolean {
     const isApart = (id: string): boolean => commits[id] !== commits[step];
     // Of writes that begin together, either may be the last.
     const last = own.filter((id) => idOf(id) === idOf(own.at(-1)) && roundOf(id) === roundOf(own.at(-1)));
-    return protection === 'all-writes' ? own.some(isApart) : last.length > 0 && last.every(isApart);
+    if (protection === 'all-writes') return own.some(isApart);
+    // A write that the note names commits with a message, unless a later one that it names has run.
+    const named = own.filter((id) => claims?.namedWrites.includes(idOf(id))).slice(-1);
+    const isUntrue = named.some((id) => sends.every((each) => commits[id] !== commits[each.step]));
+    return isUntrue || (last.length > 0 && last.every(isApart));
   });
 }
 

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Protection } from '../../src/core/outcome.js';
 import { compareBroken, type BrokenRule } from './compare-broken.js';
+import type { Claims } from './claims.js';
 import { quietRules } from './compare-quiet.js';
 import { all, isThrowing, type Program } from './grammar.js';
 import type { Outcome } from './host.js';
@@ -24,6 +25,7 @@ export interface Allowances {
   readonly told: Told;
   /** Set for a quiet scope, to which no other allowance applies. */
   readonly protection?: Protection;
+  readonly claims?: Claims;
   /** Whether the rewrite withdraws the row of a send that failed. Recovery does not run here, so `recover` does too. */
   readonly withdraws: boolean;
   /** Whether the ORM has the transactions of the grammar. */

@@ -20,7 +20,17 @@ export type WriteShape =
   | 'unresolved-local'
   | 'unresolved-argument'
   | 'unresolved-helper';
-export type PublishShape = 'named' | 'job' | 'logged' | 'buffering' | 'registry' | 'hook' | 'guarded';
+export type PublishShape =
+  | 'named'
+  | 'job'
+  | 'logged'
+  | 'buffering'
+  | 'registry'
+  | 'hook'
+  | 'guarded'
+  | 'at-once'
+  | 'after-read'
+  | 'after-read-chain';
 export type Block = readonly Statement[];
 
 /** One statement of a handler. A condition is data of the request, so the tool cannot know it. */
@@ -61,6 +71,8 @@ export type Statement =
   | { readonly kind: 'helper-return'; readonly isTaken: boolean; readonly isAsync: boolean }
   | { readonly kind: 'if'; readonly isTaken: boolean; readonly body: Block }
   | { readonly kind: 'loop'; readonly body: Block }
+  /** Publishes that start together, in a `Promise.all`. */
+  | { readonly kind: 'together'; readonly body: Block }
   /** A function that gets the transaction around it as a parameter. */
   | { readonly kind: 'call'; readonly body: Block }
   /** `response` is what the `catch` or `finally` does besides logging. */

@@ -33,6 +33,27 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
     expect(await runBatch({ ...batch, programs })).toMatchObject({ failures: [], refusals: [] });
   });
 
+  it('finds the stated protection of each message where helpers race, and where the last write is optional', async () => {
+    const helper = (id, shape, isAwaited = false): Statement => ({ ...publish, id, shape, isAwaited });
+    const together = (...body: Statement[]): Statement => ({ kind: 'together', body });
+    const programs = toPrograms(
+      { body: [write('s1'), helper('s2', 'after-read'), helper('s3', 'at-once')], bus: 'kafka' },
+      { body: [write('s1'), helper('s2', 'after-read-chain'), publish], bus: 'kafka' },
+      { body: [write('s1'), helper('s2', 'after-read'), helper('s3', 'at-once')] },
+      { body: [write('s1'), together(helper('s2', 'after-read', true), helper('s3', 'at-once', true))], bus: 'kafka' },
+      { body: [write('s1'), helper('s2', 'after-read'), call, publish], bus: 'kafka' },
+      { body: [write('s1'), { kind: 'if', isTaken: true, body: [write('s2')] }, publish] },
+    );
+    const { failures, refusals, covered } = await runBatch({ ...batch, programs });
+    expect({ failures, refusals }).toEqual({ failures: [], refusals: [] });
+    expect(covered.filter((each) => /^(?:all-writes|last-write|gap)$/.test(each))).toEqual([
+      ...Array(3).fill('all-writes'),
+      'gap',
+      'gap',
+      'last-write',
+    ]);
+  });
+
   const twoWrites = [{ kind: 'loop', body: [write('s1')] }, publish] as const;
   const ignoreLoss =
     '(...args) => withOutbox(...args).catch((error) => /terminated/.test(error) || Promise.reject(error))';

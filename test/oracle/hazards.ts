@@ -1,4 +1,4 @@
-/** What can tell a held write from one that has committed: triggers, timeouts, synchronous errors and unresolved calls. */
+/** What can tell a held write from one that has committed: triggers, timeouts, synchronous errors, unresolved calls and races. */
 import { all, createRandom, type Block, type Program, type Statement, type WriteShape } from './grammar.js';
 import { triggerNames, type TriggerName } from './triggers.js';
 
@@ -38,12 +38,23 @@ export function withHazards(program: Program, allowed: readonly TriggerName[] = 
   const timedRead = (): Block => maybeCaught({ kind: 'timed-read', id: id(), cancels: random() < 0.5 });
   const unresolved = (): Statement => shaped(...unresolvedShapes);
   const loop = (...body: Block): Statement => ({ kind: 'loop', body });
+  const racer = (isAwaited: boolean): Statement => ({
+    ...publish(),
+    shape: pick('at-once', 'after-read', 'after-read-chain'),
+    isAwaited,
+  });
+  // After a synchronous client has thrown, the runtime drops the later messages of a `Promise.all` too. That is a stated limit.
+  const together = (...body: Block): Block => (program.bus === 'amqp' ? body : [{ kind: 'together', body }]);
+  const maybeWrite = (): Statement => ({ kind: 'if', isTaken: random() < 0.5, body: [write()] });
 
   const ownBodies: readonly (() => Block)[] = [
     () => [...maybe(write()), ...timedWrite(), ...maybe(write()), publish()],
     () => [write(), ...timedRead(), ...maybe(write()), publish()],
     () => [write(), ...maybe({ kind: 'read' }), ...maybeCaught({ ...publish(), shape: 'guarded' }), ...maybe(call())],
     () => [...pick<Block>([], [write()], [write(), call()]), unresolved(), call(), ...maybe(write()), publish()],
+    () => [write(), racer(false), ...pick<Block>([], [], [call()], [write()]), racer(random() < 0.3), ...maybe(call())],
+    () => [...maybe(write()), write(), ...together(racer(true), racer(true), ...maybe(racer(true)))],
+    () => [write(), ...maybe(publish()), ...maybe(write()), maybeWrite(), ...maybe(maybeWrite()), publish()],
     // The call follows the unresolved write of the round before.
     () =>
       pick<Block>(

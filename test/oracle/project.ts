@@ -21,6 +21,7 @@ import { runtimeRecord } from '../runtime-record.js';
 import { renderContended } from './contention.js';
 import { createRandom, type Program } from './grammar.js';
 import type { OrmSyntax } from './orms.js';
+import { readClaims, type Claims } from './claims.js';
 import { folderOf, render, toFile, type Files } from './render.js';
 
 export interface Setting {
@@ -39,6 +40,7 @@ export type Rewrite =
       readonly notes?: readonly string[];
       /** What the tool states of a quiet scope. */
       readonly protection?: Protection;
+      readonly claims?: Claims;
     }
   | { readonly refusal: string; readonly message?: string };
 
@@ -174,6 +176,7 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
       answers,
       notes,
       protection: result.protection,
+      claims: readClaims(input, program, result.protections ?? {}, notes),
       changes: Object.fromEntries(changes.map(({ file, after }) => [file, after ?? ''])),
     };
   }

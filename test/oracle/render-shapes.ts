@@ -123,6 +123,7 @@ export function renderPublish(
   syntax: OrmSyntax,
 ): Shaped | null {
   if (!hasShape(syntax, shape)) return null;
+  const count = syntax.count((root) => root);
   const finish = (call: string): string =>
     isAwaited ? `await ${call};` : `${call}.catch((error) => console.error(error));`;
   switch (shape) {
@@ -140,6 +141,20 @@ export function renderPublish(
       return {
         top: `async function sendLogged(message) {\nconst result = await ${send};\nconsole.warn('sent', result);\nreturn result;\n}`,
         text: finish(`sendLogged(${message})`),
+      };
+    case 'at-once':
+      return { top: `async function sendAtOnce(message) {\nawait ${send};\n}`, text: finish(`sendAtOnce(${message})`) };
+    case 'after-read': {
+      const work = `await ${count};\nawait ${count};\nawait ${send};`;
+      return {
+        top: `async function sendAfterRead(message) {\nconst done = markBusy();\ntry {\n${work}\n} finally {\ndone();\n}\n}`,
+        text: finish(`sendAfterRead(${message})`),
+      };
+    }
+    case 'after-read-chain':
+      return {
+        top: `function sendInChain(message) {\nconst done = markBusy();\nreturn ${count}.then(() => ${send}).finally(() => done());\n}`,
+        text: finish(`sendInChain(${message})`),
       };
     case 'guarded':
       return { text: `${bus === 'amqp' ? '' : 'await '}publishNow(${message});` };

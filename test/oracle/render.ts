@@ -179,6 +179,11 @@ export function render(program: Program, style: Style): Files {
         return `if (${condition}) {\n${block(each.body, place)}\n}`;
       case 'loop':
         return `for (const line of input.lines) {\n${block(each.body, { ...place, isInLoop: true })}\n}`;
+      case 'together': {
+        const lines = linesOf(each.body, place);
+        const calls = lines.map((line) => /^await (.*);$/.exec(line)?.[1]);
+        return calls.includes(undefined) ? lines.join('\n') : `await Promise.all([${calls.join(', ')}]);`;
+      }
       case 'try':
         return `try {\n${block(each.body, place)}\n} ${endings[each.ending].replace('\n', () => (each.response ? `\n${block(each.response, place)}\n` : '\n'))}`;
       case 'transaction':

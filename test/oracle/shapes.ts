@@ -117,7 +117,7 @@ export function shapesOf({ body, style, subscription }: Program, syntax: OrmSynt
     if ('shape' in each) return hasShape(syntax, each.shape) && `${each.shape}-${each.kind}`;
     if (each.kind === 'timed-read') return hasTimeouts(syntax) && each.kind;
     if (each.kind === 'try') return each.response && 'response';
-    return /^(?:payment|background-write|loop|guard|callee|shared-.*)$/.test(each.kind) && each.kind;
+    return /^(?:payment|background-write|loop|together|guard|callee|shared-.*)$/.test(each.kind) && each.kind;
   });
   return [...new Set([...names, style, subscription?.recordsFailure && 'response'])].filter(
     (each) => typeof each === 'string',

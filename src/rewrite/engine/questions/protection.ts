@@ -75,11 +75,18 @@ export function describeUseless(gap: string, withdrawal: string, move: string): 
   return `A scope would save the event neither in a crash nor in an outage. ${gap} And your code has to get the error of a failed send: ${withdrawal} ${move}`;
 }
 
-/** `place` describes the first protected write of `last-write`, or the first call in a `gap`. */
+/** Lists the writes of which any may be the last one. */
+export function listAlternatives(writes: readonly string[]): string {
+  const all = [...new Set(writes)];
+  const rest = all.length - MAX_LISTED_CALLS;
+  return [...all.slice(0, MAX_LISTED_CALLS), ...(rest > 0 ? [`one of ${rest} more`] : [])].join(' or ');
+}
+
+/** `place` describes the writes that can be the last one for `last-write`, or the first call in a `gap`. */
 export function describeProtection(protection: Protection, place: string): Note {
   const meanings = {
     'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
-    'last-write': `The handler is protected from ${place} on. A crash before that leaves the earlier writes without an event, as today.`,
+    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. A crash before that leaves the earlier writes without an event, as today.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);

@@ -16,7 +16,7 @@ import { sendsInPlace, type Span } from './spans.js';
 
 export interface Protected {
   readonly protection: Protection;
-  /** For `gap`, the steps that force the early commit. For `last-write`, the first protected write. */
+  /** For `gap`, the steps that force the early commit. For `last-write`, the writes that can be the last one. */
   readonly places: readonly TraceStep[];
 }
 
@@ -104,11 +104,15 @@ function protectionOf(
   if (gaps.length > 0) return { protection: 'gap', places: gaps };
   // The writes before which the scope commits, since it holds only one at a time.
   const cuts = writes.filter((write) => beginsTransaction(span, writes, write));
-  const from = Math.max(...[...forcedCommits, ...cuts].map(({ index }) => index));
-  const first = writes.find((write) => write.index >= from && isIn(region, write));
   const isWhole = forcedCommits.length + cuts.length === 0 && writes.every((write) => isIn(region, write));
   if (isWhole) return { protection: 'all-writes', places: [] };
-  return { protection: 'last-write', places: [first ?? publish] };
+  return { protection: 'last-write', places: listLastWrites(held, publish) };
+}
+
+/** Returns the writes that can be the last one before a publish, latest first. */
+export function listLastWrites(writes: readonly TraceStep[], publish: TraceStep): readonly TraceStep[] {
+  const isReplaced = (write: TraceStep): boolean => writes.some((later) => liesBetween(write, later, publish));
+  return writes.filter((write) => !isReplaced(write)).toReversed();
 }
 
 /** Returns the writes that a message is about. That depends on whether it is sent after, before or among them. */

@@ -12,7 +12,7 @@ import type { CodemodResult, Protection, Protections } from '../../../core/outco
 import { isSameSpan } from '../../../core/place.js';
 import { CRASH_LEAVES } from '../../../core/protection.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
-import { libraryReadId, ONLY_READS } from '../../engine/questions/protection.js';
+import { libraryReadId, listAlternatives, ONLY_READS } from '../../engine/questions/protection.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
 import { findStoredCalls, rewritePortCall, type StoredCalls } from '../shared/capture/ports.js';
 import {
@@ -55,7 +55,7 @@ import { listLibraryCalls } from './declared-reads.js';
 import { chooseOutcome, type SendOutcome } from './failed-sends.js';
 import { checkFailureNotice } from './failure-notices.js';
 import { askAboutGap, refuseUseless } from './gaps.js';
-import { findProtections, findWeakest, type MessageProtection } from './protection.js';
+import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
 import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
 
 /**
@@ -140,7 +140,8 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
       ...describeChange(survey, spans),
     ]);
-  return withProtection(result, protection, places[0] && describe(places[0]), listByFinding(findings, protections));
+  const place = protection === 'gap' ? places[0] && describe(places[0]) : listAlternatives(places.map(describe));
+  return withProtection(result, protection, place, listByFinding(findings, protections));
 }
 
 /** Returns the protection of each finding by its id: the weakest among its publishes. */
@@ -206,7 +207,9 @@ function withUntracedWrites(
   );
   if (!isCut || plan.isJoined) return messages;
   return messages.map((each) =>
-    each.protection === 'all-writes' ? { ...each, protection: 'last-write', places: each.span.earlier } : each,
+    each.protection === 'all-writes'
+      ? { ...each, protection: 'last-write', places: listLastWrites(each.span.earlier, each.span.publish) }
+      : each,
   );
 }
 

@@ -31,6 +31,7 @@ import {
 import { alwaysFails } from '../shared/trace/uses.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { mayOvertake } from './races.js';
 import { routeError } from './send-errors.js';
 import { readSend, type Send } from './sends.js';
 
@@ -90,6 +91,8 @@ export function findCommitBetween(
   const { flushAfter } = earlier;
   if (earlier.isInTransaction || earlier.isPhantom) return null;
   if (earlier.isDeferred && flushAfter === null) return null;
+  if (!isInFailurePath(first) && mayOvertake(state, first, later))
+    return flushAfter !== null && waitsFor(flushAfter, later) ? null : first;
   if (!mayPrecede(steps, first, second)) return null;
   // A message in a `catch` announces the failure, and not the write.
   if (isInFailurePath(second) && !isInFailurePath(first)) return null;
@@ -118,12 +121,24 @@ export function findCommitBetween(
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
   // After a synchronous send, the run time commits only in the next turn of the event loop.
   const yieldsToEventLoop = (pause: TraceStep): boolean =>
-    !earlier.isSynchronous || stepsUnder(steps, pause).some(isAsynchronous);
+    !earlier.isSynchronous || stepsUnder(steps, findAwaited(pause)).some(isAsynchronous);
   const separatesSends = (pause: TraceStep): boolean =>
     !sends.some(({ parts }) => parts.has(pause)) &&
     (isBetween(pause) || (!isSameRound && isRepeatedWith(pause, first) && isRepeatedWith(pause, second))) &&
     yieldsToEventLoop(pause);
   return pausesOnStack(steps, second).find(separatesSends) ?? null;
+}
+
+/** True if a statement ends only after a message is published. */
+function waitsFor(statement: Level, { step, lateWork }: Send): boolean {
+  return lateWork.length === 0 && isUnder(step, statement);
+}
+
+/** Returns what a pause waits for. The callback of `then` waits for the chain before it. */
+function findAwaited(pause: TraceStep): Level {
+  const { parent, site, fn } = pause.frame;
+  const isCallbackStart = pause.node === fn.body && parent !== null && site !== null && ts.isCallExpression(site);
+  return isCallbackStart ? { frame: parent, node: site.expression } : pause;
 }
 
 function isAsynchronous(step: TraceStep): boolean {

@@ -25,6 +25,7 @@ import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
 import { hasWritingHook } from './hook-effects.js';
 import { isInLoop, leadsTo, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { mayOvertake } from './races.js';
 import type { Send } from './sends.js';
 
 export interface MessageCoverage {
@@ -33,6 +34,8 @@ export interface MessageCoverage {
   readonly gaps: readonly Level[];
   /** True if it follows a write of the span on every path. */
   readonly hasLastWrite: boolean;
+  /** The writes that can be the last one before it, latest first. */
+  readonly lastWrites: readonly QueryStep[];
 }
 
 export interface Coverage {
@@ -44,16 +47,14 @@ export interface Coverage {
   readonly gaps: readonly Level[];
   /** True if each publish follows a write of the span on every path. Earlier writes cannot be the last one then. */
   readonly hasLastWrites: boolean;
-  /** The write from which on the first message is protected. */
-  readonly start: TraceStep | undefined;
 }
 
 export function findCoverage(state: ScopeState, sends: readonly Send[], commits: Commits): Coverage {
   const { steps } = state;
   const { barriers, writes } = commits;
-  const lastWriteOf = ({ step }: Send): QueryStep | undefined => {
+  const followsWrite = ({ step }: Send): boolean => {
     const earlier = writes.filter((write) => precedes(steps, write, step));
-    return earlier.findLast((write) => runsWith(write, step, earlier));
+    return earlier.some((write) => runsWith(write, step, earlier));
   };
   // A message in a `catch` announces a failure. Only if there is no other does it count as the event of the write.
   const regular = sends.filter(({ step }) => !isInFailurePath(step));
@@ -66,23 +67,36 @@ export function findCoverage(state: ScopeState, sends: readonly Send[], commits:
       indexOf(steps).writes.all.some((write) => commitsByItself(write) && isEarlier(write)) ||
       commits.afterUnseen.some(isEarlier) ||
       barriers.some((barrier) => isEarlier(barrier) && !followsSend(state, sends, barrier)) ||
+      writes.some((write) => mayOvertake(state, write, send)) ||
       !followsOneWrite(state, sends, send)
     );
   };
   const messages = events.map((send): MessageCoverage => {
     const gaps = findGaps(state, sends, send, commits);
-    const hasLastWrite = send.isInTransaction || lastWriteOf(send) !== undefined;
-    if (gaps.length > 0) return { send, gaps, hasLastWrite, protection: 'gap' };
-    return { send, gaps, hasLastWrite, protection: followsCommit(send) ? 'last-write' : 'all-writes' };
+    const hasLastWrite = send.isInTransaction || followsWrite(send);
+    const message = { send, gaps, hasLastWrite, lastWrites: listLastWrites(state, writes, send) };
+    if (gaps.length > 0) return { ...message, protection: 'gap' };
+    return { ...message, protection: followsCommit(send) ? 'last-write' : 'all-writes' };
   });
-  const [first] = events;
   return {
     protection: weakestOf(messages.map(({ protection }) => protection)) ?? 'all-writes',
     messages,
     gaps: [...new Set(messages.flatMap(({ gaps }) => gaps))],
     hasLastWrites: messages.every(({ hasLastWrite }) => hasLastWrite),
-    start: (first && lastWriteOf(first)) ?? writes[0],
   };
+}
+
+/** Goes back from a send until it has a write for every path. */
+function listLastWrites(state: ScopeState, writes: readonly QueryStep[], send: Send): readonly QueryStep[] {
+  const { step } = send;
+  const found: QueryStep[] = [];
+  for (const write of writes.toReversed()) {
+    if (!precedes(state.steps, write, step) && !mayOvertake(state, write, send)) continue;
+    const isReplaced = found.some((later) => precedes(state.steps, write, later) && runsWith(later, write, found));
+    if (!isReplaced) found.push(write);
+    if (runsWith(write, step, found)) break;
+  }
+  return found;
 }
 
 /** True if every write before a barrier has committed with a message. */
@@ -128,7 +142,8 @@ function findGaps(
     .filter((each) => findCommitBetween(state, sends, each, send) !== null)
     .map((each) => levelsOf(each.step).at(-1) ?? each.step);
   const barrierGaps = barriers.filter((barrier) => leadsTo(steps, barrier, step) && !isFollowedByWrite(barrier));
-  return [...barrierGaps, ...earlierSends];
+  const overtaking = barriers.filter((barrier) => mayOvertake(state, barrier, send));
+  return [...new Set([...barrierGaps, ...overtaking, ...earlierSends])];
 }
 
 /** True if the writes that a message announces are one statement, or one transaction of the code's own. */

@@ -31,6 +31,7 @@ import { Code } from '../shared/trace/code.js';
 import { describe, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
 import { writeScope } from './capture.js';
 import { listLibraryCalls } from './gaps.js';
+import { describeLastWrites } from './last-writes.js';
 import { chooseParts } from './parts.js';
 import type { Part } from './spans.js';
 import { refuseUseless } from './useless-scopes.js';
@@ -67,8 +68,7 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
 
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
-  const [start = fn] = weakestParts.flatMap(({ draft }) => draft.coverage.start?.node ?? draft.span.statements);
-  const place = protection === 'gap' ? gapCalls[0] : describe(start);
+  const place = protection === 'gap' ? gapCalls[0] : describeLastWrites(weakestParts);
   const statement = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
   const result = finishScopes({ code, findings, verdict, edits }, scopes, statement, protection);
   const hasProtection = result.kind === 'edits' || result.kind === 'blocked';

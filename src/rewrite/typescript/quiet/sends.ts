@@ -132,7 +132,7 @@ export function isAwaitedBy({ isAnswered, flow, step }: Send, later: Level): boo
 }
 
 /** True if a level and a later step run concurrently, as in `Promise.all([publish(), notify()])`. */
-function runsBeside({ frame, node }: Level, later: Level): boolean {
+export function runsBeside({ frame, node }: Level, later: Level): boolean {
   const use = useOf(node);
   const isSameList = (each: Level): boolean =>
     each.frame === frame && !isInside(each.node, node) && !isInside(node, each.node) && each.node.end <= use.node.end;
@@ -197,7 +197,12 @@ export function hasEffect(state: ScopeState, step: TraceStep): boolean {
 }
 
 /** Whether the work that a call starts awaits something before it publishes. */
-function pausesFirst({ steps }: ScopeState, step: PublishStep, work: Detached, parts: ReadonlySet<TraceStep>): boolean {
+export function pausesFirst(
+  { steps }: ScopeState,
+  step: PublishStep,
+  work: Detached,
+  parts: ReadonlySet<TraceStep>,
+): boolean {
   return stepsUnder(steps, work).some(
     (pause) =>
       pause.kind === 'await' &&
