@@ -28,9 +28,18 @@ import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
 import { oncePerView } from '../shared/trace/code.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { indexOf } from '../shared/trace/step-index.js';
-import { fileOf, isInFrame, isQuery, isUnder, levelsOf, type Level, type TraceStep } from '../shared/trace/trace.js';
+import {
+  fileOf,
+  isInFrame,
+  isQuery,
+  isUnder,
+  isWrite,
+  levelsOf,
+  type Level,
+  type TraceStep,
+} from '../shared/trace/trace.js';
 import { useOf } from '../shared/trace/uses.js';
-import { precedes, runsWith } from './order.js';
+import { mayPrecede, precedes, runsWith } from './order.js';
 
 /**
  * Returns the outermost statement that leads to a barrier and begins after all the open work has ended, or undefined if
@@ -38,30 +47,61 @@ import { precedes, runsWith } from './order.js';
  */
 export function findPlace(state: PlanState, barrier: TraceStep, open: readonly TraceStep[]): Level | undefined {
   const publishes = indexOf(state.steps).publishes.all;
+  const bypassing = listBypassingPublishes(state, barrier, open);
   for (const { frame, node } of levelsOf(barrier).toReversed()) {
     const statement = statementOf(node)?.statement;
     const canCommitBefore = (candidate: ts.Node): boolean => {
       const place = { frame, node: candidate };
-      if (!canCommitAt(state, place) && !precedesOwnWrite(state, barrier, place)) return false;
+      const closesGap = (): boolean =>
+        (bypassing.length > 0 && open.every(isWrite)) || precedesOwnWrite(state, barrier, place);
+      if (!canCommitAt(state, place) && !(canCommitInHelper(state, place) && closesGap())) return false;
+      if (bypassing.some((publish) => isOnWayTo(state, barrier, place, publish))) return false;
       return open.every((step) => (step === barrier ? isInLoopBody(candidate) : hasEnded(step, place)));
     };
-    if (statement === undefined || !canCommitBefore(statement)) continue;
+    if (statement === undefined) continue;
+    if (!canCommitBefore(statement)) {
+      // A branch without braces, which gets them.
+      const branch = bypassing.length > 0 ? ts.findAncestor(node, ts.isStatement) : undefined;
+      if (branch !== undefined && ts.isIfStatement(branch.parent) && canCommitBefore(branch))
+        return { frame, node: branch };
+      continue;
+    }
     const canPass = (candidate: ts.Node): boolean =>
       canCommitBefore(candidate) && !publishes.some((step) => isUnder(step, { frame, node: candidate }));
     for (let current: ts.Node | undefined = statement; current !== undefined;) {
       const [first, last] = hoist(current, canPass);
       if (!splitsSharedState(first, last)) return { frame, node: first };
-      // Try the enclosing statement. Before a branch, the commit happens on every path, and the stated protection
-      // allows for that only if the barrier leads to the publishes.
+      // Try the enclosing statement.
       const outer: ts.Node | undefined = statementOf(last.parent)?.statement;
-      const keepsProtection = publishes.every(
-        (step) => !precedes(state.steps, open[0] ?? barrier, step) || !cannotFollow(barrier, step),
-      );
-      current = outer !== undefined && keepsProtection && canPass(outer) ? outer : undefined;
+      current = outer !== undefined && canPass(outer) ? outer : undefined;
     }
     return undefined;
   }
   return undefined;
+}
+
+/** Returns the publishes that announce an open write, on a path without the barrier. They must not pass its commit. */
+function listBypassingPublishes(
+  { steps }: PlanState,
+  barrier: TraceStep,
+  open: readonly TraceStep[],
+): readonly TraceStep[] {
+  const { publishes, writes } = indexOf(steps);
+  const hasOwnWrite = (publish: TraceStep): boolean =>
+    writes.after(barrier).some((write) => precedes(steps, write, publish) && runsWith(write, publish));
+  return publishes.all.filter(
+    (publish) =>
+      !mayPrecede(steps, barrier, publish) &&
+      open.some((write) => isWrite(write) && precedes(steps, write, publish)) &&
+      !hasOwnWrite(publish),
+  );
+}
+
+/** True if a run can reach a publish after a commit at `place`, which stands before the barrier. */
+function isOnWayTo({ steps }: PlanState, barrier: TraceStep, place: Level, publish: TraceStep): boolean {
+  if (isUnder(publish, place)) return true;
+  const { positionOf } = indexOf(steps);
+  return positionOf(barrier) < positionOf(publish) && !cannotFollow(place, publish);
 }
 
 /**
@@ -149,13 +189,16 @@ function canAwaitAt({ frame, node }: Level): boolean {
   return isInSpan && isAsync(frame.fn) && enclosingFunction(node) === frame.fn;
 }
 
-/** A helper with other callers is edited only where that closes a gap: it writes again after the barrier. */
-function precedesOwnWrite({ code, steps }: PlanState, barrier: TraceStep, place: Level): boolean {
+/** True if a commit can stand in a helper with other callers. Such a helper is edited only where that closes a gap. */
+function canCommitInHelper({ code }: PlanState, place: Level): boolean {
   const { workspace, service } = code.context;
-  if (!canAwaitAt(place) || !reachesOutbox(code, fileOf(place.node))) return false;
+  return canAwaitAt(place) && reachesOutbox(code, fileOf(place.node)) && supports(workspace, service, 'oneOutcome');
+}
+
+/** True if the function of a place writes again after the barrier. */
+function precedesOwnWrite({ steps }: PlanState, barrier: TraceStep, place: Level): boolean {
   const writes = indexOf(steps).writes.after(barrier);
-  const writesAgain = writes.some((write) => isInFrame(write, place.frame) && runsWith(write, barrier));
-  return writesAgain && supports(workspace, service, 'oneOutcome');
+  return writes.some((write) => isInFrame(write, place.frame) && runsWith(write, barrier));
 }
 
 /** True if only this handler reaches a place. A commit in a helper that has other callers would also end their transactions. */

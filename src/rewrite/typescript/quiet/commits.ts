@@ -31,6 +31,7 @@ import {
 } from '../shared/trace/trace.js';
 import { useOf } from '../shared/trace/uses.js';
 import { findPlace } from './commit-places.js';
+import { isFirstUse } from './first-use.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';
 import { isObservable } from './outside.js';
 import { isAwaitedBy, type Send } from './sends.js';
@@ -252,7 +253,7 @@ function isNested({ steps }: PlanState, opener: QueryStep): boolean {
  * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. That
  * is no barrier: nobody observes it, and it rarely waits. If it does, the run time commits.
  */
-function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): boolean {
+function connectsOnce({ code, steps }: PlanState, step: ExternalStep, send: Send): boolean {
   const isCondition = (node: ts.Node): boolean =>
     ts.isIfStatement(node) || (ts.isBinaryExpression(node) && /^(?:\?\?|\|\|)=?$/.test(node.operatorToken.getText()));
   const isIdempotent = /\.(?:waitUntilReady|isReady)\(|^[\w$.]*(?:producer|client)\.connect\(/i.test(
@@ -260,6 +261,7 @@ function connectsOnce({ code }: PlanState, step: ExternalStep, send: Send): bool
   );
   return (
     isIdempotent ||
+    isFirstUse(code, steps, step) ||
     !ts.isCallExpression(step.node) ||
     !runsWith(step, send.step) ||
     calleeFunctions(code, step.node).some((fn) => findIn(fn, isCondition) !== undefined)

@@ -17,6 +17,7 @@ import { callbackOf } from '../shared/capture/send-callbacks.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { findExpectation } from '../shared/rules/expected-messages.js';
 import { methodOf } from '../shared/trace/external-calls.js';
+import { isEmitStatement } from '../shared/trace/listeners.js';
 import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import {
   isInFailurePath,
@@ -26,6 +27,7 @@ import {
   isUnder,
   levelsOf,
   type Level,
+  type TraceFrame,
   type TraceStep,
 } from '../shared/trace/trace.js';
 import { alwaysFails } from '../shared/trace/uses.js';
@@ -55,7 +57,7 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
     ({ step, flow, lateWork }) =>
       flow.isUnawaited &&
       lateWork.length === 0 &&
-      levelsOf(step).some(({ frame }) => frame.kind === 'listener') &&
+      levelsOf(step).some(({ frame }) => isListener(state, frame)) &&
       wanted.some((earlier) => !earlier.flow.isUnawaited && precedes(state.steps, earlier.step, step)),
   );
   let deferred = withSameRoutes(state, sends, [...new Set([...wanted, ...followers])]);
@@ -139,6 +141,10 @@ function findAwaited(pause: TraceStep): Level {
   const { parent, site, fn } = pause.frame;
   const isCallbackStart = pause.node === fn.body && parent !== null && site !== null && ts.isCallExpression(site);
   return isCallbackStart ? { frame: parent, node: site.expression } : pause;
+}
+
+function isListener({ code }: ScopeState, { kind, site }: TraceFrame): boolean {
+  return kind === 'listener' || (site !== null && isEmitStatement(code, site));
 }
 
 function isAsynchronous(step: TraceStep): boolean {

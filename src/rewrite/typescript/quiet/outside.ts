@@ -34,6 +34,7 @@ import {
   type TraceStep,
 } from '../shared/trace/trace.js';
 import { useOf } from '../shared/trace/uses.js';
+import { isFirstUse } from './first-use.js';
 import { runsOutsideHook } from './read-hooks.js';
 
 /**
@@ -59,13 +60,14 @@ export function withSharedState(state: PlanState): readonly TraceStep[] {
     const mustFollowCommit = mayTimeOut(code, step) || runsOutsideHook(code, step);
     return usesOtherOrm || (mustFollowCommit && !isUndoneWith(state, step, step));
   };
+  const isSetUp = (step: ExternalStep): boolean => makesClientOnce(code, steps, step) || isFirstUse(code, steps, step);
   const all = steps.map((step): TraceStep => {
     if (needsCommit(step)) return toOutsideCall(step);
-    if (step.kind === 'external' && (getsClient(steps, step) || makesClientOnce(code, steps, step)))
-      return { ...step, role: 'broker' };
+    if (step.kind === 'external' && (getsClient(steps, step) || isSetUp(step))) return { ...step, role: 'broker' };
     return step;
   });
-  for (const level of levels) all.splice(findPosition(all, level), 0, toOutsideCall(level));
+  for (const step of levels.map(toOutsideCall))
+    if (!isFirstUse(code, steps, step)) all.splice(findPosition(all, step), 0, step);
   return all;
 }
 

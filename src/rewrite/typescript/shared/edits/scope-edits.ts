@@ -180,10 +180,12 @@ export class ScopeEdits implements SpanEdits {
     const { file, start } = rangeOf(statement);
     const { text, style } = this.set.open(file);
     const at = ts.getLeadingCommentRanges(text, statement.pos)?.[0]?.pos ?? start;
-    const isAlone = /\n[ \t]*$/.test(text.slice(0, at));
+    const needsBraces = ts.isIfStatement(statement.parent);
+    const isAlone = !needsBraces && /\n[ \t]*$/.test(text.slice(0, at));
     const end = isAlone ? `${style.semicolon}${style.eol}${indentAt(text, at)}` : '; ';
     const options = isShared ? '{ ifQuiet: true }' : '';
-    this.set.insert(file, at, `await commitSoFar(${options})${end}`);
+    this.set.insert(file, at, `${needsBraces ? '{ ' : ''}await commitSoFar(${options})${end}`);
+    if (needsBraces) this.set.insert(file, statement.end, ' }');
     this.needFunction(statement, 'commitSoFar');
   }
 

@@ -10,8 +10,11 @@
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
+import { targetOf } from './exits.js';
+import { haveOppositeGuards } from './guards.js';
 import { countComparison } from './limits.js';
-import { ancestorsOf, sharesLoop, type TraceFrame, type Level } from './trace.js';
+import { ancestorsOf, levelsOf, sharesLoop, type TraceFrame, type Level } from './trace.js';
+import { hasExit, useOf } from './uses.js';
 
 /**
  * Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none.
@@ -48,7 +51,48 @@ export function cannotFollow(first: Level, second: Level): boolean {
   const meeting = commonFrameOf(first, second);
   if (meeting === null) return false;
   const [one, other] = meeting;
-  return getOrMake(knownExclusions(one.frame, one.node), other.node, () => excludes(one, other));
+  if (getOrMake(knownExclusions(one.frame, one.node), other.node, () => excludes(one, other))) return true;
+  return one.node !== other.node && listFailingCallers(first.frame, first.node).has(one.frame) && !isCaught(one, other);
+}
+
+/**
+ * Returns the frames whose call fails if a node below it has run, as after `catch (error) { cleanUp(); throw error; }`
+ * in a helper.
+ */
+const listFailingCallers = oncePerPair((start: TraceFrame, first: ts.Node): ReadonlySet<TraceFrame> => {
+  const callers = new Set<TraceFrame>();
+  for (const level of levelsOf({ frame: start, node: first })) {
+    const { kind, parent, site } = level.frame;
+    if (parent === null || site === null || (kind !== 'call' && kind !== 'transaction')) continue;
+    const enclosing = ancestorsOf(level);
+    const throws = callers.has(level.frame) || enclosing.some(endsInThrow);
+    if (!throws || enclosing.some((node) => mayStopError(node, level.node))) continue;
+    const use = useOf(site);
+    if (!use.isStarted && use.swallowers.length === 0 && /^(?:awaited|returned)$/.test(use.kind)) callers.add(parent);
+  }
+  return callers;
+});
+
+function endsInThrow(block: ts.Node): boolean {
+  const last = ts.isBlock(block) ? block.statements.at(-1) : undefined;
+  return last !== undefined && ts.isThrowStatement(last) && !hasExit(block);
+}
+
+function mayStopError(node: ts.Node, inner: ts.Node): boolean {
+  if (!ts.isTryStatement(node)) return false;
+  const { tryBlock, catchClause, finallyBlock } = node;
+  const swallows = catchClause !== undefined && isInside(inner, tryBlock) && !endsInThrow(catchClause.block);
+  return swallows || (finallyBlock !== undefined && hasExit(finallyBlock));
+}
+
+/** True if a `try` lets an error at `one` continue to `other`. */
+function isCaught(one: Level, other: Level): boolean {
+  return ancestorsOf(one).some(
+    (node) =>
+      ts.isTryStatement(node) &&
+      !isInside(other.node, node.tryBlock) &&
+      (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock)),
+  );
 }
 
 /** Memoizes `excludes`: many pairs of steps go through the same two call sites. */
@@ -60,21 +104,21 @@ function excludes(one: Level, other: Level): boolean {
   const isInOtherBranch = (node: ts.Node): boolean =>
     (ts.isIfStatement(node) && isInside(one.node, node.thenStatement) && isInside(other.node, node.elseStatement)) ||
     (ts.isConditionalExpression(node) && isInside(one.node, node.whenTrue) && isInside(other.node, node.whenFalse));
-  if (enclosing.some(isInOtherBranch)) return true;
+  if (enclosing.some(isInOtherBranch) || haveOppositeGuards(one.node, other.node)) return true;
   // A block that ends in `return` or `throw` skips `other`, unless a `try` lets an error continue to `other`.
-  const isCaught = (node: ts.Node): boolean =>
-    ts.isTryStatement(node) &&
-    !isInside(other.node, node.tryBlock) &&
-    (isInside(one.node, node.tryBlock) || isInside(other.node, node.finallyBlock));
-  if (enclosing.some(isCaught)) return false;
+  if (isCaught(one, other)) return false;
   return enclosing.some((node) => !isInside(other.node, node) && exitsPast(node, other.node));
 }
 
-/** True if a block (or single statement) always ends in a `return`, `throw` or `break` that skips `node`. */
+/** True if a block (or single statement) always ends in a `return`, `throw`, `break` or `continue` that skips `node`. */
 function exitsPast(block: ts.Node, node: ts.Node): boolean {
   if (ts.isReturnStatement(block) || ts.isThrowStatement(block)) return true;
   const last = ts.isBlock(block) || ts.isCaseClause(block) ? block.statements.at(-1) : undefined;
   if (last === undefined) return false;
+  if (ts.isBreakOrContinueStatement(last) && ts.isIterationStatement(targetOf(last), false)) {
+    const isOtherJump = (each: ts.Node): boolean => each !== last && ts.isBreakOrContinueStatement(each);
+    return isInside(node, targetOf(last)) && findIn(block, isOtherJump) === undefined;
+  }
   if (ts.isBreakStatement(last)) {
     const clause = ts.isBlock(block) ? block.parent : block;
     return (

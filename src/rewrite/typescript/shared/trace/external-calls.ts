@@ -318,8 +318,9 @@ function mayReturnPromise(node: ts.CallExpression): boolean {
  */
 export function isLogging(call: ts.CallExpression): boolean {
   const callee = unwrap(call.expression);
-  if (!ts.isPropertyAccessExpression(callee)) return false;
-  if (!LOG_METHODS.test(callee.name.text)) return false;
+  if (!ts.isPropertyAccessExpression(callee) && !ts.isElementAccessExpression(callee)) return false;
+  // A computed method of a logger, as in `logger[level](…)`, is one of its levels.
+  if (ts.isPropertyAccessExpression(callee) && !LOG_METHODS.test(callee.name.text)) return false;
   const name = loggerNameOf(callee.expression);
   if (/^(?:console|_?log|.*[lL]ogger)$/.test(name)) return true;
   const mayBeLogger = /^_?(?:log|logging|winston|pino|\w*logger)(?:service|utils?|helper|instance)?$/i.test(name);

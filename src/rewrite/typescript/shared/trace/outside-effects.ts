@@ -103,9 +103,14 @@ export function findPackage(code: Code, node: ts.Node, depth = 0): string | unde
   const ends = endsOf(code, node).filter((end) => end !== node);
   const found = new Set(ends.map((end) => findPackage(code, end, depth + 1)));
   if (found.size > 0) return found.size === 1 ? [...found][0] : undefined;
-  const isChain = ts.isCallOrNewExpression(node) || ts.isPropertyAccessExpression(node);
+  const isChain = ts.isCallOrNewExpression(node) || ts.isPropertyAccessExpression(node) || isComputedMethod(node);
   if (!isChain) return undefined;
   return findPackage(code, unwrap(node.expression), depth);
+}
+
+/** True for `sink[level]` in `sink[level](entry)`. */
+function isComputedMethod(node: ts.Node): node is ts.ElementAccessExpression {
+  return ts.isElementAccessExpression(node) && ts.isCallExpression(node.parent) && node.parent.expression === node;
 }
 
 /** Returns the names that say what a call does: its method, an AWS command, or the verb of a request. */
