@@ -16,6 +16,16 @@ export interface Question {
   readonly choices: readonly Choice[];
   /** The choice that suits most calls of this kind, and why. */
   readonly recommended?: { readonly value: string; readonly reason: string };
+  /** The code that it is about. Of a long range, the middle is left out. */
+  readonly lines?: readonly SourceLine[];
+  /** The choices of its kind that do not apply here, and why. */
+  readonly notOffered?: readonly { readonly value: string; readonly reason: string }[];
+}
+
+export interface SourceLine {
+  readonly file: string;
+  readonly line: number;
+  readonly text: string;
 }
 
 /** The open questions of one rewrite that have only one choice. They are accepted together or not at all. */
@@ -58,6 +68,8 @@ export type CodemodResult =
       readonly unresolvedRouteIn?: string | undefined;
       /** The answers that the edits rest on. */
       readonly answers?: Readonly<Record<string, string>>;
+      /** The edits only move a publish, and the rewrite has to be planned on their result. */
+      readonly isMoveOnly?: true;
       /** Set by a rewrite to dual-publish: the weakest of its messages. */
       readonly protection?: Protection;
       readonly protections?: Protections | undefined;

@@ -1,13 +1,14 @@
 import { escapeControlCharacters } from '../core/control-characters.js';
 import { invocation, shellWord } from '../core/invocation.js';
 import type { Protection, Question, Reason } from '../core/outcome.js';
-import { CRASH_LEAVES, weakestOf } from '../core/protection.js';
+import { CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
 import { cutOver, gatesFor, inboxes, relayStable, relaySubscribers, type Gate } from './gates.js';
 import type { Block, Item, Line } from './document.js';
 import { audienceOf } from './event-map.js';
+import { findProtection, OUTAGE_ONLY, putGapsLast } from './gaps.js';
 import type { HandlerState } from './handlers.js';
 import { MAIL_ADVICE } from './mails.js';
 import { code, text } from './markdown.js';
@@ -48,8 +49,8 @@ export function checklist(input: ChecklistInput): readonly Block[] {
     section('services', 'Services'),
     ...services.map((service) => serviceBlock(service, facts)),
     section('handlers', 'Handlers, highest priority first'),
-    ...facts.handlers.map((handler, index) =>
-      handlerBlock(handler, handlerKey(handler, facts.handlers.slice(0, index), facts.handlers), input),
+    ...putGapsLast(facts.handlers, input.rewriteOf).map((handler) =>
+      handlerBlock(handler, handlerKey(handler, facts.handlers), input),
     ),
     { ...section('events', 'Events'), folded: foldedHalf },
     ...events.map((event) => ({ ...eventBlock(event, input), folded: [] })),
@@ -184,7 +185,8 @@ function storedGate({ handlers }: ServiceFacts): Gate {
 }
 
 /** Unique in the document: handlers that are called alike in one file are told apart by their events, then by their order. */
-function handlerKey(handler: HandlerState, before: readonly HandlerState[], all: readonly HandlerState[]): string {
+function handlerKey(handler: HandlerState, all: readonly HandlerState[]): string {
+  const before = all.slice(0, all.indexOf(handler));
   const isAlike = (other: HandlerState): boolean => other.file === handler.file && other.name === handler.name;
   const key = `handler ${plain(handler.file)}#${plain(handler.name)}`;
   if (all.filter(isAlike).length === 1) return key;
@@ -204,7 +206,8 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
   ];
   const first = handler.stage === 'legacy' ? verdictOf(handler, rewriteOf) : null;
   const questions = handler.stage === 'legacy' && first === null ? questionsOf(handler, rewriteOf) : [];
-  const protection = handler.protection ?? weakestOf(handler.findings.map((each) => rewriteOf(each).protection));
+  const protection = findProtection(handler, rewriteOf);
+  const limit = protection === 'gap' && first === null ? ` With that gap, it is ${OUTAGE_ONLY}.` : '';
   const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
   const outboxOnly = rewriteLines(handler, 'outbox-only', {
     verdict: handler.stage === 'dual-publish' ? verdictOf(handler, rewriteOf) : null,
@@ -224,7 +227,7 @@ function handlerBlock(handler: HandlerState, key: string, { facts, rewriteOf }: 
     }),
     ...secondHalf,
     ...(isAtRest(handler, facts) ? ['', 'Recovery sends its unconfirmed events, so outbox-only is optional.'] : []),
-    ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.`]),
+    ...(protection === undefined ? [] : ['', `Protection: ${code(protection)}, ${CRASH_LEAVES[protection]}.${limit}`]),
     ...(proof === undefined ? [] : ['', `Proof: ${proofSentence(proof, code)}`]),
   ];
   return { key, lines: around(outboxOnly), folded: around([]) };

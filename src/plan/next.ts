@@ -26,6 +26,8 @@ export interface Target {
   /** As the command line names it. */
   readonly name: string;
   readonly label: string;
+  /** What a menu adds to the label. */
+  readonly remark?: string;
   /** Service whose database the command works on; null: none. */
   readonly database: string | null;
   /** The command, without the name of the program. */

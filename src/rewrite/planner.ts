@@ -8,6 +8,7 @@ import type { CodemodContext, HandlerFindings, RewriteStage, Planned } from './e
 import { contextFor, type RewriteInput } from './engine/context.js';
 import { toRefusal } from './engine/internal-error.js';
 import { isPhp } from './engine/languages.js';
+import { planAfterMove } from './engine/publish-first.js';
 import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
@@ -43,12 +44,18 @@ export function hasReleasedScope(finding: Finding, input: RewriteInput): boolean
 /** Plans a handler's rewrite. An unexpected error becomes an 'internal-error' refusal. */
 export function planRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   try {
-    if (!isPhp(findings[0].handler.file)) return planNodeRewrite(findings, to, context);
-    const planned = planPhpRewrite(findings, to, context);
-    return context.integrationEvent === true ? withIntegrationEvents(planned, findings, context) : planned;
+    const planned = planInLanguage(findings, to, context);
+    return planAfterMove(planned, findings, context, (moved, after) => planInLanguage(moved, to, after));
   } catch (error) {
     return { codemod: null, result: { kind: 'skip', reason: toRefusal(error, findings[0].handler) } };
   }
+}
+
+function planInLanguage(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
+  if (!isPhp(findings[0].handler.file)) return planNodeRewrite(findings, to, context);
+  const planned = planPhpRewrite(findings, to, context);
+  if (context.integrationEvent !== true || 'isMoveOnly' in planned.result) return planned;
+  return withIntegrationEvents(planned, findings, context);
 }
 
 /** Plans a subscriber's inbox. An unexpected error becomes an 'internal-error' refusal. */

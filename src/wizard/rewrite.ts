@@ -1,4 +1,5 @@
 import type { Question, RiskList } from '../core/outcome.js';
+import { formatSourceLines } from '../report/source-lines.js';
 import { printable, type TextStyle } from '../report/text.js';
 import { answersAccepting, isRisk, listRisks, riskLines } from '../rewrite/engine/risks.js';
 import { PROVE, proveRewrite } from './prove.js';
@@ -55,8 +56,15 @@ export async function proposeRewrite(session: Session, view: ProjectView, { step
 }
 
 /** The first choice leaves the code alone, so that a hasty Enter accepts no change in behaviour. */
-async function ask({ asker, print }: Session, { text, choices, recommended }: Question): Promise<string | null> {
-  print(['', printable(text), ...choices.map((choice) => `  ${choice.value}: ${printable(choice.text)}`)].join('\n'));
+async function ask({ asker, print }: Session, { text, lines, choices, recommended }: Question): Promise<string | null> {
+  print(
+    [
+      '',
+      printable(text),
+      ...formatSourceLines(lines),
+      ...choices.map((choice) => `  ${choice.value}: ${printable(choice.text)}`),
+    ].join('\n'),
+  );
   if (recommended !== undefined) print(`Recommended: ${recommended.value}. ${printable(recommended.reason)}`);
   const offered = choices.map(({ value }, index) => ({ value: String(index), label: value }));
   const answer = await asker.choose({

@@ -98,14 +98,14 @@ function stepActions(
   const another = async (): Promise<void> => {
     const target = await chooseAmong(session.asker, title, {
       items: targets,
-      labelOf: ({ label }) => printable(label),
+      labelOf: describeTarget,
     });
     if (target !== null) await take(target);
   };
   return [
     {
       value: `${id} ${first.name}`,
-      label: `${title}: ${printable(first.label)}`,
+      label: `${title}: ${describeTarget(first)}`,
       about: why,
       run: () => take(first),
     },
@@ -120,6 +120,10 @@ function stepActions(
           },
         ]),
   ];
+}
+
+function describeTarget({ label, remark }: Target): string {
+  return printable(remark === undefined ? label : `${label}: ${remark}`);
 }
 
 function refusalActions(session: Session, view: ProjectView): readonly Action[] {

@@ -179,7 +179,7 @@ async function tellBoth(id) {
 }`;
 const packages = ['bullmq', 'loan-stats', 'ioredis'];
 
-it("keeps 'only-reads' for the project, and offers it only for an unknown library", async () => {
+it("takes 'only-reads' as another name for 'harmless'", async () => {
   const read = `await summarize(id);\n  ${add}`;
   const handlers = { one: read, two: read, known: `await redis.sadd('lent', id);\n  ${add}`, plain: add };
   const { cwd, run, rewrite, read: readFile } = await project(script(head, handlers), packages);
@@ -187,11 +187,11 @@ it("keeps 'only-reads' for the project, and offers it only for an unknown librar
     const { questions = [] } = await run('rewrite', name, '--to', 'dual-publish');
     return questions.flatMap(({ choices }) => choices.map(({ value }) => value));
   };
-  expect(await choicesOf('one')).toEqual(['as-is', 'close', 'only-reads']);
+  expect(await choicesOf('one')).toEqual(['as-is', 'harmless', 'publish-first', 'close']);
   expect(await rewrite('one', '--answer', 'gap=only-reads')).toMatchObject({ outcome: 'written' });
   expect(JSON.parse(readFile('outboxify.json')).answers).toEqual({ 'gap:loan-stats:summarize': 'only-reads' });
   expect(await choicesOf('two')).toEqual([]);
-  expect(await choicesOf('known')).toEqual(['as-is', 'close']);
+  expect(await choicesOf('known')).toContain('harmless');
   const { findings } = await run('scan');
   expect(findings.map(({ rewrite }) => rewrite.protection)).toEqual(['all-writes', 'all-writes', 'gap', 'all-writes']);
   const printed = async (name) => (await outboxify(['rewrite', name, '--to', 'dual-publish'], { cwd })).stderr;

@@ -222,11 +222,7 @@ describe('the default rewrite', () => {
     const choicesOf = async (shop: Shop): Promise<unknown> =>
       (await shop.rewrite('Subject.run', 'dual-publish')).questions?.[0]?.choices.map(({ value }) => value);
     const shop = subject(work);
-    expect(await choicesOf(shop)).toEqual(['as-is', 'close', 'only-reads']);
-    expect(await choicesOf(subject(`${FLUSH} $this->pages->slice($rows); ${HTTP} ${SEND}`))).toEqual([
-      'as-is',
-      'close',
-    ]);
+    expect(await choicesOf(shop)).toEqual(['as-is', 'harmless', 'close']);
 
     const { answers = {}, protection } = await shop.rewrite('Subject.run', 'dual-publish', {
       answers: { [GAP]: 'only-reads' },

@@ -4,6 +4,7 @@ import { listNotRead, notReadSentence } from '../../core/not-read.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { checklist } from '../../plan/checklist.js';
 import { mergeDocument } from '../../plan/document.js';
+import { putGapsLast } from '../../plan/gaps.js';
 import { nextLine } from '../../plan/next.js';
 import { overviewOf } from '../../plan/overview.js';
 import { overviewBlock, planMapSize } from '../../plan/overview-block.js';
@@ -62,7 +63,7 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
     after,
     notRead,
     isRestOptional: isSecondHalfOptional(facts),
-    next: nextLine(progress),
+    next: nextLine({ ...progress, facts: { ...facts, handlers: putGapsLast(facts.handlers, rewriteOf) } }),
   });
   return exitCode.ok;
 }

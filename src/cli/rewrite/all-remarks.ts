@@ -5,6 +5,7 @@ import { shellWord } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Question, Reason } from '../../core/outcome.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
+import { formatSourceLines } from '../../report/source-lines.js';
 import { isRisk } from '../../rewrite/engine/risks.js';
 import { oneLine } from '../git/description.js';
 
@@ -94,7 +95,11 @@ function textLines({ noun, number, text, questions }: Remark): readonly string[]
       const advice = recommended === undefined ? '' : `  Recommended: ${recommended.value}. ${recommended.reason}`;
       return `  --answer ${shellWord(id)}=<${choices.map(({ value }) => value).join('|')}>${advice}`;
     });
-  return [`${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${number}${kind}: ${oneLine(text)}`, ...new Set(flags)];
+  return [
+    `${noun.charAt(0).toUpperCase()}${noun.slice(1)} ${number}${kind}: ${oneLine(text)}`,
+    ...formatSourceLines(first?.lines),
+    ...new Set(flags),
+  ];
 }
 
 function choiceLines(question: Question): readonly string[] {

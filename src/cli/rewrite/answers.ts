@@ -3,6 +3,7 @@ import { applyEdits, modify } from 'jsonc-parser';
 import { UsageError } from '../../core/errors.js';
 import type { Handler } from '../../core/finding.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
+import { isHarmless } from '../../rewrite/engine/questions/protection.js';
 import { answersAccepting, idsOf, listRisks } from '../../rewrite/engine/risks.js';
 import { questionId } from '../../rewrite/engine/verdict.js';
 import type { Prepared } from '../../rewrite/execute.js';
@@ -77,8 +78,12 @@ function assertAnswersFit(
     const open = questions.find((question) => question.id === id);
     if (open === undefined && Object.hasOwn(answers, id)) continue;
     const choices = open?.choices.map((choice) => choice.value) ?? questionKinds.get(kindOf(id))?.choices;
-    if (choices?.includes(value) === false)
-      throw new UsageError(`'${value}' is not a choice of '${id}'.`, {
+    const name = isHarmless(value) ? 'harmless' : value;
+    const reason = open?.notOffered?.find((each) => each.value === name)?.reason;
+    // With `--all`, a handler that does not offer the choice keeps its question.
+    if (reason !== undefined && isForAll) continue;
+    if (choices?.includes(name) === false)
+      throw new UsageError(`'${value}' is not a choice of '${id}'.${reason === undefined ? '' : ` ${reason}`}`, {
         code: 'answer-invalid',
         hint: `Choose ${choices.map((choice) => `'${choice}'`).join(' or ')}.`,
       });

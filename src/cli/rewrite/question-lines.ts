@@ -1,5 +1,6 @@
 import { shellWord } from '../../core/invocation.js';
 import type { Question, RiskList } from '../../core/outcome.js';
+import { formatSourceLines } from '../../report/source-lines.js';
 import { isRisk, listRisks, riskLines } from '../../rewrite/engine/risks.js';
 
 export const IF_NONE_FITS =
@@ -19,9 +20,10 @@ export function decisionLines(questions: readonly Question[] = []): readonly str
   ];
 }
 
-function questionLines({ id, text, choices, recommended }: Question): readonly string[] {
+function questionLines({ id, text, lines, choices, recommended }: Question): readonly string[] {
   return [
     `Question: ${text}`,
+    ...formatSourceLines(lines),
     ...choices.flatMap((choice) => [
       `  --answer ${shellWord(`${id}=${choice.value}`)}`,
       `      ${choice.text}`,

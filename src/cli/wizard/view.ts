@@ -3,6 +3,7 @@ import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
 import { findPackageObstacle } from '../../generate/sharing/runtime-dependency.js';
 import type { ProjectFacts } from '../../plan/facts.js';
+import { findProtection, OUTAGE_ONLY } from '../../plan/gaps.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import {
   handlerTarget,
@@ -30,7 +31,7 @@ import { readProject, type ReadProject } from '../facts.js';
 import { readProgress } from '../progress.js';
 import { adviserOf } from '../rewrite/adviser.js';
 import { findPendingBranches, type PendingRewrite } from '../git/pending.js';
-import { previewsOf } from '../previews.js';
+import { previewsOf, type Previews } from '../previews.js';
 import { progressPrinter } from '../progress-line.js';
 import { observedLines } from '../../plan/proof-text.js';
 import { isProvable, subjectAfter } from '../rewrite/proof.js';
@@ -46,13 +47,9 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
   const branches = (await findPendingBranches(context.cwd)).filter(({ rewrites }) => rewrites.length > 0);
   const pending = branches.flatMap(({ rewrites }) => rewrites);
   const { rewriteOf } = await previewsOf(context, analysis);
-  const asks = (target: Target): boolean =>
-    facts.handlers.some(
-      ({ subject, findings }) => subject === target.name && findings.some((each) => !rewriteOf(each).possible),
-    );
   const steps = nextSteps(progress)
     .flatMap((step) => withoutPending(step, facts, pending))
-    .map((step) => (step.id === 'dual-publish' ? withQuestionsLast(step, asks) : step));
+    .map((step) => (step.id === 'dual-publish' ? orderRewrites(step, facts, rewriteOf) : step));
   out.progress(null);
   const figures = countFigures(analysis.result);
   return {
@@ -114,8 +111,15 @@ function withoutPending(step: NextStep, facts: ProjectFacts, pending: readonly P
   return first === undefined ? [] : [{ ...step, targets: [first, ...rest] }];
 }
 
-function withQuestionsLast(step: NextStep, asks: (target: Target) => boolean): NextStep {
-  const [first, ...rest] = [...step.targets.filter((each) => !asks(each)), ...step.targets.filter(asks)];
+/** Puts first the handlers whose rewrite asks nothing, and last those with a gap. */
+function orderRewrites(step: NextStep, facts: ProjectFacts, rewriteOf: Previews['rewriteOf']): NextStep {
+  const ranked = step.targets.map((target) => {
+    const handler = facts.handlers.find(({ subject }) => subject === target.name);
+    if (handler !== undefined && findProtection(handler, rewriteOf) === 'gap')
+      return { rank: 2, target: { ...target, remark: `has a gap, so ${OUTAGE_ONLY}` } };
+    return { rank: Number(handler?.findings.some((each) => !rewriteOf(each).possible) === true), target };
+  });
+  const [first, ...rest] = ranked.toSorted((one, other) => one.rank - other.rank).map(({ target }) => target);
   return first === undefined ? step : { ...step, targets: [first, ...rest] };
 }
 

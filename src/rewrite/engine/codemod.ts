@@ -15,6 +15,8 @@ export type Prerequisite = 'outbox' | 'inbox' | 'update';
 export interface CodemodContext {
   readonly workspace: Workspace;
   readonly analysis: Analysis;
+  /** Analyses the project as some edits would leave it. */
+  readonly analyse: (workspace: Workspace) => Analysis;
   /** The service that the handler or subscriber belongs to. */
   readonly service: ServiceConfig;
   /** All services of the project. */

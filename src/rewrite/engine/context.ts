@@ -1,5 +1,6 @@
 /** Builds the context of a codemod from the project and the user's options. */
 import type { Analysis } from '../../analysis/analysis.js';
+import { analyseState } from '../../analysis/recent.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Reason } from '../../core/outcome.js';
@@ -63,6 +64,7 @@ export function contextFor(
   return {
     workspace,
     analysis,
+    analyse: (edited) => analyseState('proposed', edited, config),
     service,
     services,
     form: needsCapturedForm ? 'captured' : (wishes.form ?? null),

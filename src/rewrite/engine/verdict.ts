@@ -102,6 +102,11 @@ export class Verdict {
     return this.hiddenWork.has(reason);
   }
 
+  /** True if one of the user's answers, or of those that the plan has derived, passes a test. */
+  hasAnswer(test: (value: string) => boolean): boolean {
+    return [this.answers, this.answered].some((each) => Object.values(each).some(test));
+  }
+
   answerTo(id: string): string | undefined {
     return this.answers[id];
   }

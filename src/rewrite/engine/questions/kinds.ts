@@ -16,9 +16,9 @@ export interface QuestionKind {
 export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
   Object.entries({
     gap: {
-      choices: ['as-is', 'close', 'only-reads'],
+      choices: ['as-is', 'harmless', 'publish-first', 'close', 'only-reads'],
       about:
-        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today. 'close' asks where each such call belongs. 'only-reads' is offered for the function of an unknown library, and declares for the whole project that it reaches nothing but your database.",
+        "A call between the last write and the publish reaches outside the process, so the write has to commit before it. 'as-is' keeps that order: a crash during the call loses the event, as today. 'harmless' declares, for the whole project, that nobody can tell whether the write had committed when that function ran; 'only-reads' is another name for it. 'publish-first' moves the publish before the call. 'close' makes one transaction, and asks where each such call belongs.",
       example: ['await orders.insert(order);', 'await payments.charge(order);', "await queue.add('placed', order);"],
     },
     external: {

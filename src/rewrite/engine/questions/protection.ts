@@ -6,65 +6,137 @@
  *
  * The user is asked whether to leave a gap. See docs/rewrites.md.
  */
+import type { Edit } from '../../../core/edit.js';
 import { note, type Note } from '../../../core/note.js';
-import type { Choice, Protection } from '../../../core/outcome.js';
-import { questionId, type Decision } from '../verdict.js';
+import type { Choice, CodemodResult, Protection, SourceLine } from '../../../core/outcome.js';
+import { questionId, type Decision, type Verdict } from '../verdict.js';
 
 const MAX_LISTED_CALLS = 5;
 
-/** A function of a library whose effect outboxify does not know. */
-export interface LibraryCall {
-  readonly library: string;
-  readonly name: string;
+const MAX_SHOWN_LINES = 24;
+
+/** A function that the user can declare harmless: a library's, or one that is known by a file of the project. */
+export type DeclarableCall =
+  { readonly library: string; readonly name: string } | { readonly file: string; readonly name: string };
+
+export const PUBLISH_FIRST = 'publish-first';
+
+/** `only-reads` is the earlier name of the answer. */
+export function isHarmless(answer: string | undefined): answer is 'harmless' | 'only-reads' {
+  return answer === 'harmless' || answer === 'only-reads';
 }
 
-export const ONLY_READS = 'only-reads';
-
-/** Returns the id under which the answer `only-reads` is kept for the whole project. */
-export function libraryReadId({ library, name }: LibraryCall): string {
-  return questionId('gap', library, name);
+/** Returns the id under which the answer `harmless` is kept for the whole project. It differs from that of a handler's gap. */
+export function harmlessId(call: DeclarableCall): string {
+  if ('library' in call) return questionId('gap', call.library, call.name);
+  return questionId('gap', 'call', call.file, call.name);
 }
 
-/**
- * Asks whether to leave a gap. `calls` describes the outside calls between the last write and the publish, and `other`
- * explains any other cause. If only functions of unknown libraries are in the way, they are `libraryCalls`, and the
- * choice 'only-reads' is offered.
- */
-export function gapQuestion(
-  id: string,
-  calls: readonly string[],
-  other: string | null = null,
-  libraryCalls: readonly LibraryCall[] = [],
-): Decision {
+/** The edits of the answer `publish-first`. `publishes` and `targets` describe what moves, and before what. */
+export interface PublishMove {
+  readonly edits: readonly Edit[];
+  readonly publishes: readonly string[];
+  readonly targets: readonly string[];
+  readonly passesCacheChange: boolean;
+}
+
+/** Why `publish-first` is not offered. */
+export const CANNOT_MOVE = {
+  noCall: 'The gap has a cause that moving the publish does not remove.',
+  sharedLine: 'The publish or the call shares its line with another statement.',
+  apart: (call: string) => `${call} and the publish are not separate statements of one block of the handler.`,
+  notAlone: (publish: string) => `${publish} does more than publish.`,
+  passesWork: (statement: string) => `The publish would pass ${statement}, which writes or publishes.`,
+  passesExit: (statement: string) => `The publish would pass ${statement}, which can skip it.`,
+  depends: (statement: string, value: string) =>
+    `The publish and ${statement} both use '${value}', which one of them may change.`,
+} as const;
+
+export interface GapFacts {
+  /** Describes the outside calls between the last write and the publish. */
+  readonly calls: readonly string[];
+  /** Explains any other cause. */
+  readonly other: string | null;
+  readonly lines: readonly SourceLine[];
+  /** For each step in the way, the functions to declare harmless. None if that answer cannot cover the step. */
+  readonly declarable: readonly (readonly DeclarableCall[])[];
+  /** The move of the publish, or why there is none. */
+  readonly move: PublishMove | string;
+}
+
+/** Asks whether to leave a gap. */
+export function gapQuestion(id: string, { calls, other, lines, declarable, move }: GapFacts): Decision {
   const rest = calls.length - MAX_LISTED_CALLS;
   const listed = `${calls.slice(0, MAX_LISTED_CALLS).join(', ')}${rest > 0 ? ` and ${rest} more` : ''}`;
   const before =
     calls.length > 0 || other === null ? [`The write has to commit before ${listed}, which others can observe.`] : [];
   const cause = [...before, other ?? []].flat().join(' ');
+  const canDeclare = declarable.flat().length > 0;
   return {
     id,
     text: `${cause} Leave that gap?`,
+    lines,
     choices: [
       {
         value: 'as-is',
-        text: 'The handler does what it did before. A crash in the gap loses the event, as today.',
+        text: 'Keep the gap. The handler behaves as before, so a crash in the gap loses the event.',
       },
+      ...(canDeclare ? [offerHarmless(declarable)] : []),
+      ...(typeof move === 'string' ? [] : [{ value: PUBLISH_FIRST, text: describeMove(move) }]),
       {
         value: 'close',
-        text: 'All writes and messages share one transaction, and you say for each call whether it runs inside that or after the commit. This changes what the handler does.',
+        text: 'All writes and messages share one transaction, which an error rolls back, and you say for each call whether it runs inside that or after the commit.',
       },
-      ...(libraryCalls.length === 0 ? [] : [offerDeclaration(libraryCalls)]),
     ],
     recommended: { value: 'as-is', reason: 'It changes nothing that the handler does.' },
+    notOffered: [
+      ...(canDeclare ? [] : [{ value: 'harmless', reason: NOT_DECLARABLE }]),
+      ...(typeof move === 'string' ? [{ value: PUBLISH_FIRST, reason: move }] : []),
+    ],
   };
 }
 
-function offerDeclaration(calls: readonly LibraryCall[]): Choice {
-  const names = calls.map(({ library, name }) => `'${name}' of ${library}`).join(', ');
+const NOT_DECLARABLE = 'What is in the way is no outside call, or it writes or publishes.';
+
+function offerHarmless(declarable: GapFacts['declarable']): Choice {
+  const names = declarable.flat().map((call) => `'${call.name}' of ${'library' in call ? call.library : call.file}`);
+  const remains = declarable.some((calls) => calls.length === 0) ? ', but the gap has another cause too' : '';
   return {
-    value: ONLY_READS,
-    text: `This only reads your database or computes, and reaches nothing else: ${names}. There is no gap then. The answer is kept for every handler of the project.`,
+    value: 'harmless',
+    text: `The write stays uncommitted during ${[...new Set(names)].join(', ')}, here and in every handler rewritten later, which is right only if nobody can tell${remains}.`,
   };
+}
+
+function describeMove({ publishes, targets, passesCacheChange }: PublishMove): string {
+  const stale = passesCacheChange ? ', and a subscriber could then read a stale cache' : '';
+  const verb = publishes.length === 1 ? 'moves' : 'move';
+  return `${publishes.join(' and ')} ${verb} before ${targets.join(' and ')}, so the event goes out first, even if what it passes then fails${stale}.`;
+}
+
+/** Returns the first half of a rewrite with `publish-first`. `planRewrite` plans the scope on its result. */
+export function toMoveResult(id: string, move: PublishMove): CodemodResult {
+  const followUps = [note('answer', `Answer ${id}=${PUBLISH_FIRST}: ${describeMove(move)}`)];
+  return { kind: 'edits', edits: move.edits, followUps, answers: { [id]: PUBLISH_FIRST }, isMoveOnly: true };
+}
+
+/** No question is shown beside a refusal, so `nothing-to-protect` itself names the answers that would lift it. */
+export function adviseAnswers({ reasons }: Verdict, { id, choices }: Decision): void {
+  const offered = choices.filter(({ value }) => isHarmless(value) || value === PUBLISH_FIRST);
+  const advice = offered.map(({ value, text }) => ` Or --answer ${id}=${value}: ${text}`).join('');
+  reasons.forEach((reason, at) => {
+    if (reason.code === 'nothing-to-protect') reasons[at] = { ...reason, message: reason.message + advice };
+  });
+}
+
+/** Returns the lines of a file from the offset `start` to `end`. Of a long range, the middle is left out. */
+export function listLines(file: string, text: string, start: number, end: number): readonly SourceLine[] {
+  const first = text.slice(0, start).split('\n').length;
+  const lines = text
+    .split(/\r?\n/, text.slice(0, end).split('\n').length)
+    .slice(first - 1)
+    .map((each, at) => ({ file, line: first + at, text: each }));
+  const half = MAX_SHOWN_LINES / 2;
+  return lines.length > MAX_SHOWN_LINES ? [...lines.slice(0, half), ...lines.slice(-half)] : lines;
 }
 
 /**

@@ -6,6 +6,7 @@
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findBlindReads } from '../shared/rules/blind-reads.js';
 import { needsOwnTransaction } from '../shared/rules/connection.js';
+import { isDeclaredHarmless } from '../shared/rules/harmless-calls.js';
 import { findMiddlewareRelease } from '../shared/rules/lock-middleware.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
@@ -26,7 +27,6 @@ import {
   type TraceStep,
 } from '../shared/trace/steps.js';
 import { traceBody } from '../shared/trace/traces.js';
-import { isDeclaredRead } from './declared-reads.js';
 import { isFlushObserved } from './observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
@@ -75,7 +75,7 @@ export function findRowWrites(steps: readonly TraceStep[]): readonly TraceStep[]
 export function isUnresolved(plan: ScopePlan, step: TraceStep): boolean {
   const { code } = plan;
   if (step.kind !== 'library' && step.kind !== 'external') return false;
-  return outsideEffectOf(code, step) === 'unknown' && mayWriteUnseen(code, step) && !isDeclaredRead(plan, step);
+  return outsideEffectOf(code, step) === 'unknown' && mayWriteUnseen(code, step) && !isDeclaredHarmless(plan, step);
 }
 
 function endsTransaction({ file, node }: TraceStep): boolean {
@@ -123,17 +123,17 @@ function changesRows(step: TraceStep): boolean {
   return isWrite(step) && !isSetting(step) && !(step.kind === 'statement' && needsOwnTransaction(step));
 }
 
-/** Whether a step is a barrier by its kind. One that the owner has declared to only read is not. */
+/** Whether a step is a barrier by its kind. One that the owner has declared harmless is not. */
 function isBarrier(plan: ScopePlan, step: TraceStep): boolean {
   switch (step.kind) {
     case 'external':
-      return outsideEffectOf(plan.code, step) !== 'none' && !isDeclaredRead(plan, step);
+      return outsideEffectOf(plan.code, step) !== 'none' && !isDeclaredHarmless(plan, step);
     case 'publish':
     case 'mail':
       // A message for a table of the same database is an insert in the open transaction.
       return !isToOwnDatabase(plan, step);
     case 'library':
-      return isUnknownCall(plan.code, step) && !isDeclaredRead(plan, step);
+      return isUnknownCall(plan.code, step) && !isDeclaredHarmless(plan, step);
     case 'connection':
       return !/^(?:is|get)/.test(nameOf(step.file, step.node));
     case 'statement':
@@ -148,7 +148,7 @@ function isBarrier(plan: ScopePlan, step: TraceStep): boolean {
         mayBeStale(plan, step)
       );
     default:
-      return /^(?:cache-read|lock|unlock|exit)$/.test(step.kind);
+      return /^(?:cache-read|lock|unlock|exit)$/.test(step.kind) && !isDeclaredHarmless(plan, step);
   }
 }
 
@@ -193,13 +193,17 @@ function findHiddenReleases(plan: ScopePlan): readonly TraceStep[] {
  * the write and the storing of the message.
  */
 function findMiddlewareCalls(plan: ScopePlan, publishes: readonly TraceStep[]): readonly TraceStep[] {
+  const isDispatch = (step: TraceStep): boolean => nameOf(step.file, step.node) === 'dispatch';
+  if (findCallsInMiddleware(plan).length === 0) return [];
+  return publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }));
+}
+
+/** Returns the outside calls that the project's middleware makes at a dispatch. */
+export function findCallsInMiddleware(plan: ScopePlan): readonly TraceStep[] {
   const { code } = plan;
   // A middleware that looks for these stamps is taken to act only in a worker.
-  const leavesProcess = ownMiddleware(code)
+  return ownMiddleware(code)
     .filter(({ file }) => !/\b(?:Received|ConsumedByWorker)Stamp::class/.test(file.text))
     .flatMap((handle) => traceBody(code, handle))
-    .some((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
-  const isDispatch = (step: TraceStep): boolean => nameOf(step.file, step.node) === 'dispatch';
-  if (!leavesProcess) return [];
-  return publishes.filter(isDispatch).map((step) => ({ ...step, kind: 'external' as const, index: step.index - 0.5 }));
+    .filter((step) => /^(?:external|lock|cache-read)$/.test(step.kind) && isBarrier(plan, step));
 }

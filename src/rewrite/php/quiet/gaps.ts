@@ -1,14 +1,18 @@
 /**
  * What the owner hears of a gap: a question, or a refusal if no scope would save an event.
  * A handler has a gap if its write has to commit before its message is stored, as in `$em->flush(); $http->request(…);
- * $bus->dispatch(…);`. A crash in between loses the event. The answer `as-is` accepts that, and `close` puts all of it
- * into one transaction. A span is one publish with the writes that it may be about.
+ * $bus->dispatch(…);`. A crash in between loses the event. The answer `as-is` accepts that, `harmless` and `publish-first`
+ * take the call out of the way, and `close` puts all of it into one transaction. A span is one publish with the writes that it may be about.
  */
-import { describeUseless, gapQuestion, type LibraryCall } from '../../engine/questions/protection.js';
+import type { SourceLine } from '../../../core/outcome.js';
+import { describeUseless, gapQuestion, listLines, type GapFacts } from '../../engine/questions/protection.js';
+import type { Decision } from '../../engine/verdict.js';
+import { findDeclarableCall } from '../shared/rules/harmless-calls.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type ScopePlan } from '../shared/rules/plan-state.js';
 import { describe } from '../shared/source/nodes.js';
 import { rootOf, viaText, type TraceStep } from '../shared/trace/steps.js';
+import { findCallsInMiddleware } from './barriers.js';
 import { isIn, type Commits } from './commits.js';
 import type { SendOutcome } from './failed-sends.js';
 import type { MessageProtection } from './protection.js';
@@ -25,14 +29,41 @@ interface PlannedScope {
   readonly isInTransaction: boolean;
 }
 
-/** Asks what to do about a gap. `places` are the steps that force a commit between the write and the publish. */
+/** Returns, for each step that forces a commit, the methods that the owner may declare harmless. */
+export function listDeclarable(plan: ScopePlan, places: readonly TraceStep[]): GapFacts['declarable'] {
+  return places.flatMap((place) => {
+    const isOfMiddleware = place.kind === 'external' && !Number.isInteger(place.index);
+    const steps = isOfMiddleware ? findCallsInMiddleware(plan) : [place];
+    const calls = steps.flatMap((step) => findDeclarableCall(plan, step) ?? []);
+    // An earlier send is in the way only while it cannot wait across one of the calls.
+    return place.kind === 'publish' && places.some(({ kind }) => kind !== 'publish') ? [] : [calls];
+  });
+}
+
+/** Returns the handler's lines from the last write before a gap to the last publish behind one. */
+function listGapLines({ region: { file } }: ScopePlan, messages: readonly MessageProtection[]): readonly SourceLine[] {
+  const nodes = messages.flatMap(({ span: { publish, earlier, later } }) =>
+    [publish, earlier.at(-1) ?? later[0] ?? publish].map((step) => rootOf(step).node),
+  );
+  const [start, end] = [Math.min(...nodes.map((node) => node.start)), Math.max(...nodes.map((node) => node.end))];
+  return listLines(file.path, file.text, start, end);
+}
+
+/** Asks what to do about a gap, and returns the question. */
 export function askAboutGap(
   plan: ScopePlan,
   scopes: readonly Commits[],
-  places: readonly TraceStep[],
-  libraryCalls: readonly LibraryCall[],
-): void {
-  const question = gapQuestion(idOf(plan, 'gap'), [...new Set(places.map(describeWithWay))], null, libraryCalls);
+  messages: readonly MessageProtection[],
+  remedies: Pick<GapFacts, 'declarable' | 'move'>,
+): Decision {
+  const withGap = messages.filter(({ protection }) => protection === 'gap');
+  const calls = [...new Set(withGap.flatMap(({ places }) => places).map(describeWithWay))];
+  const question = gapQuestion(idOf(plan, 'gap'), {
+    calls,
+    other: null,
+    lines: listGapLines(plan, withGap),
+    ...remedies,
+  });
   // Such a publish stands before a write that it may or may not be about.
   const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
   const [flush] = between?.later ?? [];
@@ -54,6 +85,7 @@ export function askAboutGap(
       'own-outbox',
       `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
     );
+  return question;
 }
 
 /**

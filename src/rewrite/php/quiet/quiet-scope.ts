@@ -12,7 +12,14 @@ import type { CodemodResult, Protection, Protections } from '../../../core/outco
 import { isSameSpan } from '../../../core/place.js';
 import { CRASH_LEAVES } from '../../../core/protection.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
-import { libraryReadId, listAlternatives, ONLY_READS } from '../../engine/questions/protection.js';
+import {
+  adviseAnswers,
+  harmlessId,
+  isHarmless,
+  listAlternatives,
+  PUBLISH_FIRST,
+  toMoveResult,
+} from '../../engine/questions/protection.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
 import { findStoredCalls, rewritePortCall, type StoredCalls } from '../shared/capture/ports.js';
 import {
@@ -51,18 +58,24 @@ import { levelsOf, publishesAmong, rootOf, type TraceStep } from '../shared/trac
 import { surveyFrom } from '../shared/trace/traces.js';
 import { findBarriers } from './barriers.js';
 import { isIn, planCommits, type Commits } from './commits.js';
-import { listLibraryCalls } from './declared-reads.js';
 import { chooseOutcome, type SendOutcome } from './failed-sends.js';
 import { checkFailureNotice } from './failure-notices.js';
-import { askAboutGap, refuseUseless } from './gaps.js';
+import { askAboutGap, listDeclarable, refuseUseless } from './gaps.js';
 import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
+import { planPublishFirst } from './publish-first.js';
 import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
 
 /**
  * Puts quiet scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
- * and their commits, works out the protection, and then checks and renders each scope.
+ * and their commits, works out the protection, and then checks and renders each scope. With `isAnswered`, the
+ * answer `harmless` has been applied, and what remains of a gap is only stated.
  */
-export function planQuietly(plan: Plan, findings: HandlerFindings, method: ScopeMethod = 'dualPublish'): CodemodResult {
+export function planQuietly(
+  plan: Plan,
+  findings: HandlerFindings,
+  method: ScopeMethod = 'dualPublish',
+  isAnswered = false,
+): CodemodResult {
   const { code, verdict } = plan;
   const handler = readFunction(plan, findings[0].handler.span);
   if (handler === null) return refuseAsScattered(plan, findings);
@@ -93,14 +106,16 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
   const protections = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
   const { protection, places } = findWeakest(protections);
   const asksAboutGap = protection === 'gap' && method === 'dualPublish';
-  const libraryCalls = asksAboutGap ? listLibraryCalls(code, places) : [];
-  const answer = verdict.answerTo(idOf(plan, 'gap'));
-  const undeclared = libraryCalls.map(libraryReadId).filter((id) => verdict.answered[id] === undefined);
-  // This answer declares that the library calls in the gap only read. They are then no barriers, so plan again.
-  if (answer === ONLY_READS && undeclared.length > 0) {
-    for (const id of undeclared) verdict.answered[id] = ONLY_READS;
-    return planQuietly(plan, findings, method);
+  const gapId = idOf(plan, 'gap');
+  const answer = verdict.answerTo(gapId);
+  const declarable = asksAboutGap ? listDeclarable(survey, places) : [];
+  // Calls that are declared harmless are no barriers, so plan again.
+  if (isHarmless(answer) && !isAnswered && declarable.flat().length > 0) {
+    for (const call of declarable.flat()) verdict.answered[harmlessId(call)] = answer;
+    return planQuietly(plan, findings, method, true);
   }
+  const move = asksAboutGap && !isAnswered ? planPublishFirst(survey, protections) : null;
+  if (answer === PUBLISH_FIRST && move !== null && typeof move !== 'string') return toMoveResult(gapId, move);
 
   // Check each scope, and write its edits.
   const scopes = planned.map(({ region, captures, commits: own }) => {
@@ -125,10 +140,9 @@ export function planQuietly(plan: Plan, findings: HandlerFindings, method: Scope
   ];
 
   // Ask about a gap, and check that the generated code supports these scopes.
-  if (asksAboutGap) askAboutGap(survey, commits, places, libraryCalls);
-  // The owner may still remove the gap with that answer, so it is too early to refuse.
-  const mayBeDeclared = libraryCalls.length > 0 && answer === undefined;
-  if (asksAboutGap && !mayBeDeclared) refuseUseless(survey, scopes, protections);
+  const question = move === null ? null : askAboutGap(survey, commits, protections, { declarable, move });
+  if (asksAboutGap) refuseUseless(survey, scopes, protections);
+  if (question !== null) adviseAnswers(verdict, question);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const feature = scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope';
   if (verdict.reasons.length === 0) requireQuietScope(plan, feature);

@@ -16,6 +16,7 @@ import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable } from '../shared/edits/wrap.js';
+import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
 import type { Code } from '../shared/trace/code.js';
 import { checkHeldSteps, isTooLarge, resetComparisons } from '../shared/trace/limits.js';
 import { findWaitingPromise } from '../shared/trace/query-callbacks.js';
@@ -32,7 +33,6 @@ import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '
 import { rangeOf, type ExternalStep } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
-import { listDeclaredReads, withoutDeclaredReads } from './declared-reads.js';
 import { planSends } from './deferral.js';
 import { findMovableNotice } from './moves.js';
 import { withNamedQueriesInPlace } from './named-queries.js';
@@ -47,8 +47,8 @@ export interface Draft {
   readonly span: StatementSpan | ExpressionSpan;
   /** What the tracer could not follow. */
   readonly traced: Verdict;
-  /** The ids of the answers by which a call in the span only reads. */
-  readonly declaredReads: readonly string[];
+  /** The ids of the answers by which a call in the span is harmless. */
+  readonly harmlessIds: readonly string[];
   readonly sends: readonly Send[];
   readonly commits: Commits;
   readonly coverage: Coverage;
@@ -61,7 +61,7 @@ export interface Draft {
 }
 
 /** What a span does. Drafts share it if they differ only in the writes that they hold. */
-interface TracedSpan extends Pick<Draft, 'state' | 'span' | 'traced' | 'declaredReads' | 'isInOuterTransaction'> {
+interface TracedSpan extends Pick<Draft, 'state' | 'span' | 'traced' | 'harmlessIds' | 'isInOuterTransaction'> {
   readonly tracers: readonly Tracer[];
   /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
   readonly plans: Map<boolean, Plan | Refusal>;
@@ -163,11 +163,11 @@ function traceNewSpan(code: Code, fn: FunctionNode, span: Draft['span'], finding
     verdict,
     edits,
   } as const;
-  const known = withNamedQueriesInPlace(withoutDeclaredReads(code, steps));
-  const state = { ...base, steps: withSharedState({ ...base, steps: known }) };
+  const known = withNamedQueriesInPlace(steps);
+  const { steps: kept, ids: harmlessIds } = withoutHarmlessCalls(code, withSharedState({ ...base, steps: known }));
+  const state = { ...base, steps: kept };
   const isInOuterTransaction = hasOuterTransaction(span, findings);
-  const declaredReads = listDeclaredReads(code, steps);
-  return { state, span, traced, declaredReads, isInOuterTransaction, tracers, plans: new Map() };
+  return { state, span, traced, harmlessIds, isInOuterTransaction, tracers, plans: new Map() };
 }
 
 /** A send waits for a later one only so that both commit with the write. */
@@ -180,7 +180,7 @@ function chooseSends({ state, isInOuterTransaction }: TracedSpan, hasWrites: boo
 }
 
 function toDraft(reading: TracedSpan, findings: HandlerFindings): Draft {
-  const { span, traced, declaredReads, isInOuterTransaction, plans } = reading;
+  const { span, traced, harmlessIds, isInOuterTransaction, plans } = reading;
   const fullState = { ...reading.state, findings };
   const hasWrites = holdsWrites(findings);
   const moveVerdict = new Verdict(fullState.code.context.answers);
@@ -205,7 +205,7 @@ function toDraft(reading: TracedSpan, findings: HandlerFindings): Draft {
     notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
   const { commits, coverage } = notice === null ? plan : planFor(state, sends);
   const obstacle = hasWrites ? findObstacle(state, traced, commits, moveVerdict) : null;
-  return { state, span, traced, declaredReads, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
+  return { state, span, traced, harmlessIds, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }
 
 /**

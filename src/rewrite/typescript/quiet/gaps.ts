@@ -6,13 +6,13 @@
  *   await payments.charge(order);  // the gap
  *   await queue.add('placed', { id });
  *
- * If a gap only calls unknown libraries, those functions are listed, because the user may declare that they only read.
+ * Each gap lists the functions that the user may declare harmless.
  */
-import { ts } from '../../../core/typescript.js';
-import { libraryReadId, type LibraryCall } from '../../engine/questions/protection.js';
+import type { ts } from '../../../core/typescript.js';
+import type { DeclarableCall } from '../../engine/questions/protection.js';
+import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
 import { findChain, isInvocation } from '../shared/trace/queries.js';
 import { describe, isQuery, levelsOf, type Level } from '../shared/trace/trace.js';
-import { findLibraryCall } from './declared-reads.js';
 import type { Draft } from './draft.js';
 import { mayTimeOut } from './outside.js';
 
@@ -20,33 +20,19 @@ export interface Gap {
   readonly node: ts.Node;
   /** A sentence that says why a read, a transaction or a send is a gap. Null for an ordinary outside call. */
   readonly cause: string | null;
-  /** Empty unless all of its outside calls go to libraries that outboxify does not know. */
-  readonly libraryCalls: readonly LibraryCall[];
+  /** Empty if the answer `harmless` cannot cover it. */
+  readonly declarable: readonly DeclarableCall[];
+  /** The draft in which it was found. */
+  readonly draft: Draft;
 }
 
 export function explainGaps(draft: Draft, gaps: readonly Level[]): readonly Gap[] {
   return gaps.map((gap) => ({
     node: gap.node,
     cause: explainCause(draft, gap),
-    libraryCalls: findUnknownLibraryCalls(draft, gap),
+    declarable: listDeclarableCalls(draft.state.code, draft.state.steps, gap),
+    draft,
   }));
-}
-
-/** Returns the functions that would close all gaps if they only read. Empty if anything else is in the way too. */
-export function listLibraryCalls(gaps: readonly Gap[]): readonly LibraryCall[] {
-  if (gaps.some(({ libraryCalls }) => libraryCalls.length === 0)) return [];
-  const calls = gaps.flatMap(({ libraryCalls }) => libraryCalls);
-  return [...new Map(calls.map((call) => [libraryReadId(call), call])).values()];
-}
-
-function findUnknownLibraryCalls({ state: { code, steps } }: Draft, gap: Level): readonly LibraryCall[] {
-  const step = steps.find((each) => each === gap);
-  if (step?.kind !== 'external' || step.role !== 'other') return [];
-  const calls = (step.parts ?? [step.node]).map((part) =>
-    ts.isCallExpression(part) ? findLibraryCall(code, part) : null,
-  );
-  if (!calls.every((call) => call !== null)) return [];
-  return calls;
 }
 
 function explainCause({ sends, state: { code, steps } }: Draft, gap: Level): string | null {

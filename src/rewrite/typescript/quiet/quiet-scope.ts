@@ -6,20 +6,25 @@
  * publish at which the write has committed already, so that a crash loses the event. An obstacle is a reason why a
  * scope cannot keep a write uncommitted at all.
  */
-import type { CodemodResult, Protection } from '../../../core/outcome.js';
+import type { CodemodResult, Protection, SourceLine } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
 import { weakestOf } from '../../../core/protection.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import {
+  adviseAnswers,
+  CANNOT_MOVE,
   describeOtherGap,
   describeProtection,
   gapQuestion,
-  libraryReadId,
-  ONLY_READS,
-  type LibraryCall,
+  harmlessId,
+  isHarmless,
+  listLines,
+  PUBLISH_FIRST,
+  toMoveResult,
+  type GapFacts,
 } from '../../engine/questions/protection.js';
-import { Verdict } from '../../engine/verdict.js';
+import { Verdict, type Decision } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
 import { bodyIdNotes, finishScopes, refuseSpan } from '../shared/edits/finish.js';
 import { ScopeEdits } from '../shared/edits/scope-edits.js';
@@ -28,16 +33,24 @@ import { hasIdInBody } from '../shared/rules/id-place.js';
 import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import { Code } from '../shared/trace/code.js';
-import { describe, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
+import { describe, fileOf, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
 import { writeScope } from './capture.js';
-import { listLibraryCalls } from './gaps.js';
 import { describeLastWrites } from './last-writes.js';
 import { chooseParts } from './parts.js';
-import type { Part } from './spans.js';
+import { planPublishFirst } from './publish-first.js';
+import { endOf, startsOf, type Part } from './spans.js';
 import { refuseUseless } from './useless-scopes.js';
 
-/** Plans the quiet scopes of a handler. `gapId` is the id of the question that it asks if they leave a gap. */
-export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindings, gapId: string): CodemodResult {
+/**
+ * Plans the quiet scopes of a handler. `gapId` is the id of the question that it asks if they leave a gap, or null if
+ * that has been answered, and what remains of the gap is only stated.
+ */
+export function planQuietly(
+  code: Code,
+  fn: FunctionNode,
+  findings: HandlerFindings,
+  gapId: string | null,
+): CodemodResult {
   const verdict = new Verdict(code.context.answers);
   const edits = new ScopeEdits(code, verdict, true);
   const parts = chooseParts(code, fn, findings) ?? [];
@@ -49,11 +62,22 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
   const obstacle = weakestParts.find((part) => part.obstacle !== null)?.obstacle ?? null;
   const causeByObstacle = obstacle === null ? null : `The write has to commit by itself. ${obstacle}`;
   const cause = gaps.find((each) => each.cause !== null)?.cause ?? causeByObstacle;
-  const libraryCalls = obstacle === null ? listLibraryCalls(gaps) : [];
-  if (libraryCalls.length > 0 && verdict.answerTo(gapId) === ONLY_READS)
-    return planQuietly(withDeclarations(code, gapId, libraryCalls), fn, findings, gapId);
-  if (protection === 'gap' && parts.length > 0) verdict.decide(gapQuestion(gapId, gapCalls, cause, libraryCalls));
-  for (const id of parts.flatMap(({ draft }) => draft.declaredReads)) verdict.answered[id] = ONLY_READS;
+  let question: Decision | null = null;
+  if (protection === 'gap' && parts.length > 0 && gapId !== null) {
+    const answer = verdict.answerTo(gapId);
+    // A call before which no commit fits is an obstacle that goes with the gap. Any other one stays.
+    const staysBlocked = obstacle !== null && gaps.every(({ draft }) => draft.commits.stuck.length === 0);
+    const declarable = [...gaps.map((gap) => gap.declarable), ...(staysBlocked ? [[]] : [])];
+    if (isHarmless(answer) && declarable.flat().length > 0)
+      return planQuietly(withDeclarations(code, declarable, answer), fn, findings, null);
+    const move = staysBlocked ? CANNOT_MOVE.noCall : planPublishFirst(fn, gaps);
+    if (answer === PUBLISH_FIRST && typeof move !== 'string') return toMoveResult(gapId, move);
+    const lines = listGapLines(code, fn, weakestParts);
+    question = gapQuestion(gapId, { calls: gapCalls, other: cause, lines, declarable, move });
+    verdict.decide(question);
+  }
+  for (const id of parts.flatMap(({ draft }) => draft.harmlessIds))
+    verdict.answered[id] = verdict.answerTo(id) ?? 'harmless';
 
   const scopes = parts.map((part) => {
     const state = { ...part.draft.state, verdict, edits };
@@ -65,6 +89,7 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
     return { state, span: part.draft.span, onError: null, ...writeScope(state, part) };
   });
   refuseUseless(parts, scopes, cause, verdict);
+  if (question !== null) adviseAnswers(verdict, question);
 
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
@@ -76,11 +101,19 @@ export function planQuietly(code: Code, fn: FunctionNode, findings: HandlerFindi
   return { ...result, protections: Object.fromEntries(parts.flatMap(listProtections)) };
 }
 
-/** Replaces the handler's answer `only-reads` with one for each function, which serves the whole project. */
-function withDeclarations({ context }: Code, gapId: string, calls: readonly LibraryCall[]): Code {
-  const others = Object.entries(context.answers).filter(([id]) => id !== gapId);
-  const declared = calls.map((call) => [libraryReadId(call), ONLY_READS] as const);
-  return new Code({ ...context, answers: Object.fromEntries([...others, ...declared]) }, true);
+/** Adds to the handler's answer `harmless` one for each function, which serves the whole project. */
+function withDeclarations({ context }: Code, declarable: GapFacts['declarable'], answer: string): Code {
+  const declared = declarable.flat().map((call) => [harmlessId(call), answer] as const);
+  return new Code({ ...context, answers: { ...context.answers, ...Object.fromEntries(declared) } }, true);
+}
+
+/** Returns the handler's lines from the last write before a gap to the last publish behind one. */
+function listGapLines(code: Code, fn: FunctionNode, parts: readonly Part[]): readonly SourceLine[] {
+  const findings = parts.flatMap((part) => part.findings);
+  const ends = findings.map((finding) => endOf(fn, finding));
+  const starts = findings.flatMap((finding) => startsOf(code, fn, [finding]).slice(0, 1));
+  const start = Math.max(fn.getStart(), Math.min(...starts, ...ends));
+  return listLines(fileOf(fn), fn.getSourceFile().text, start, Math.max(...ends));
 }
 
 /** Returns the protection of each finding, by its id. */

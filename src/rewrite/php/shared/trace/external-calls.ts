@@ -129,18 +129,6 @@ export function mayWriteUnseen(code: PhpCode, call: Located): boolean {
 }
 
 /**
- * Returns the class of a package that a call is on, unless the class or the method's name shows that it leaves the
- * process.
- */
-export function findUnknownLibrary(code: PhpCode, call: Located): string | null {
-  if (!isCall(call.node) || SENDS.test(nameOf(call.file, call.node))) return null;
-  const type = receiverClass(code, call, code.resolved(call));
-  const isOfPackage = type !== null && type.includes('\\') && code.project.findClass(type) === null;
-  if (!isOfPackage || !mayWriteUnseen(code, call)) return null;
-  return type;
-}
-
-/**
  * A project's class for the interface of a package's client may only be a test double, while production has the real
  * one.
  */

@@ -1,0 +1,59 @@
+/**
+ * Completes a rewrite with the answer `publish-first`, for both languages. The planner of a language returns only the
+ * move of the publish. It is applied in memory, and the handler is planned again as if the user had written it so.
+ */
+import { isStorable } from '../../core/finding.js';
+import type { CodemodResult, Question } from '../../core/outcome.js';
+import type { CodemodContext, HandlerFindings, Planned } from './codemod.js';
+import { CANNOT_MOVE, PUBLISH_FIRST } from './questions/protection.js';
+import { changed, toChanges } from './verification.js';
+
+/** Returns `planned` itself unless it is such a move. Otherwise its edits are those of the move and of `plan` together. */
+export function planAfterMove(
+  planned: Planned,
+  findings: HandlerFindings,
+  context: CodemodContext,
+  plan: (findings: HandlerFindings, context: CodemodContext) => Planned,
+): Planned {
+  const { result: move } = planned;
+  if (move.kind !== 'edits' || move.isMoveOnly !== true) return planned;
+  const [{ handler }] = findings;
+  const [id = ''] = Object.keys(move.answers ?? {});
+  const withAnswer = (value: string): CodemodContext['answers'] => ({ ...context.answers, [id]: value });
+  const workspace = changed(context.workspace, toChanges(context.workspace, move.edits));
+  const analysis = context.analyse(workspace);
+  // Lines move only inside the handler, so it begins where it did.
+  const [first, ...rest] = analysis.result.findings.filter(
+    (each) => isStorable(each) && each.handler.file === handler.file && each.handler.span.start === handler.span.start,
+  );
+  const next = first && plan([first, ...rest], { ...context, workspace, analysis, answers: withAnswer('as-is') });
+  if (next === undefined || ('protection' in next.result && next.result.protection === 'gap')) {
+    const asked = plan(findings, { ...context, answers: withAnswer('') });
+    return { ...asked, result: withoutMove(asked.result, id) };
+  }
+  const { result } = next;
+  if (result.kind !== 'edits') return next;
+  const own = result.edits.filter(({ file }) => file === handler.file);
+  const text = toChanges(workspace, own)[0]?.after ?? workspace.read(handler.file) ?? '';
+  const whole = { file: handler.file, start: 0, end: context.workspace.read(handler.file)?.length ?? 0, text };
+  return {
+    ...next,
+    result: {
+      ...result,
+      edits: [whole, ...result.edits.filter((edit) => !own.includes(edit))],
+      followUps: [...move.followUps, ...result.followUps],
+      answers: { ...result.answers, ...move.answers },
+    },
+  };
+}
+
+/** Takes the choice out of the question, once the move has turned out to leave a gap. */
+function withoutMove(result: CodemodResult, id: string): CodemodResult {
+  if (result.kind !== 'blocked') return result;
+  const narrow = (question: Question): Question => ({
+    ...question,
+    choices: question.choices.filter(({ value }) => value !== PUBLISH_FIRST),
+    notOffered: [...(question.notOffered ?? []), { value: PUBLISH_FIRST, reason: CANNOT_MOVE.noCall }],
+  });
+  return { ...result, questions: result.questions.map((each) => (each.id === id ? narrow(each) : each)) };
+}
