@@ -68,7 +68,7 @@ describe("the answer 'publish-first'", () => {
     expect(await rewrite(shop, answers)).toMatchObject({ reasons: [], protection: 'all-writes', answers });
 
     expect(shop.read('Subject')).toMatch(
-      /flush.*\n\s*\/\/ Tell the others.\n.*OrderPaid.*first\n\s*if \(\$rows\) \{\n.*OrderPlaced.*\n[\s});]*\/\/ Drop the list.\n.*deleteItem.*\n.*charges/,
+      /flush.*\n\s*\/\/ Tell the others.\n.*OrderPaid.*first\n\s*if \(\$rows\) \{\n.*OrderPlaced.*\n[\s}),;]*\/\/ Drop the list.\n.*deleteItem.*\n.*charges/,
     );
     expect(outcomeOf(await rewrite(shop, answers))).toBe('already-there');
     expect((await shop.rewrite('Subject.run', 'outbox-only')).reasons).toEqual([]);
