@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { project } from './publish-kit.js';
 
 // Each shape that looks like a gap and is none stands beside one that looks the same and is.
@@ -9,6 +9,10 @@ type Handlers = Readonly<Record<string, readonly [body: string, protection: stri
 const add = "await queue.add('lent', { id });";
 const save = "await db('loans').insert({ id });";
 const onKnex = "import knex from 'knex';\nexport const db = knex({ client: 'pg' });";
+const prismaSchema = {
+  'prisma/schema.prisma':
+    'datasource db {\n  provider = "postgresql"\n  url = env("DATABASE_URL")\n}\nmodel Loan {\n  id Int @id\n}\n',
+};
 
 async function createLibrary(head: string, handlers: Handlers, packages: readonly string[] = ['knex'], files = {}) {
   const functions = Object.entries(handlers).map(
@@ -41,6 +45,190 @@ async function expectProtections(...args: Parameters<typeof createLibrary>) {
   );
   return library;
 }
+
+// What a caller gives need not be a transaction, so several writes on it are stated as `last-write`.
+describe('a transaction that is given or else opened', () => {
+  it('on Knex', async () => {
+    const head = `${onKnex}
+const atomically = (work: any, trx?: any) => (trx ? work(trx) : db.transaction(work));
+async function inOptions({ trx }: any = {}, work: any) {
+  if (trx) return work(trx);
+  return db.transaction((opened) => work(opened));
+}
+async function addLine(id: number, options: any = {}) {
+  if (!options.transacting) return db.transaction((transacting) => addLine(id, { ...options, transacting }));
+  await db('lines').transacting(options.transacting).insert({ id });
+}
+async function addCopy(id: number, { trx }: any = {}) {
+  await inOptions({ trx }, (inner: any) => inner('copies').insert({ id }));
+}`;
+    const loan = "await trx('loans').insert({ id });";
+    const copy = "(inner: any) => inner('copies').insert({ id })";
+    await expectProtections(head, {
+      opened: [
+        `await atomically(async (trx: any) => { ${loan} await atomically(${copy}, trx); });\n${add}`,
+        'all-writes',
+      ],
+      passedOn: [
+        `await atomically(async (trx: any) => { ${loan} await atomically(${copy}, trx); }, given);\n${add}`,
+        'last-write',
+      ],
+      inObject: [`await db.transaction(async (trx) => { ${loan} await addCopy(id, { trx }); });\n${add}`, 'all-writes'],
+      givenObject: [
+        `await inOptions(given, async (trx: any) => { ${loan} await addCopy(id, { trx }); });\n${add}`,
+        'last-write',
+      ],
+      reenters: [`await addLine(id);\n${add}`, 'last-write'],
+      reentered: [
+        `await db.transaction(async (trx) => { ${loan} await addLine(id, { transacting: trx }); });\n${add}`,
+        'all-writes',
+      ],
+      forgotten: [`await db.transaction(async (trx) => { ${loan} await addCopy(id, {}); });\n${add}`, 'gap'],
+      overridden: [
+        `await db.transaction(async (trx) => { ${loan} await addCopy(id, { trx, ...given }); });\n${add}`,
+        'gap',
+      ],
+      thenCall: [`await atomically(async (trx: any) => { ${loan} }, given);\nawait fetch('/');\n${add}`, 'gap'],
+    });
+  });
+
+  it('on Sequelize', async () => {
+    const head = `import { Sequelize } from 'sequelize';
+export const sequelize = new Sequelize('postgres://');
+const Loan = sequelize.define('Loan', {});
+const Copy = sequelize.define('Copy', {});
+async function addCopy(id: number, options: any = {}) {
+  const transaction = options.transaction ?? (await sequelize.transaction());
+  try {
+    await Copy.create({ id }, { transaction });
+    if (!options.transaction) await transaction.commit();
+  } catch (error) {
+    if (!options.transaction) await transaction.rollback();
+    throw error;
+  }
+}
+async function managed(options: any, work: any) {
+  const { transaction } = options;
+  return transaction != null ? work(transaction) : sequelize.transaction(work);
+}`;
+    const loan = 'await Loan.create({ id }, { transaction });';
+    const own = (rest: string): string => `const transaction = given?.transaction || (await sequelize.transaction());
+try {
+  ${loan}
+  await addCopy(id, { transaction });
+  if (!given?.transaction) await transaction.commit();
+} catch (error) {
+  if (!given?.transaction) await transaction.rollback();
+  throw error;
+}
+${rest}`;
+    const handlers = {
+      opened: [`await addCopy(id);\n${add}`, 'all-writes'],
+      passedOn: [`await addCopy(id, given);\n${add}`, 'all-writes'],
+      nested: [
+        `await sequelize.transaction(async (transaction) => { ${loan} await addCopy(id, { transaction }); });\n${add}`,
+        'all-writes',
+      ],
+      ofHandler: [own(add), 'all-writes'],
+      inCallback: [
+        `await managed(given, async (transaction: any) => { ${loan} await addCopy(id, { ...given, transaction }); });\n${add}`,
+        'last-write',
+      ],
+      forgotten: [`await sequelize.transaction(async (transaction) => { ${loan} await addCopy(id); });\n${add}`, 'gap'],
+      thenCall: [own(`await fetch('/');\n${add}`), 'gap'],
+    } as const;
+    await expectProtections(head, handlers, ['sequelize']);
+  });
+
+  it('on TypeORM', async () => {
+    const head = `import { DataSource, Entity, EntityManager } from 'typeorm';
+@Entity() export class Loan {}
+export const source = new DataSource({ type: 'postgres', entities: [Loan] });
+class Loans {
+  async add(id: number, manager?: EntityManager) {
+    const run = async (em: EntityManager) => { await em.insert(Loan, { id }); };
+    return manager ? run(manager) : source.transaction(run);
+  }
+  async renew(id: number, options?: { manager?: EntityManager }) {
+    const run = async (manager: EntityManager) => { await manager.update(Loan, id, {}); await this.add(id, manager); };
+    if (options?.manager !== undefined) await run(options.manager);
+    else await source.transaction(run);
+  }
+}
+const loans = new Loans();`;
+    const within = (call: string): string =>
+      `await source.transaction(async (manager) => { await manager.delete(Loan, id); await ${call}; });\n${add}`;
+    const handlers = {
+      opened: [`await loans.renew(id);\n${add}`, 'all-writes'],
+      passedOn: [`await loans.renew(id, given);\n${add}`, 'last-write'],
+      nested: [within('loans.renew(id, { manager })'), 'all-writes'],
+      forgotten: [within('loans.renew(id)'), 'gap'],
+    } as const;
+    await expectProtections(head, handlers, ['typeorm']);
+  });
+
+  it('on Prisma, also for a handler that a caller gives its transaction', async () => {
+    const head = `import { Prisma, PrismaClient } from '@prisma/client';
+export const db = new PrismaClient();
+function atomically<T>(tx: Prisma.TransactionClient | undefined, work: (tx: Prisma.TransactionClient) => Promise<T>) {
+  if (tx) return work(tx);
+  return db.$transaction(work);
+}
+const addCopy = (id: number, tx?: Prisma.TransactionClient) => atomically(tx, (inner) => inner.loan.create({ data: { id } }));
+export async function importAll(id: number) {
+  await db.$transaction(async (tx) => { await called(id, tx); await mixed(id, tx); await mixedThenCall(id, tx); });
+}
+export async function importOne(id: number) {
+  await mixed(id);
+  await mixedThenCall(id);
+}`;
+    const writes = 'await atomically(given, async (tx) => { await tx.loan.deleteMany(); await addCopy(id, tx); });';
+    const handlers = {
+      passedOn: [`${writes}\n${add}`, 'last-write'],
+      called: [`${writes}\n${add}`, 'all-writes'],
+      mixed: [`${writes}\n${add}`, 'last-write'],
+      mixedThenCall: [`${writes}\nawait fetch('/');\n${add}`, 'gap'],
+      thenCall: [`${writes}\nawait fetch('/');\n${add}`, 'gap'],
+    } as const;
+    await expectProtections(head, handlers, ['@prisma/client', 'prisma'], prismaSchema);
+  });
+});
+
+it('stores a message that nothing awaits with the next one, unless its own code needs the outcome', async () => {
+  const publisher = (name: string, onResult: string, onError: string): string => `async function ${name}(id: number) {
+  try {
+    const job = await queue.add('copied', { id });
+    ${onResult}
+    return true;
+  } catch (error) {
+    ${onError}
+    return false;
+  }
+}`;
+  const head = `${onKnex}
+import * as Sentry from '@sentry/node';
+const unsent: number[] = [];
+let failures = 0;
+function report(error: unknown) { console.error(error); Sentry.captureException(error); }
+${publisher('reporting', "if (!job.id) Sentry.captureMessage('no job');", 'Sentry.captureException(error);')}
+${publisher('counting', '', 'failures += 1; report(error);')}
+${publisher('keeping', '', 'unsent.push(id);')}
+${publisher('undoing', '', "await db('loans').del();")}
+${publisher('finishing', 'await job.waitUntilFinished(null as any);', 'report(error);')}`;
+  const around = (send: string): string =>
+    `${save}\n${send}\nawait db('loans').first();\nawait mail.add('lent', { id });`;
+  const handlers = {
+    reports: [around('reporting(id);'), 'all-writes'],
+    counts: [around('void counting(id);'), 'all-writes'],
+    chained: [around("queue.add('copied', { id }).catch((error) => report(error));"), 'all-writes'],
+    byName: [around("queue.add('copied', { id }).catch(report);"), 'all-writes'],
+    keeps: [around('keeping(id);'), 'gap'],
+    undoes: [around('undoing(id);'), 'gap'],
+    waits: [around('finishing(id);'), 'gap'],
+    reads: [around('counting(id).then((isSent) => isSent || unsent.push(id));'), 'gap'],
+  } as const;
+  await expectProtections(head, handlers, ['knex', '@sentry/node']);
+});
 
 it("takes a publisher's set-up on first use for no outside call", async () => {
   const open = "queues.set('loans', new Queue('loans', await loadSettings()));";

@@ -34,7 +34,7 @@ import { alwaysFails } from '../shared/trace/uses.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { mayOvertake } from './races.js';
-import { routeError } from './send-errors.js';
+import { isOnlyReported, routeError } from './send-errors.js';
 import { readSend, type Send } from './sends.js';
 
 /** Returns the sends of a span, each with whether it is deferred and how its error reaches the code. */
@@ -200,7 +200,8 @@ function dropsListenersResult(call: ts.Node): boolean {
 }
 
 /** True if no code needs the broker's answer, or counts on the message being there. */
-function canDoWithoutAnswer({ code }: ScopeState, send: Send): boolean {
+function canDoWithoutAnswer(state: ScopeState, send: Send): boolean {
+  const { code } = state;
   const { step, flow, block, isScoped, isInTransaction, lostWork } = send;
   if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
   // A promise that cannot be followed may have a reader, unless it only ends in an `emit(…)` statement.
@@ -209,8 +210,8 @@ function canDoWithoutAnswer({ code }: ScopeState, send: Send): boolean {
     const { jobIdReads, doubtfulUses, realAnswerUses, isReturned, observesError } = findResultUses(code, step, {
       isInBlock: block !== null,
     });
-    if (jobIdReads.length + doubtfulUses.length + realAnswerUses.length > 0 || isReturned || observesError)
-      return false;
+    const isUsed = jobIdReads.length + doubtfulUses.length + realAnswerUses.length > 0 || isReturned || observesError;
+    if (isUsed && !(isOnlyReported(state, send) && realAnswerUses.length === 0)) return false;
   }
   const sites = levelsOf({ frame: step.frame, node: step.call }).map(({ node }) => node);
   return findExpectation(code, sites, () => true) === null;

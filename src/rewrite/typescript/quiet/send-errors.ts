@@ -32,6 +32,7 @@ import { useOf } from '../shared/trace/uses.js';
 import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
 import { canCommitAt } from './commit-places.js';
 import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';
+import { callbackOnlyReports, onlyReports } from './reports.js';
 import { hasEffect, type Send } from './sends.js';
 
 type ErrorRoute = Pick<Send, 'mode' | 'flushAfter'>;
@@ -52,7 +53,7 @@ export function routeError(
   if (innermost !== undefined && isLogOnly(innermost) && skipsOnlyLogs(step, innermost)) return withoutFlush;
   if (flow.isUnawaited) {
     const isCaughtInWork = catches.some((each) => flow.detached.every((work) => isUnder(each, work)));
-    return isCaughtInWork ? null : withoutFlush;
+    return !isCaughtInWork || (deferred.includes(send) && isOnlyReported(state, send)) ? withoutFlush : null;
   }
   if (innermost === undefined && flow.swallowers.length > 0)
     return flow.swallowers.every(isIgnoredOutcome) ? withoutFlush : null;
@@ -74,6 +75,47 @@ export function routeError(
     sends.some((each) => isUnder(each.step, { frame: innermost.frame, node }));
   const last = ts.isTryStatement(innermost.node) ? innermost.node.tryBlock.statements.findLast(hasSend) : undefined;
   return flushAfter(state, innermost, last);
+}
+
+/**
+ * True if nothing awaits a send, and the work that makes it only reports the outcome. The code can then tell neither its
+ * result nor its error, which the runtime logs.
+ */
+export function isOnlyReported({ code }: ScopeState, { step, flow }: Send): boolean {
+  const [work] = flow.detached;
+  if (work === undefined || flow.lost !== null || work.callback !== undefined) return false;
+  const use = useOf(work.node);
+  if (use.kind !== 'discarded' || use.isRead) return false;
+  const levels = levelsOf(step);
+  const inWork = levels.slice(
+    0,
+    levels.findIndex(({ frame }) => frame === work.frame),
+  );
+  return inWork.every((level) => {
+    const ancestors = ancestorsOf(level);
+    if (level.frame.kind !== 'call' || ancestors.some((node) => ts.isIterationStatement(node, false))) return false;
+    const following = ancestors
+      .filter(ts.isBlock)
+      .flatMap(({ statements }) => statements.filter(({ pos }) => pos >= level.node.end));
+    const finallyBlocks = ancestors.filter(ts.isTryStatement).flatMap(({ finallyBlock }) => finallyBlock ?? []);
+    const own = useOf(level.node);
+    return (
+      !own.isRead &&
+      isPlainStatement(own.node) &&
+      [...following, ...finallyBlocks].every((node) => onlyReports(code, node)) &&
+      catchesAt(level).every((each) => isLogOnly(each) || callbackOnlyReports(code, each.body))
+    );
+  });
+}
+
+/** True if a value is dropped, returned or kept in a new variable. */
+function isPlainStatement({ parent }: ts.Node): boolean {
+  return (
+    ts.isExpressionStatement(parent) ||
+    ts.isReturnStatement(parent) ||
+    ts.isArrowFunction(parent) ||
+    ts.isVariableDeclaration(parent)
+  );
 }
 
 /**

@@ -18,6 +18,7 @@ import { referencedNames } from '../../../../editing/scope.js';
 import { backgroundCalls, isDeferredAlready, leadsTo } from '../trace/background.js';
 import { flowOf } from '../trace/flow.js';
 import { parameterOf } from '../trace/function-values.js';
+import { runsWithoutGivenTransaction } from '../trace/known-values.js';
 import { indexOf } from '../trace/step-index.js';
 import {
   describe,
@@ -63,7 +64,11 @@ export function checkSharedConnection(state: PlanState): void {
 export function checkCommit(state: PlanState): void {
   const isBoundary = ({ action, node }: QueryStep): boolean =>
     action === 'transaction' || action === 'commit' || node.getText().includes('.commitTransaction(');
-  const boundary = state.span.isInTransaction === true ? state.steps.filter(isQuery).find(isBoundary) : undefined;
+  // Every known caller gives a transaction. For any other, the scope holds the new one, which no outside call may see.
+  const isUnused = (step: QueryStep): boolean =>
+    runsWithoutGivenTransaction(step.node) && indexOf(state.steps).externals.after(step).length === 0;
+  const boundaries = state.span.isInTransaction === true ? state.steps.filter(isQuery).filter(isBoundary) : [];
+  const boundary = boundaries.find((step) => !isUnused(step));
   if (boundary !== undefined)
     state.verdict.refuse('transaction-shape', {
       cause: `${describe(boundary.node)} begins or commits a transaction.`,
@@ -216,8 +221,9 @@ export function checkCovered(state: PlanState): void {
       levelsOf(step).some(({ node }) => isWithin((write.path[0] ?? write).span, rangeOf(node)));
     if (transaction === null) {
       // On another path, a query that is handed the transaction may well use it.
+      const hasOtherPath = !matching.every(isInTransactionCallback);
       const bypass = matching
-        .filter((step) => isOnReportedPath(step) || !passesHandle(step))
+        .filter((step) => (isOnReportedPath(step) && !hasOtherPath) || !passesHandle(step))
         .find((step) => bypassesTransaction(state, step));
       if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
       continue;

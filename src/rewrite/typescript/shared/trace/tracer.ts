@@ -9,7 +9,7 @@
  * with the help of the other files in this folder. What cannot be followed becomes a refusal or a question in the
  * `Verdict`. trace.ts defines the steps.
  */
-import type { Finding, FunctionRef, ResolvedCall } from '../../../../core/finding.js';
+import type { Finding, FunctionRef, ResolvedCall, Write } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
@@ -84,6 +84,8 @@ export class Tracer {
   /** The nodes that were skipped because their branch cannot run. */
   private skipped: Level[] = [];
   private maySkip = true;
+  /** False once a write of a finding has turned out to lie only in skipped branches. */
+  private maySkipWrites = true;
   /**
    * Callbacks that query or publish and were put on a list, each with its `list.push(…)`. One that is never run is
    * refused.
@@ -111,8 +113,10 @@ export class Tracer {
     for (const statement of root.statements ?? []) this.visit(statement, root);
     // A recursive function is traced once, but other arguments may reach a skipped branch. So trace again without
     // skipping.
-    if (this.skipped.flatMap(levelsOf).some(({ frame }) => frame.isRecursive)) {
-      this.maySkip = false;
+    const isRecursive = this.skipped.flatMap(levelsOf).some(({ frame }) => frame.isRecursive);
+    if (isRecursive || this.hasSkippedWrite()) {
+      if (isRecursive) this.maySkip = false;
+      this.maySkipWrites = false;
       this.skipped = [];
       this.steps = [];
       this.actions = 0;
@@ -135,15 +139,29 @@ export class Tracer {
     return answer;
   }
 
-  /** Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. */
+  /** True if a skipped node leads to a write of a finding, and no branch that can run has that write. */
+  private hasSkippedWrite(): boolean {
+    if (this.skipped.length === 0 || !this.maySkipWrites) return false;
+    const [skipped, queries] = [this.skipped, this.steps.filter(isQuery)];
+    const isMissing = (write: Write): boolean =>
+      skipped.some(({ node }) => leadsTo(node, write)) &&
+      !queries.some(({ node }) => isWithin(write.span, rangeOf(node)));
+    return this.testFindings((findings) => findings.some(({ writes }) => writes.some(isMissing)));
+  }
+
+  /**
+   * Skips a node in a dead branch, unless it leads to a finding: the next scan must see that effect in the scope. A
+   * write may be skipped where another branch has it too, as in `trx ? work(trx) : db.transaction(work)`.
+   */
   private skipsDeadBranch(node: ts.Node, frame: TraceFrame): boolean {
     if (!this.maySkip) return false;
     if (!this.code.isJoined) return false;
     if (this.isSubscriber) return false;
     if (this.findings.length === 0) return false;
-    if (!isRuledOut(node, frame)) return false;
+    if (!isRuledOut(this.code, node, frame)) return false;
+    const { maySkipWrites } = this;
     const leadsToEffect = ({ publish, writes }: Finding): boolean =>
-      [publish, ...writes].some((each) => leadsTo(node, each));
+      leadsTo(node, publish) || (!maySkipWrites && writes.some((write) => leadsTo(node, write)));
     if (this.testFindings((findings) => findings.some(leadsToEffect))) return false;
     this.contextSensitiveCalls += 1;
     this.skipped.push({ node, frame });
