@@ -19,6 +19,7 @@ const FEATURES = {
   quietScope: 5,
   recovery: 5,
   oneOutcome: 6,
+  withdrawnSends: 7,
 } as const;
 
 export type Feature = keyof typeof FEATURES;

@@ -352,3 +352,54 @@ plain.on('sent', (id) => { mail.add('lent', { id }).catch(console.error); });`;
   } as const;
   await expectProtections(head, handlers, ['knex', '@nestjs/event-emitter']);
 });
+
+it('withdraws a failed send only if a catch undoes or replaces the work', async () => {
+  const head = `${onKnex}
+import Redis from 'ioredis';
+import { tracker, payments } from 'house';
+const redis = new Redis();
+const stats = { failures: 0 };
+const tell = (name: string, id: number) => queue.add(name, { id });
+async function tellTwice(id: number) { try { ${add} } catch { await new Promise((resolve) => setTimeout(resolve, 9)); ${add} } }
+async function tellOrNot(id: number) { try { ${add} return true; } catch (error) { console.error(error); return false; } }
+async function tellAgain(id: number, tries = 3): Promise<void> {
+  try { ${add} } catch (error) { if (tries === 0) throw error; await tellAgain(id, tries - 1); }
+}`;
+  // With a gap, a scope that withdraws is refused.
+  const afterCall = (rest: string): string => `${save}\nawait fetch('/');\n${rest}`;
+  const caught = (body: string): string => afterCall(`try { await tell('lent', id); } catch (error) { ${body} }`);
+  const handlers = {
+    wraps: [caught("console.error(error); throw new Error('not sent');"), 'gap'],
+    reports: [caught('await tracker.notify(error); throw error;'), 'gap'],
+    counts: [caught("await redis.incr('failed-sends'); tracker.increment('loans.errors');"), 'gap'],
+    countsInMemory: [`${caught('stats.failures += 1;')}\nawait fetch('/', { method: 'POST' });`, 'gap'],
+    retries: [caught("await tell('lent', id);"), 'gap'],
+    retriesInPublisher: [afterCall('await tellTwice(id);'), 'gap'],
+    retriesInChain: [afterCall("await tell('lent', id).catch(() => tell('lent', id));"), 'gap'],
+    recurs: [afterCall('await tellAgain(id);'), 'gap'],
+    logsResult: [afterCall("const isSent = await tellOrNot(id);\nif (!isSent) console.warn('not sent');"), 'gap'],
+    restocks: [caught("await redis.incr('stock');"), 'refused'],
+    refunds: [caught('await payments.refund(error, id);'), 'refused'],
+    replaces: [caught("await tell('lost', id);"), 'gap'],
+    returnsResult: [afterCall('return { isSent: await tellOrNot(id) };'), 'refused'],
+    undoesWithoutGap: [`${save}\ntry { ${add} } catch { await db('loans').del(); }`, 'all-writes'],
+  } as const;
+  const { rewrite, read } = await expectProtections(head, handlers, ['knex', 'ioredis', 'house']);
+  await rewrite('retries', '--answer', 'gap=as-is');
+  expect(read('src/loans.ts')).not.toContain('withdraw: true');
+  await rewrite('replaces', '--answer', 'gap=as-is');
+  expect(read('src/loans.ts')).toContain('withdraw: true');
+});
+
+it('withdraws the send of one branch, and recovers that of the other', async () => {
+  const head = `${onKnex}
+async function end(id: number) { try { await mail.add('ended', { id }); } catch (error) { await db('loans').del(); throw error; } }
+async function route(id: number, given: any) { if (given) { ${add} return; } await end(id); }
+async function both(id: number) { ${add} await end(id); }`;
+  const { rewrite, read } = await expectProtections(head, {
+    either: [`${save}\nawait fetch('/');\nawait route(id, given);`, 'gap'],
+    inTurn: [`${save}\nawait fetch('/');\nawait both(id);`, 'refused'],
+  });
+  expect(await rewrite('either', '--answer', 'gap=as-is')).toMatchObject({ outcome: 'written' });
+  expect(read('src/loans.ts')).toMatch(/sendAs\('withdrawn', \(\) => end\(id\)\)[^]*recover: true/);
+});

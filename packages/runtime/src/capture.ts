@@ -143,11 +143,20 @@ export function captureCall<Args extends unknown[] | [], Result>(
 /**
  * Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination.
  * With 'recovered', the error of a send that recovery takes over passes through the publisher's own code, and stops here.
+ * With 'withdrawn', a quiet scope treats the sends as under `withdraw`, whatever it does with its others.
  */
-export function sendAs<T>(send: SendMode | 'recovered', call: () => T, ownRoutes: readonly CapturedRoute[] = []): T {
+export function sendAs<T>(
+  send: SendMode | 'recovered' | 'withdrawn',
+  call: () => T,
+  ownRoutes: readonly CapturedRoute[] = [],
+): T {
   const frame = frames.getStore();
   if (frame === undefined) return call();
   if (send === 'recovered') return stopError(frame, call);
+  if (send === 'withdrawn') {
+    const options = { ...frame.options, recover: false, withdraw: true };
+    return isQuiet(frame.scope) ? frames.run({ ...frame, options, parent: frame }, call) : call();
+  }
   const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
   const start = send === 'unawaited' ? { messagesBefore: frame.scope.quiet?.transaction?.messageCount ?? 0 } : {};
   return frames.run({ ...start, ...frame, options: { ...frame.options, send, events }, parent: frame }, call);

@@ -18,25 +18,30 @@ import {
   statementOf,
   type FunctionNode,
 } from '../../../editing/ast.js';
-import { findVariable } from '../../../editing/scope.js';
+import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
+import { readForeignCall } from '../shared/trace/actions.js';
 import type { Code } from '../shared/trace/code.js';
+import { methodOf } from '../shared/trace/external-calls.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { calleeFunctions } from '../shared/trace/origins.js';
 import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../shared/trace/outside-effects.js';
 import {
   ancestorsOf,
+  fileOf,
   isPublish,
   isWrite,
   levelsOf,
   type TraceFrame,
   type Level,
+  type PublishStep,
   type TraceStep,
 } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { alwaysFails, useOf } from '../shared/trace/uses.js';
 import { catchesAt, isLogOnly, passesOn, type Catch } from './catches.js';
+import { isCount, isReport, onlyReports } from './reports.js';
 import type { Send } from './sends.js';
 
 /** Returns the code that reacts to a failed send, or null if that error is at most logged, reported or passed on. */
@@ -46,7 +51,7 @@ export function findCompensation({ code, findings }: PlanState, sends: readonly 
     if (isInTransaction) continue;
     // The root frame ends at the span, and the search goes on to the end of the handler.
     const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
-    const found = followError(code, levels, writesLater, isAnswered && step.bus.isAsync);
+    const found = followError(code, step, levels, writesLater, isAnswered && step.bus.isAsync);
     if (found !== null) return found;
   }
   return null;
@@ -71,6 +76,7 @@ function levelAt(node: ts.Node): Level {
  */
 function followError(
   code: Code,
+  send: PublishStep,
   levels: readonly Level[],
   writesLater: boolean,
   startsAsPromise: boolean,
@@ -86,10 +92,10 @@ function followError(
       !isStarted && catches.every(passesOn) && (isAsync(frame.fn) || (isPromise && kind === 'returned'));
     isPromise = rejects && (frame.kind === 'call' || frame.kind === 'root');
     for (const handler of catches) {
-      if (hasEffects(code, handler)) return handler.body;
+      if (hasEffects(code, handler, send)) return handler.body;
       if (mayThrow(handler)) continue;
       // The code goes on. It may look at a flag or a result, and take the write back or do the work itself then.
-      const mayAct = writesLater || actsAfter(code, handler) || isResultRead(frame);
+      const mayAct = writesLater || actsAfter(code, handler) || isResultActedOn(code, frame);
       if (!revealsFailure(handler) || !mayAct) return null;
       return handler.body;
     }
@@ -109,12 +115,35 @@ export function isDropped(call: ts.Node): boolean {
   return kind === 'discarded' && !isStarted;
 }
 
-/** Whether the handler, or a function between, looks at what a publisher returns. */
-function isResultRead({ parent, site }: TraceFrame): boolean {
-  if (parent === null || site === null) return false;
+/** Whether the handler, or a function between, looks at what a publisher returns, other than to report it. */
+function isResultActedOn(code: Code, { parent, site }: TraceFrame): boolean {
+  if (parent === null || site === null || isOnlyReportedResult(code, site)) return false;
   const use = useOf(site);
   const kind = use.kind === 'awaited' ? useOf(use.node).kind : use.kind;
-  return use.isRead || kind === 'value' || (kind === 'returned' && isResultRead(parent));
+  return use.isRead || kind === 'value' || (kind === 'returned' && isResultActedOn(code, parent));
+}
+
+/** True for `if (!(await publish())) log(…)`, also through a variable that has no other use. */
+function isOnlyReportedResult(code: Code, call: ts.Node): boolean {
+  const isTestOfReport = (value: ts.Node): boolean => {
+    const test = ts.findAncestor(
+      value,
+      ({ parent }) => !ts.isParenthesizedExpression(parent) && !ts.isPrefixUnaryExpression(parent),
+    );
+    const branch = test?.parent;
+    if (branch === undefined || !ts.isIfStatement(branch)) return false;
+    const bodies = [branch.thenStatement, branch.elseStatement ?? []].flat();
+    const leaves = (node: ts.Node): boolean =>
+      ts.isThrowStatement(node) || ts.isReturnStatement(node) || ts.isBreakOrContinueStatement(node);
+    return bodies.every((body) => onlyReports(code, body) && findIn(body, leaves) === undefined);
+  };
+  const { node, kind, isRead } = useOf(call);
+  if (kind !== 'awaited' || isRead) return false;
+  const { parent: holder } = node;
+  if (!ts.isVariableDeclaration(holder) || !ts.isIdentifier(holder.name)) return isTestOfReport(node);
+  return identifiersIn(enclosingFunction(holder) ?? holder)
+    .filter((name) => name !== holder.name && name.text === holder.name.getText())
+    .every(isTestOfReport);
 }
 
 /** Whether the rest of a function has effects. */
@@ -143,19 +172,45 @@ function traceBody(code: Code, { frame, node }: Level): readonly TraceStep[] {
   return functions.flatMap((fn) => trace(code, fn, [fn.body ?? fn]));
 }
 
-function hasEffects(code: Code, handler: Catch): boolean {
+/** True if a `catch` changes something. Another attempt at `send` does not count. */
+function hasEffects(code: Code, handler: Catch, send?: PublishStep): boolean {
   if (isLogOnly(handler)) return false;
-  return traceBody(code, { frame: handler.frame, node: handler.body }).some((step) => isEffect(code, step));
+  const isRetry = (step: TraceStep): boolean => send !== undefined && isPublish(step) && isSameSend(send, step);
+  const steps = traceBody(code, { frame: handler.frame, node: handler.body });
+  return steps.some((step) => isEffect(code, step) && !isRetry(step));
+}
+
+/** True if two publishes are attempts at one message: one is in a `catch`, and one function makes both with the same call. */
+export function isSameSend(one: PublishStep, other: PublishStep): boolean {
+  const toText = ({ node }: Level): string => node.getText().replace(/\s+/g, '');
+  const [ones, others] = [levelsOf(one), levelsOf(other)];
+  for (const [depth, first] of ones.entries()) {
+    const second = others[depth];
+    if (second === undefined || toText(first) !== toText(second)) return false;
+    if (first.node === second.node) continue;
+    const [outer, inner] = first.node.pos < second.node.pos ? [first, second] : [second, first];
+    return fileOf(outer.node) === fileOf(inner.node) && isInside(inner.node, outer.frame.fn) && isInCatch(inner.node);
+  }
+  return false;
+}
+
+/** True if a `catch` block or callback runs a node itself, and not later as a timer would. */
+function isInCatch(node: ts.Node): boolean {
+  const host = ts.findAncestor(node, (each) => ts.isCatchClause(each) || isFunctionNode(each));
+  if (host === undefined) return false;
+  return ts.isCatchClause(host) || (ts.isCallExpression(host.parent) && methodOf(host.parent) === 'catch');
 }
 
 /**
- * True for a step that changes something. Logging, reporting, pausing, reconnecting and answering with the error do not
+ * True for a step that changes something. Logging, counting, reporting, pausing, reconnecting and answering with the error do not
  * count.
  */
 export function isEffect(code: Code, step: TraceStep): boolean {
   if (step.kind !== 'external') return isWrite(step) || isPublish(step);
   if (step.role === 'answer' || step.role === 'broker' || step.role === 'timer') return false;
   if (isReadEffect(mainEffectOf(code, step))) return false;
+  const pauses = (call: ts.Node): boolean => ts.isCallExpression(call) && readForeignCall(code, call).usual === 'timer';
+  if ((step.parts ?? [step.node]).every((call) => pauses(call) || isReport(code, call))) return false;
   return !isCallOnLocalValue(code, step) && !isThrown(step.node);
 }
 
@@ -173,7 +228,7 @@ function mayThrow({ body }: Catch): boolean {
 function revealsFailure(handler: Catch): boolean {
   const { node, body } = handler;
   const recordsOutcome = (inner: ts.Node): boolean =>
-    (isAssignment(inner) && !setsResponse(inner)) ||
+    (isAssignment(inner) && !setsResponse(inner) && !isCount(inner)) ||
     (ts.isReturnStatement(inner) &&
       inner.expression !== undefined &&
       !/^(?:res|reply|next)\b/.test(inner.expression.getText()));

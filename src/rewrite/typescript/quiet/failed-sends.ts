@@ -23,11 +23,20 @@ import { findResultUses } from '../shared/capture/result-rules.js';
 import { fitsInCallback } from '../shared/capture/send-modes.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
-import { ancestorsOf, describe, fileOf, levelsOf, type Level } from '../shared/trace/trace.js';
+import {
+  ancestorsOf,
+  describe,
+  fileOf,
+  isPublish,
+  levelsOf,
+  type Level,
+  type TraceStep,
+} from '../shared/trace/trace.js';
 import { isTail, useOf } from '../shared/trace/uses.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
-import { findCompensation, isDropped, isEffect } from './compensation.js';
+import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import type { Send } from './sends.js';
+import { separatePaths } from './withdrawn-paths.js';
 
 /** The option that a scope gets. With `withdraw`, `cause` says why the code has to get the error. */
 export type FailedSend =
@@ -42,16 +51,23 @@ const WITHOUT_RECOVERY = note(
 export function planFailedSends(state: ScopeState, sends: readonly Send[]): FailedSend {
   const { edits, verdict } = state;
   const stops = new Map(sends.map((send) => [send, findStop(state, send)]));
-  const cause = findCause(state, stops);
-  if (cause !== null) {
+  const causes = new Map(sends.map((send) => [send, findCause(state, send, stops.get(send) ?? null)]));
+  const needing = sends.filter((send) => causes.get(send) !== null);
+  const separation = needing.length > 0 ? separatePaths(state, sends, needing) : null;
+  const cause = [...causes.values()].find((each) => each !== null) ?? explainOldRuntime(state, sends);
+  if (cause !== null && separation === null) {
     verdict.notes.add(
       note('outage', `A failed send is withdrawn from the outbox, and your code gets its error, as today: ${cause}`),
     );
     return { option: 'withdraw: true', cause };
   }
-  for (const node of stops.values()) {
-    if (node === null) continue;
-    edits.wrap(node, 'sendAs', `${quoted(edits.set.open(fileOf(node)).style, 'recovered')}, () => `);
+  const wrap = (node: ts.Node, outcome: string): void =>
+    edits.wrap(node, 'sendAs', `${quoted(edits.set.open(fileOf(node)).style, outcome)}, () => `);
+  for (const node of (separation?.recovered ?? sends).flatMap((send) => stops.get(send) ?? [])) wrap(node, 'recovered');
+  if (separation !== null) {
+    for (const call of separation.calls) wrap(call, 'withdrawn');
+    const calls = separation.calls.map((call) => describe(call)).join(' and ');
+    verdict.notes.add(`A failed send of ${calls} is withdrawn, and your code gets its error, as today: ${cause ?? ''}`);
   }
   verdict.notes.add(hasRecovery(state) ? OUTAGE_FAILS_NO_REQUEST : WITHOUT_RECOVERY);
   return { option: 'recover: true' };
@@ -62,19 +78,19 @@ function hasRecovery({ code: { context } }: ScopeState): boolean {
 }
 
 /** Returns why the code has to get the error of a send, or null. */
-function findCause(state: ScopeState, stops: ReadonlyMap<Send, ts.Node | null>): string | null {
-  const sends = [...stops.keys()];
-  const compensation = findCompensation(state, sends);
+function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string | null {
+  const compensation = findCompensation(state, [send]);
   if (compensation !== null) return `${describeReaction(compensation)} may undo or replace the work.`;
-  for (const [send, stop] of stops) {
-    const buffer = findBuffer(send);
-    if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
-    const reader = findReader(state, send, stop);
-    if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
-    const consumer = stop === null ? findErrorConsumer(send) : undefined;
-    if (consumer !== undefined)
-      return `${describeReaction(consumer)} has to see that error, and no statement calls only the publisher.`;
-  }
+  const buffer = findBuffer(send);
+  if (buffer !== undefined) return `${describe(buffer)} may keep the message and send it later.`;
+  const reader = findReader(state, send, stop);
+  if (reader !== undefined) return `${describe(reader)} uses the result of ${describe(send.step.call)}.`;
+  const consumer = stop === null ? findErrorConsumer(send) : undefined;
+  if (consumer === undefined) return null;
+  return `${describeReaction(consumer)} has to see that error, and no statement calls only the publisher.`;
+}
+
+function explainOldRuntime(state: ScopeState, sends: readonly Send[]): string | null {
   const calls = sends.map(({ step }) => step.call);
   if (state.edits.hasFeature('oneOutcome', calls)) return null;
   return "the run time is too old to recover it. Run 'outboxify update --write' before you rewrite.";
@@ -221,7 +237,8 @@ function returnsValue({ frame: { fn } }: Level): boolean {
  * skipped.
  */
 function onlyPublishes({ code, steps }: ScopeState, { step, parts }: Send, level: Level): boolean {
-  return stepsUnder(steps, level).every((each) => each === step || parts.has(each) || !isEffect(code, each));
+  const isAttempt = (each: TraceStep): boolean => each === step || (isPublish(each) && isSameSend(step, each));
+  return stepsUnder(steps, level).every((each) => isAttempt(each) || parts.has(each) || !isEffect(code, each));
 }
 
 function canWrap({ code: { context }, edits }: ScopeState, level: Level): boolean {

@@ -63,7 +63,8 @@ function isHarmlessCall(code: Code, call: ts.CallExpression, depth: number): boo
 }
 
 /** True for `failures += 1` on a field or a module's variable. A local one may decide what its function does next. */
-export function isCount(node: ts.BinaryExpression): boolean {
+export function isCount(node: ts.Node): boolean {
+  if (!ts.isBinaryExpression(node)) return false;
   if (node.operatorToken.kind !== ts.SyntaxKind.PlusEqualsToken || !STATISTICS.test(node.left.getText())) return false;
   const variable = findVariable(node, /^[\w$]*/.exec(node.getText())?.[0] ?? '');
   return variable === null || enclosingFunction(variable) === null;

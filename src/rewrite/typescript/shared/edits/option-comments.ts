@@ -36,6 +36,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['keep', 'After an error, the writes so far still commit.'],
   ['idleMs', 'The transaction stays open this long during a call.'],
   ['sendAs=recovered', 'The error of an outage stops here; the event follows.'],
+  ['sendAs=withdrawn', 'The code gets the error of a failed send; no event follows.'],
   ['sendAs=awaited', 'The handler gets the error of this send.'],
   ['sendAs=caught', 'No caller gets the error of this send, so it is logged.'],
   ['sendAs=unawaited', 'The handler does not wait for this send.'],
