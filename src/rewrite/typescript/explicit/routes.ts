@@ -107,6 +107,34 @@ function guardSame(file: string, type: string, existing: ts.ObjectLiteralElement
       `'${type}' has another route in ${file} already: '${different[0]}' is '${text(different[0]) ?? ''}' there and '${String(different[1])}' here. Give this event a name of its own with '--event <name>'.`,
     );
   }
+  const option = findOtherOption(read.get('options'), fields);
+  if (option !== undefined)
+    refuse(
+      'route-conflict',
+      `'${type}' has another route in ${file} already: its option '${option}' differs from this publish. Give this event a name of its own with '--event <name>'.`,
+    );
+}
+
+/** Returns the first option that differs. Options that the user computes cannot be compared. */
+function findOtherOption(existing: ts.Expression | undefined, fields: RouteFields): string | undefined {
+  const properties = existing !== undefined && ts.isObjectLiteralExpression(existing) ? existing.properties : undefined;
+  const assignments = properties?.filter(ts.isPropertyAssignment) ?? [];
+  if (existing !== undefined && assignments.length !== properties?.length) return undefined;
+  const there = new Map(assignments.map((each) => [keyText(each.name) ?? '', each.initializer.getText()]));
+  const options = fields.find(([key]) => key === 'options')?.[1];
+  const here = new Map(Object.entries(typeof options === 'object' ? options : {}));
+  return [...here.keys(), ...there.keys()].find((name) => toTokens(there.get(name)) !== toTokens(here.get(name)));
+}
+
+/** Returns source text without what a formatter may change: spaces, quotes and trailing commas. */
+function toTokens(text = 'undefined'): string {
+  const scanner = ts.createScanner(ts.ScriptTarget.Latest, true, ts.LanguageVariant.Standard, text);
+  const tokens: string[] = [];
+  for (let kind = scanner.scan(); kind !== ts.SyntaxKind.EndOfFileToken; kind = scanner.scan()) {
+    const hasValue = kind === ts.SyntaxKind.StringLiteral || kind === ts.SyntaxKind.NumericLiteral;
+    if (kind !== ts.SyntaxKind.CommaToken) tokens.push(hasValue ? scanner.getTokenValue() : scanner.getTokenText());
+  }
+  return tokens.join(' ');
 }
 
 function render(style: TextStyle, fields: RouteFields): string {
