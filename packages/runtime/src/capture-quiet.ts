@@ -192,6 +192,7 @@ function reportLater(stored: Promise<OnSent | undefined>): OnSent {
     fail: (error?: unknown, wasCalled?: boolean): void =>
       void stored.then((onSent) => onSent?.fail?.(error, wasCalled)),
     assume: (): void => void stored.then((onSent) => onSent?.assume?.()),
+    beforeError: (error: unknown): Promise<boolean> => stored.then((onSent) => onSent?.beforeError?.(error) ?? false),
   });
 }
 

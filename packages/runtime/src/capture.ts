@@ -264,6 +264,7 @@ function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
       mode,
       frame,
       reportsSend: call.notesSend === true && reportsResult(call.method, args),
+      isBlock: call.isBlock === true,
       run: (onSent) => settle(bus, call, send(isUnitTest() ? withOwnCallback(call.args) : args, onSent)),
     });
     return result;

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'events';
 import { types } from 'util';
+import { followConfirm } from './amqp-confirms.js';
 
 /** Called when the broker's client has reported that a send succeeded. */
 export interface OnSent {
@@ -10,6 +11,8 @@ export interface OnSent {
   readonly outage?: Error;
   /** Called in its place if the client's result does not tell. */
   readonly assume?: () => void;
+  /** To be awaited before another call, such as `waitForConfirms`, gives the code the error. True: it must get none. Never rejects. */
+  readonly beforeError?: (error: unknown) => Promise<boolean>;
 }
 
 interface Expected {
@@ -141,8 +144,10 @@ function callClient(client: object, method: string, args: readonly unknown[], on
     return call(method, [...args.slice(0, -1), callback]);
   }
   // An AMQP confirm channel takes a callback after its options.
-  if (isConfirmed)
-    return call(method, [...Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]), confirm]);
+  if (isConfirmed) {
+    const given = Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]);
+    return followConfirm(client, onSent, confirm, (callback) => call(method, [...given, callback]));
+  }
   const kafka = has('sendBatch') && /^send(?:Batch)?$/.test(method) ? watchKafkaRecord(args[0]) : null;
   if (kafka !== null) return watchKafkaResult(call(method, [kafka.record, ...args.slice(1)]), kafka, onSent);
   const result = call(method, args);

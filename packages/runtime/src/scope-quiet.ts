@@ -12,8 +12,6 @@ export interface QuietMessage extends Deferred {
   readonly isDeferred: boolean;
   /** A test's double gets its call at both stages. */
   readonly isAlwaysSent?: boolean;
-  /** Its send is the callback of `captureCall`. */
-  readonly isBlock?: boolean;
   /** The client has been called already. */
   readonly isMade?: boolean;
   /** A call of `afterCommit`. */

@@ -33,7 +33,7 @@ export interface ScopeOptions {
   readonly send?: SendMode | Readonly<Record<string, SendMode>>;
   /** With a joined pool: nothing is rolled back, and each message is stored, committed and sent where the work publishes it. */
   readonly quiet?: boolean;
-  /** What `scan` and `status` report of a quiet scope that protects less than all writes, or of each of its types. The run time does not read it. */
+  /** Of a quiet scope that protects less than all writes, or of each of its types. Unless it is `gap`, a message that is stored after its write has committed is logged and counted. */
   readonly protection?: 'last-write' | 'gap' | Readonly<Record<string, 'all-writes' | 'last-write' | 'gap'>>;
   /** In a quiet scope: lets the writes after the first message commit by themselves, or all writes. */
   readonly holds?: 'until-send' | 'none';
@@ -75,6 +75,8 @@ export interface Deferred {
   readonly frame: Frame;
   /** Whether `run` calls `onSent` if the send succeeds. */
   readonly reportsSend?: boolean;
+  /** Its send is the callback of `captureCall`. */
+  readonly isBlock?: boolean;
   run(onSent?: OnSent): unknown;
 }
 
@@ -546,7 +548,12 @@ async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null):
       continue;
     }
     const note = noteSent === null ? undefined : watchOutcome(each, onSent);
-    const watch = note && (send?.watch(note) ?? note);
+    const beforeError = async (error: unknown): Promise<boolean> => {
+      if ((await send?.takesOver(error)) === true) return each.isBlock !== true;
+      if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
+      return false;
+    };
+    const watch = note && Object.assign(send?.watch(note) ?? note, { beforeError });
     const running = (async () => await each.run(watch))().catch(async (error: unknown) => {
       watch?.fail?.(error);
       if (send?.isQueued === true) return;

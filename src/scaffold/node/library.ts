@@ -32,7 +32,14 @@ export function renderPresentLibrary(workspace: Workspace, library: ServiceConfi
 
 /** A library gets these files as a service does. The others forward to the service. */
 function isCopied(name: string): boolean {
-  const copied = ['error-text.ts', 'legacy-send.ts', 'logger.ts', 'pool-registry.ts', 'recover-with.ts'];
+  const copied = [
+    'amqp-confirms.ts',
+    'error-text.ts',
+    'legacy-send.ts',
+    'logger.ts',
+    'pool-registry.ts',
+    'recover-with.ts',
+  ];
   return name.startsWith('buses/') || copied.includes(name);
 }
 

@@ -214,8 +214,17 @@ export class QuietSends {
       stored.note(message.rows.map(({ id }) => id));
     });
     const send = this.recovered.get(message);
-    if (note === undefined || send !== undefined) return note && send?.watch(note);
-    if (message.isBlock !== true || message.frame.options.withdraw !== true) return note;
+    if (note === undefined) return undefined;
+    const beforeError = async (error: unknown): Promise<boolean> => {
+      // The publisher's own code has to get the error, as it may reconnect.
+      if (await this.takesOver(message, error))
+        return message.isBlock !== true && message.frame.publisherCall === undefined;
+      await withdraw([message], stored);
+      return false;
+    };
+    if (send !== undefined) return Object.assign(send.watch(note), { beforeError });
+    if (message.isBlock !== true || message.frame.options.withdraw !== true)
+      return Object.assign(note, { beforeError });
     // The publisher's own `catch` or guard may replace the send, and pass no error on.
     const fail: OnSent['fail'] = (error, wasCalled = true) => {
       if (error !== undefined || !wasCalled) void withdraw([message], stored);
