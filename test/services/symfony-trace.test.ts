@@ -51,6 +51,71 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('the generated
       return [...new Map(records.map((record) => [record.id, record])).values()];
     }
 
+    const quiet = (work: string, options = ''): string =>
+      `$this->outbox->quiet(${options})->dualPublish([OrderPlaced::class], function () {\n${work}\n});\n`;
+    const [send, commit] = ['$this->send(new OrderPlaced(1));', '$this->outbox->commitSoFar();'];
+    const db = '$this->em->getConnection()';
+
+    it('mark a protected message that is stored after the commit of its write, which is counted, and logged once', async () => {
+      const code = [
+        quiet(`$this->save(1);\n${commit} // commit\n${send} // publish`),
+        quiet(`$this->save(2); ${send} ${send}`, "protection: 'last-write'"),
+        quiet(`$this->save(3); ${send}`, 'hold: false'),
+        quiet(`$this->save(4); ${db}->fetchOne('SELECT id FROM purchase FOR UPDATE'); ${send}`),
+        quiet(`$this->save(5); ${db}->transactional(fn () => null); ${send}`),
+        quiet(`${quiet('$this->save(6);')} ${send}`),
+        `try { throw new DomainException(); } catch (DomainException) { ${quiet(`$this->save(7); ${commit} ${send}`)} }`,
+      ].join('');
+      const apart = (await trace(code)).flatMap(({ messages }) => messages).filter((each) => each.afterEarlyCommit);
+      expect(apart.map((each) => each.afterEarlyCommit)).toEqual([
+        ...['outside-call', 'earlier-message', 'not-held', 'statement', 'transaction', 'scope-end', 'outside-call'],
+      ]);
+      const read = (site = ''): string | undefined => {
+        const [file = '', line] = site.split(':');
+        return readFileSync(file, 'utf8').split('\n')[Number(line) - 1];
+      };
+      expect([read(apart[0]?.commitSite), read(apart[0]?.sites?.at(-1))]).toEqual([
+        `${commit} // commit`,
+        `${send} // publish`,
+      ]);
+      expect(await shop.console(['app:outbox:metrics'])).toMatch(
+        /^outbox_early_commits_total\{scope=".*OrderPlaced",reason="outside-call"\} 2$/m,
+      );
+
+      await shop.reset();
+      const logs = [];
+      for (const id of [1, 2]) {
+        writeFileSync(
+          shop.file('late.php'),
+          `<?php use Acme\\Shop\\Message\\OrderPlaced; ${quiet(`$this->save(${id}); ${commit} ${send}`)}`,
+        );
+        logs.push((await shop.start(['scenario', shop.file('late.php'), '-v']).ended).output);
+      }
+      expect(logs.map((log) => /OrderPlaced \(.*late\.php:2\) is stated to be protected/.test(log))).toEqual([
+        true,
+        false,
+      ]);
+    });
+
+    it('mark no message of a gap, a catch, an unexpected transaction, or a scope without a write', async () => {
+      const code = [
+        quiet(`$this->save(1); ${commit} ${send}`, "protection: 'gap'"),
+        quiet(`$this->save(2); ${commit} ${quiet(send)}`, "protection: 'gap'"),
+        quiet(`${send} ${send}`),
+        quiet(`$this->save(3); ${commit} $this->save(4); ${send}`),
+        quiet(`$this->save(5); ${send} ${send}`, 'together: true'),
+        quiet(
+          `$this->save(6); ${commit} try { throw new DomainException("{$this->countSent()}"); } catch (DomainException) {\n${send}\n}`,
+        ),
+        quiet(`$this->save(7); $this->attempt(fn () => ${db}->insert('purchase', ['id' => 7])); ${send}`),
+        quiet(`$this->save(8); ${send} $this->save(9);`, 'afterFlush: [OrderPlaced::class]'),
+        `${db}->beginTransaction(); ${quiet(`$this->save(10); ${commit} ${send} ${send}`)} ${db}->rollBack();`,
+      ].join('');
+      const messages = (await trace(code)).flatMap((record) => record.messages);
+      expect([shop.sent().length, messages.filter((each) => each.afterEarlyCommit)]).toEqual([12, []]);
+      expect(await shop.console(['app:outbox:metrics'])).not.toContain('early_commits');
+    });
+
     it.each(['dualPublish', 'storeOnly', 'quiet()->dualPublish', 'quiet()->storeOnly'])(
       'record the same steps with %s off and on',
       async (stage) => {

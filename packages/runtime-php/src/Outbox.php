@@ -12,6 +12,7 @@ use App\Outbox\Runtime\Messenger\Servers;
 use App\Outbox\Runtime\Messenger\Transports;
 use App\Outbox\Runtime\Routing\Whitelist;
 use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\ProtectionCheck;
 use App\Outbox\Runtime\Scope\QuietPublish;
 use App\Outbox\Runtime\Scope\QuietScope;
 use App\Outbox\Runtime\Scope\QuietScopes;
@@ -51,6 +52,7 @@ class Outbox implements OutboxInterface
         private ?QuietScopes $quietScopes = null,
         private ?RecoverableSends $recoverableSends = null,
         private ?Servers $servers = null,
+        private ?ProtectionCheck $protectionCheck = null,
     ) {
         // In a caller's transaction, a handler may write before its scope begins.
         $scopes->tracer->watchConnection();
@@ -84,7 +86,7 @@ class Outbox implements OutboxInterface
      * @param bool           $inTransaction a caller may have a transaction open, for whose commit the messages wait
      * @param bool           $withdraw      deletes the row of a message whose send fails, as a catch may undo the work
      * @param bool           $hold          false commits each write at once, for work that others observe
-     * @param string         $protection    what a crash can leave, for scans: 'all-writes', 'last-write' or 'gap'
+     * @param string         $protection    'all-writes', 'last-write' or 'gap'. The first two are checked, and logged if untrue
      * @param bool           $recover       leaves a message to recovery during an outage; other failures withdraw it
      */
     public function quiet(
@@ -101,6 +103,8 @@ class Outbox implements OutboxInterface
             $scope->quiet = $quiet;
             $scope->joinsDeferred = [] === $messageClasses;
             $scope->delete = fn(array $ids): bool => $this->withdraw($ids);
+            $scope->storeApart =
+                null === $this->protectionCheck ? null : \Closure::fromCallable([$this->protectionCheck, 'storeApart']);
             $scope->sendOrLeave =
                 null === $this->recoverableSends
                     ? null
@@ -109,7 +113,18 @@ class Outbox implements OutboxInterface
             return $this->run($scope, $work, false, false);
         };
 
-        return QuietScope::create($run, $together, $afterFlush, $inTransaction, $withdraw, $hold, $recover);
+        $isProtected = 'gap' !== $protection;
+
+        return QuietScope::create(
+            $run,
+            $together,
+            $afterFlush,
+            $inTransaction,
+            $withdraw,
+            $hold,
+            $recover,
+            $isProtected,
+        );
     }
 
     public function dualPublish(
@@ -219,7 +234,7 @@ class Outbox implements OutboxInterface
     private function commitQuietScope(): void
     {
         if (null !== $this->quietScopes?->current()) {
-            $this->quietScopes->commitAndSend();
+            $this->quietScopes->commitAndSend(reason: 'outside-call');
         }
     }
 

@@ -25,6 +25,7 @@ const shared = [
   'Command/NumberOption.php',
   'Doctrine/HeldTransaction.php',
   'Doctrine/HoldingConnection.php',
+  'Doctrine/LastWrite.php',
   'Doctrine/Sql.php',
   'Doctrine/StatementKind.php',
   'Doctrine/Transactions.php',
@@ -70,6 +71,7 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Routing/Route.php',
     'Routing/Whitelist.php',
     'Scope/BacklogGate.php',
+    'Scope/ProtectionCheck.php',
     'Scope/RecoverableSends.php',
     'Storage/Aggregates.php',
     'Storage/Backlog.php',
@@ -83,6 +85,7 @@ const own: Readonly<Record<TableRole, readonly string[]>> = {
     'Storage/OutboxRow.php',
     'Storage/PayloadCipher.php',
     'Storage/WrittenEntities.php',
+    'Trace/FailurePath.php',
     'Trace/RowCheck.php',
   ],
   inbox: [

@@ -31,6 +31,11 @@ final class HeldTransaction
     /** The id of the application's last insert. On MySQL, the scope's own statements reset the driver's. */
     public int|string|null $insertId = null;
 
+    public LastWrite $lastWrite;
+
+    /** False while the runtime or a transport has the connection. */
+    private bool $isWork = false;
+
     private bool $isHolding = false;
     private bool $holdsWrites = true;
     private bool $isJoining = false;
@@ -50,7 +55,9 @@ final class HeldTransaction
         private bool $isInTransaction,
         private bool $holdsTransactions,
         private bool $holdsDuringReads,
-    ) {}
+    ) {
+        $this->lastWrite = new LastWrite();
+    }
 
     /** @param DriverConnection|null $driver null if nothing is to be held */
     public static function create(
@@ -63,17 +70,23 @@ final class HeldTransaction
         return new self($driver, $isPostgresql, $isInTransaction, $holdsTransactions, $holdsDuringReads);
     }
 
-    /** Runs $work. Without $holdsWrites it commits first, and the writes of $work commit at once. */
-    public function run(bool $holdsWrites, callable $work): mixed
+    /**
+     * Runs $work. Without $holdsWrites it commits first, and the writes of $work commit at once.
+     *
+     * @param string $reason of that commit
+     * @param bool   $isWork whether it is the work of a quiet scope, whose writes a message may announce
+     */
+    public function run(bool $holdsWrites, callable $work, string $reason = 'transaction', bool $isWork = false): mixed
     {
         if (!$holdsWrites) {
-            $this->commit();
+            $this->commit($reason);
         }
-        [$before, $this->holdsWrites] = [$this->holdsWrites, $holdsWrites];
+        $before = [$this->holdsWrites, $this->isWork];
+        [$this->holdsWrites, $this->isWork] = [$holdsWrites, $isWork];
         try {
             return $work();
         } finally {
-            $this->holdsWrites = $before;
+            [$this->holdsWrites, $this->isWork] = $before;
         }
     }
 
@@ -95,14 +108,14 @@ final class HeldTransaction
         $this->rememberInsertId();
         $before = [$this->insertId, $this->totalWrites, $this->failedWrites];
         try {
-            return $this->run(false, $work);
+            return $this->run(false, $work, 'statement');
         } finally {
             [$this->insertId, $this->totalWrites, $this->failedWrites] = $before;
         }
     }
 
     /** Commits what is held. Throws if that, or an earlier commit, has failed. */
-    public function commit(): void
+    public function commit(string $reason = 'statement'): void
     {
         if ($this->isHolding && !$this->isNested) {
             $this->isHolding = false;
@@ -113,6 +126,7 @@ final class HeldTransaction
                     $this->driver->exec('SAVEPOINT outbox_commit');
                 }
                 $this->driver->commit();
+                $this->lastWrite->noteCommit($reason);
             } catch (\Throwable $error) {
                 $this->lose($error);
             }
@@ -153,7 +167,10 @@ final class HeldTransaction
         try {
             return $this->isHolding ? $this->runBesideWrite($prepare) : $prepare();
         } catch (\Throwable $error) {
-            $this->failedWrites += (int) (StatementKind::WRITE === $kind && !$this->isJoining);
+            if (StatementKind::WRITE === $kind && !$this->isJoining) {
+                ++$this->failedWrites;
+                $this->forgetCommit();
+            }
 
             throw $error;
         }
@@ -175,6 +192,7 @@ final class HeldTransaction
         if ($this->isInTransaction) {
             if ($isOwnWrite) {
                 [$this->insertId, $this->hasWritten] = [null, true];
+                $this->forgetCommit();
             }
             // On MySQL, the first read fixes what all later ones see.
             $seals = StatementKind::OTHER === $kind || (StatementKind::READ === $kind && !$this->isPostgresql);
@@ -186,7 +204,10 @@ final class HeldTransaction
             $this->commit();
         }
         if ($isOwnWrite) {
-            $result = $this->countWrite(fn() => $this->holdsWrites ? $this->runAndHold($run) : $run());
+            $result = $this->countWrite(
+                fn() => $this->holdsWrites ? $this->runAndHold($run) : $run(),
+                $this->holdsWrites,
+            );
             $this->insertId = null;
 
             return $result;
@@ -202,7 +223,7 @@ final class HeldTransaction
             $this->isNested = true;
         } else {
             if ($this->isHolding) {
-                $this->commit();
+                $this->commit('transaction');
             }
             $begin();
             [$this->hasWritten, $this->isSealed] = [false, false];
@@ -222,7 +243,7 @@ final class HeldTransaction
         $holds = $wasOpen && null !== $this->driver && $this->holdsWrites && $this->holdsTransactions;
         $end = $holds ? fn() => $this->holdTransaction($commit) : $commit;
         [$hasWritten, $this->hasWritten] = [$this->hasWritten, false];
-        $hasWritten ? $this->countWrite($end) : $end();
+        $hasWritten ? $this->countWrite($end, $holds) : $end();
     }
 
     public function onRollBack(\Closure $rollBack): void
@@ -248,8 +269,9 @@ final class HeldTransaction
         return StatementKind::READ === $kind && $this->holdsWrites && $this->holdsDuringReads && !$this->isSealed;
     }
 
-    private function countWrite(\Closure $write): mixed
+    private function countWrite(\Closure $write, bool $holds): mixed
     {
+        $this->forgetCommit();
         try {
             $result = $write();
         } catch (\Throwable $error) {
@@ -258,8 +280,22 @@ final class HeldTransaction
             throw $error;
         }
         ++$this->totalWrites;
+        // If it was to be held and is not, it is rolled back, or in a transaction that was begun past DBAL.
+        if ($this->isWork && ($this->isHolding || !$holds)) {
+            $this->lastWrite->noteHeld();
+        }
+        if ($this->isWork && !$holds) {
+            $this->lastWrite->noteCommit('not-held');
+        }
 
         return $result;
+    }
+
+    private function forgetCommit(): void
+    {
+        if ($this->isWork) {
+            $this->lastWrite->forgetCommit();
+        }
     }
 
     private function runAndHold(\Closure $run): mixed

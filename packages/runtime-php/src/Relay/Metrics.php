@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Relay;
 
 use App\Outbox\Runtime\Routing\Whitelist;
+use App\Outbox\Runtime\Scope\ProtectionCheck;
 use App\Outbox\Runtime\Scope\ScopeSwitch;
 use App\Outbox\Runtime\Storage\OutboxRepository;
 use App\Outbox\Runtime\Storage\OutboxRow;
@@ -14,6 +15,7 @@ final class Metrics
 {
     private const SAMPLE_LIMIT = 20000;
     private const LATENCY = 'outbox_publish_latency_seconds';
+    private const EARLY_COMMITS = 'outbox_early_commits_total';
     private const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 900, 3600, '+Inf'];
 
     private const HELP = [
@@ -29,6 +31,7 @@ final class Metrics
         'outbox_database_errors_total' => 'Batches and samples that the database failed.',
         'outbox_samples_total' => 'Times that the gauges were read from the database.',
         'outbox_scopes_off_total' => 'Samples taken while OUTBOX_SCOPES was off in the environment of this relay.',
+        self::EARLY_COMMITS => 'Commits on this host that left a message without the protection that its scope states.',
     ];
 
     /** @var array<string, array<string, int|float>> by name, and by what follows it in a line */
@@ -37,6 +40,7 @@ final class Metrics
         'outbox_dropped_total' => [],
         'outbox_scopes_off_total' => [],
         self::LATENCY => [],
+        self::EARLY_COMMITS => [],
         'outbox_publish_errors_total' => ['{fault="message"}' => 0, '{fault="broker"}' => 0],
     ];
 
@@ -44,6 +48,7 @@ final class Metrics
         private OutboxRepository $repository,
         private Whitelist $whitelist,
         private ?ScopeSwitch $switch = null,
+        private ?ProtectionCheck $protectionCheck = null,
     ) {}
 
     /** @param array<string, string> $labels */
@@ -96,14 +101,22 @@ final class Metrics
         foreach ($this->switch?->offFor ?? [] as $name) {
             $this->add('outbox_scopes_off_total', ['scope' => $name]);
         }
+        $this->values[self::EARLY_COMMITS] = [];
+        foreach ($this->protectionCheck?->readCounts() ?? [] as $scope => $counts) {
+            foreach ($counts as $reason => $count) {
+                $this->add(self::EARLY_COMMITS, ['scope' => $scope, 'reason' => $reason], $count);
+            }
+        }
     }
 
+    /** @param bool $onlyGauges omits the counters of this process */
     public function text(bool $onlyGauges = false): string
     {
         $text = '';
         foreach (self::HELP as $name => $help) {
             $type = str_ends_with($name, '_total') ? 'counter' : (self::LATENCY === $name ? 'histogram' : 'gauge');
-            if ($onlyGauges && 'gauge' !== $type) {
+            $isOfHost = self::EARLY_COMMITS === $name && [] !== $this->values[$name];
+            if ($onlyGauges && 'gauge' !== $type && !$isOfHost) {
                 continue;
             }
             $text .= "# HELP $name $help\n# TYPE $name $type\n";

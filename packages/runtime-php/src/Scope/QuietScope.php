@@ -22,6 +22,7 @@ final class QuietScope
         public bool $withdraw,
         public bool $hold,
         public bool $recover = false,
+        public bool $isProtected = true,
     ) {}
 
     /** @internal */

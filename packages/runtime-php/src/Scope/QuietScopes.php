@@ -52,6 +52,7 @@ final class QuietScopes
             $scope,
             $work,
         ): mixed {
+            $held->lastWrite->recordsSites = $this->scopes->tracer->isOn();
             try {
                 return $this->runHolding($scope, $work, $this->scopes->held = $held);
             } finally {
@@ -73,6 +74,8 @@ final class QuietScopes
         if ([] !== $flushing && 0 === end($flushing)->level && null === $publish->postpone) {
             // In a loop, the batch before this one is complete.
             $this->commitAndSend();
+            // The message announces the flush that follows.
+            $this->scopes->held?->lastWrite->forgetCommit();
             $later = $publish->defer(fn(array $messages) => $this->publishWithFlush($publish, $messages));
             $this->unflushed->add(end($flushing), $this->scopes->held, static fn() => $later->send([]), $publish->undo);
 
@@ -100,7 +103,7 @@ final class QuietScopes
     }
 
     /** Commits what is held and sends what waits for that. Then it runs $call, which is not part of the work. */
-    public function commitAndSend(?\Closure $call = null): mixed
+    public function commitAndSend(?\Closure $call = null, string $reason = 'earlier-message'): mixed
     {
         [$open, $this->scopes->quiet] = [$this->scopes->quiet, []];
         [$due, $this->due] = [$this->due, []];
@@ -113,7 +116,7 @@ final class QuietScopes
             return $call?->__invoke();
         };
         try {
-            return null === $this->scopes->held ? $send() : $this->scopes->held->run(false, $send);
+            return null === $this->scopes->held ? $send() : $this->scopes->held->run(false, $send, $reason);
         } catch (\Throwable $error) {
             foreach ($due as [$publish]) {
                 $this->legacySends->noteFailed($publish->rowIds);
@@ -158,9 +161,10 @@ final class QuietScopes
         [$result, $error] = [null, null];
         $scope->level = $this->transactions->level();
         $scope->followsFailedFlush = 0 === $scope->level && !$this->entityManager->isOpen();
+        $scope->writesBefore = $held->lastWrite->number;
         array_unshift($this->scopes->quiet, $scope);
         try {
-            $result = $held->run($scope->quiet->hold, $work);
+            $result = $held->run($scope->quiet->hold, $work, 'not-held', isWork: true);
         } catch (\Throwable $error) {
         }
         try {
@@ -169,7 +173,7 @@ final class QuietScopes
             array_shift($this->scopes->quiet);
         }
         // A send that fails now would have kept the work from getting as far as its own error.
-        $this->commitAndSend();
+        $this->commitAndSend(reason: 'scope-end');
         $leavesTransactionOpen = 0 === $scope->level && $this->transactions->level() > 0;
         // After an error, a caller may be about to roll back.
         if ($leavesTransactionOpen && null === $error && [] === $this->scopes->quiet) {
@@ -205,6 +209,11 @@ final class QuietScopes
             $insert = fn(): ?string => $this->transactions->undoOnError(
                 static fn(): ?string => ($publish->store)($message, $key),
             );
+            // In a transaction, the write may still follow.
+            $isApart = null !== $held?->lastWrite->reason && 0 === $this->transactions->level();
+            if ($isApart && null !== $publish->scope->storeApart) {
+                $insert = static fn(): ?string => ($publish->scope->storeApart)($message, $held->lastWrite, $insert);
+            }
             try {
                 $id = null === $held ? $insert() : (null === $held->loss ? $held->join($insert) : throw $held->loss);
                 $publish->rowIds += null === $id ? [] : [$key => $id];

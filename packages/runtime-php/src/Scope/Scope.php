@@ -44,6 +44,12 @@ final class Scope
     /** Of a quiet scope: sends the messages of a QuietPublish, or leaves them to recovery. */
     public ?\Closure $sendOrLeave = null;
 
+    /** Of a quiet scope: the number of the last write before it. */
+    public int $writesBefore = 0;
+
+    /** Of a quiet scope: stores a message whose write has committed, and reports that. */
+    public ?\Closure $storeApart = null;
+
     /** @param class-string[] $messageClasses */
     private function __construct(
         public array $messageClasses,

@@ -6,6 +6,7 @@ namespace App\Outbox\Runtime\Trace;
 
 use App\Outbox\OutboxInterface;
 use App\Outbox\Runtime\Doctrine\InboxTable;
+use App\Outbox\Runtime\Scope\QuietScopes;
 use App\Outbox\Runtime\Storage\LegacyNotes;
 use App\Outbox\Runtime\Storage\OutboxMessageFactory;
 use App\Outbox\Runtime\Storage\OutboxRepository;
@@ -35,6 +36,21 @@ final class CallStack
         }
 
         return ['', ''];
+    }
+
+    /** @return list<string> the `file:line` of the application's calls, innermost first, without the scope's callers */
+    public static function listSitesInScope(): array
+    {
+        [$frames, $sites, $inScope] = [debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS), [], []];
+        foreach ($frames as $index => $frame) {
+            if (QuietScopes::class === ($frame['class'] ?? '') && 'runHolding' === $frame['function']) {
+                $inScope = $sites;
+            } elseif (isset($frame['file']) && !self::isLibrary($frame['file'], $frames[$index + 1]['class'] ?? '')) {
+                $sites[] = "{$frame['file']}:{$frame['line']}";
+            }
+        }
+
+        return $inScope;
     }
 
     /** Whether the run time is working on its own tables. */

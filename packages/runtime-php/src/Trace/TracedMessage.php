@@ -14,8 +14,8 @@ final class TracedMessage
     public ?\Closure $checkRow = null;
 
     /**
-     * @param list<TraceRecord>          $records
-     * @param array<string, string|bool> $fields  as they are written
+     * @param list<TraceRecord>    $records
+     * @param array<string, mixed> $fields  as they are written
      */
     private function __construct(public array $records, public array $fields) {}
 

@@ -32,6 +32,9 @@ final class Tracer
 
     private bool $isFlushing = false;
 
+    /** Further fields of the messages that are being stored. */
+    private array $fields = [];
+
     /** @var list<TraceRecord> ended without a write, in a caller's transaction, whose writes count as theirs */
     private array $joined = [];
 
@@ -51,6 +54,11 @@ final class Tracer
     {
         $this->folder = TraceFolder::fromEnvironment($logger);
         [$this->connections, $this->rowChecks, $this->dispatchedIn] = [new \WeakMap(), new \WeakMap(), new \WeakMap()];
+    }
+
+    public function isOn(): bool
+    {
+        return null !== $this->folder;
     }
 
     public function watchConnection(): void
@@ -158,12 +166,24 @@ final class Tracer
         $this->rowChecks[$stamp] = $check;
     }
 
+    /** Adds $fields to the messages that $store stores. */
+    public function withFields(array $fields, \Closure $store): mixed
+    {
+        $this->fields = $fields;
+        try {
+            return $store();
+        } finally {
+            $this->fields = [];
+        }
+    }
+
     /** Ties a message to the outbox row of its envelope, if that has one. */
     public function linkRow(?TracedMessage $message, Envelope $envelope): void
     {
         $stamp = null === $message ? null : $envelope->last(EventIdStamp::class);
         if (null !== $stamp && isset($this->rowChecks[$stamp])) {
             $message->checkRow = $this->rowChecks[$stamp];
+            $message->fields += $this->fields;
             $this->uncommitted[] = $message;
         }
     }
@@ -175,6 +195,7 @@ final class Tracer
         if (null !== $message) {
             $id = $sent->last(TransportMessageIdStamp::class)?->getId();
             $message->checkRow = static fn(): string => null === $transport->find($id) ? 'missing' : 'deliverable';
+            $message->fields += $this->fields;
             $this->uncommitted[] = $message;
         }
 
