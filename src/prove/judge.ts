@@ -6,6 +6,7 @@ import { findCause, type Cite } from './causes.js';
 import { compareCalls, type Difference } from './compare.js';
 import { hasRow, hasWritten, isWithheld, messagesOf, type TraceRecord } from './record.js';
 import type { ProofRuleId } from './rules.js';
+import { findStoredApart } from './stored-apart.js';
 
 /** The records of one handler in each pass. */
 export interface Calls {
@@ -36,6 +37,9 @@ export interface Surroundings {
 }
 
 const nothingStored = 'no outbox row could be stored: has the migration run on this database?';
+
+const publishSooner =
+  "Publish before that commit. If the handler cannot, state it with `protection: 'gap'` in its scope's options.";
 
 const rowFaults: Readonly<Record<string, string>> = {
   missing: 'has no row after the commit',
@@ -80,7 +84,7 @@ function findDifference({ off, on, offAgain }: Calls, { cite }: Surroundings): J
   return notProved(`the command differs from itself: ${example}`, remedy, 'command-unreliable');
 }
 
-function findLoss({ on, crash }: Calls, { unrouted, protection }: Surroundings): Judgement | null {
+function findLoss({ on, crash }: Calls, { cite, unrouted, protection }: Surroundings): Judgement | null {
   const writing = on.filter((call) => protection === 'gap' || hasWritten(call));
   const unstored = writing.flatMap(({ messages, earlyCommits: [early] }) =>
     messages
@@ -95,7 +99,7 @@ function findLoss({ on, crash }: Calls, { unrouted, protection }: Surroundings):
     const fault = rowFaults[row] ?? (unrouted.includes(type) ? "is not among the relay's routes" : null);
     return fault === null ? [] : [`'${type}' to '${destination}' ${fault}`];
   });
-  const apart = protection === undefined || protection === 'gap' ? [] : writing.flatMap(findStoredApart);
+  const apart = on.flatMap((call) => findStoredApart(call, cite, protection));
   const [first, ...details] = new Set([...unstored, ...undeliverable, ...apart]);
   if (first === undefined) return null;
   // A quiet scope sends a message that it cannot store.
@@ -103,14 +107,8 @@ function findLoss({ on, crash }: Calls, { unrouted, protection }: Surroundings):
     details.push(nothingStored);
   const lost = unstored.length + undeliverable.length + apart.length;
   const losses = `a crash can lose ${lost} of ${count(Math.max(lost, checked.length + unstored.length), 'message')}`;
-  return { verdict: 'loses', rule: 'event-unprotected', summary: `LOSES: ${first}; ${losses}`, details };
-}
-
-/** A quiet scope goes on after an early commit, so its message has a row, but not in the transaction of the last write. */
-function findStoredApart({ messages }: TraceRecord): readonly string[] {
-  return messages.flatMap(({ type, isStored, afterEarlyCommit: reason }) =>
-    isStored && reason !== undefined ? [`'${type}' was stored after an early commit (${reason}) of its write`] : [],
-  );
+  const remedy = lost === apart.length ? publishSooner : undefined;
+  return { verdict: 'loses', rule: 'event-unprotected', summary: `LOSES: ${first}; ${losses}`, remedy, details };
 }
 
 function judgeCrash({ on, crash }: Calls, { cite, protection }: Surroundings): Judgement {

@@ -88,6 +88,13 @@ export interface TracedMessage {
   readonly isUncommitted?: boolean;
   /** The reason of an early commit between the last write and this message's row. */
   readonly afterEarlyCommit?: string;
+  /**
+   * With that: where it was published, innermost call first. The runtime has then checked the message's own protection.
+   * Those of 0.5.0 and 0.6.0 have no sites, and also mark a message that is stated as a gap.
+   */
+  readonly sites?: readonly string[];
+  /** With that: the publish, `commitSoFar` or statement that committed the write, or the last statement before a wait. */
+  readonly commitSite?: string;
   /** Only in a crash pass: what was found when the row was read back. */
   readonly row?: 'deliverable' | 'missing' | 'refused' | 'changed' | 'unreadable';
 }

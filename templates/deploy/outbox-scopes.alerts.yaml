@@ -8,4 +8,4 @@
           severity: warning
         annotations:
           summary: "The scope of {{ $labels.scope }} in example-service commits early ({{ $labels.reason }})."
-          description: These requests are as safe as before the rewrite, and no safer. A crash can lose their event. The service's log explains the reason.
+          description: These requests lack the protection that their scope states. A crash can lose their event. The service's log explains the reason.

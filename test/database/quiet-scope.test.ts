@@ -301,15 +301,15 @@ describe.skipIf(!postgres.available)('a quiet scope', { timeout: 60_000 }, () =>
   });
 
   describe('keeps its transaction unnoticed', () => {
-    it('by a commit after a hundred reads, which it logs once', async () => {
+    it('by a commit after a hundred reads', async () => {
       const work = (id) => async () => {
         await insert(id);
         for (let at = 0; at <= 100; at += 1) await kit.db.query('SELECT 1');
         expect((await kit.state()).items).toContain(id);
+        await add(id);
       };
       for (const id of ['a', 'b']) await scope(work(id));
       expect(kit.earlyCommits('length')).toBe(2);
-      expect(console.warn).toHaveBeenCalledTimes(1);
     });
 
     it('by giving each write a transaction of its own, and no statement a setting', async () => {

@@ -265,6 +265,17 @@ export function describeQuiet(
       };
       await scope(work, { idleMs: undefined });
       expect(await state()).toEqual({ items: ['a', 'b'], stored: ['b'], sent: ['b'] });
+      // The message has committed with its last write.
+      expect(earlyCommits()).toBe(0);
+    });
+
+    it('reports a message that follows the commit of its write', async () => {
+      const work = async () => {
+        await queries.insert('a');
+        await vi.waitUntil(async () => (await items()).length > 0, { timeout: 30_000, interval: 5 });
+        await publish('a');
+      };
+      await scope(work, { idleMs: undefined });
       expect(earlyCommits('idle')).toBe(1);
     });
 

@@ -42,9 +42,9 @@ export function findLoggedIds(): readonly string[] {
   const relay = globSync('packages/runtime/src/relay/*.ts').map((file) => readFileSync(file, 'utf8'));
   const calls = relay.join('\n').match(/\blog\([^{)]*\{/g) ?? [];
   const reports = readFileSync('packages/runtime/src/scope-reports.ts', 'utf8');
-  const [reasons = ''] = /const earlyReasons = \{[^]*?\} as const/.exec(reports) ?? [];
+  const reasons = reports.match(/const (?:early|planned)Reasons = \{[^]*?\} as const/g)?.join('\n') ?? '';
   return [
     ...calls.flatMap((call) => call.match(/(?<=[ (]')(?!info|warn|error)[a-z-]+(?=')/g) ?? []),
-    ...(reasons.match(/(?<=^ {2})\w+(?=:)/gm) ?? []),
+    ...(reasons.match(/(?<=^ {2}'?)[\w-]+(?='?:)/gm) ?? []),
   ];
 }

@@ -152,11 +152,33 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     );
     expect(stdout).toMatch(/restock +1 call +LOSES: '.*' was sent without a row, after an early commit \(session\)/);
     expect(stdout).toMatch(
-      /receive +1 call +LOSES: '.*' was stored after an early commit \(session\).*lose 1 of 1 message/,
+      /receive +1 call +LOSES: '.*' \(src\/depot.js:\d+\) was stored after an early commit \(session\).*lose 1 of 1 message/,
     );
     expect(stdout).toMatch(/ship +1 call +same statements.*row deliverable\n +the scope committed early \(session\)/);
     expect(stdout).toMatch(/order +1 call +same statements.*stated gap.*\n(?! )/);
     expect(stdout).toContain("'GET 127.0.0.1' left the process while the transaction was open");
+    expect(code).toBe(1);
+  });
+
+  it('reports where a protected message is published after the commit of its write, and what has committed that', async () => {
+    const send = (name) => `require('./outbox').capture(require('./outbox').bullmqBus, queue).add('${name}', { id })`;
+    insert('receive', `\nawait ${send('receive')}; // first\n`);
+    insert('ship', "\nawait require('./outbox').commitSoFar(); // commit\n");
+    insert(
+      'scrap',
+      `\nglobalThis.late = timers.promises.setTimeout(200).then(() => ${send('scrap')}); return; // late\n`,
+    );
+    const lines = readFileSync(path.join(cwd, 'src/depot.js'), 'utf8').split('\n');
+    const at = (text) => `(src/depot.js:${lines.findLastIndex((line) => line.includes(text)) + 1})`;
+    const { code, stdout } = await prove(
+      "await receive(id()); await ship(id()); await require('./src/depot').scrap(id()); await new Promise((resolve) => late.then(() => setImmediate(resolve)));",
+    );
+    const apart = (reason) => `was stored after an early commit (${reason}) of its write,`;
+    expect(stdout).toContain(
+      `${at(".add('receive'")} ${apart('earlier-message')} by an earlier message ${at('// first')}`,
+    );
+    expect(stdout).toContain(`${at(".add('ship'")} ${apart('outside-call')} by 'commitSoFar' ${at('// commit')}`);
+    expect(stdout).toContain(`${at('// late')} ${apart('scope-end')} at the end of the scope (src/depot.js:`);
     expect(code).toBe(1);
   });
 

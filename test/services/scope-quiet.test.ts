@@ -65,7 +65,7 @@ describe.skipIf(!postgres.available)('a quiet scope on PostgreSQL', () => {
       expect(await committed()).toEqual(['a']);
       kit.publish('a');
     };
-    await kit.scope(work, { ...quiet, holds: 'none' });
+    await kit.scope(work, { ...quiet, holds: 'none', protection: 'gap' });
     await kit.expectOnly('a');
     expect(kit.earlyCommits()).toBe(0);
   });
@@ -79,7 +79,7 @@ describe.skipIf(!postgres.available)('a quiet scope on PostgreSQL', () => {
   });
 });
 
-describe.skipIf(!postgres.available)('a quiet scope with a timeout of Knex', () => {
+describe.skipIf(!postgres.available)('a quiet scope with Knex', () => {
   const kit = useJoinedPool({ orm: 'knex', engine: 'postgresql', url: postgres.url }, ({ runtime, database }) => {
     const db = runtime.join(runtime.load('knex')({ client: 'pg', connection: database.url }));
     return { db, close: () => db.destroy() };
@@ -105,6 +105,32 @@ describe.skipIf(!postgres.available)('a quiet scope with a timeout of Knex', () 
     await vi.waitFor(async () => expect(await kit.database.query(waiting)).toEqual([]), 30_000);
     await vi.waitFor(async () => expect(await kit.database.rows('parts')).toEqual(parts), 30_000);
   });
+
+  /** Knex's `commit()` resolves although the connection has broken. */
+  const loseTransaction = async () => {
+    const transaction = await kit.db.transaction();
+    transaction.executionPromise.catch(ignore);
+    const { rows } = await transaction.raw("INSERT INTO items (id) VALUES ('lost') RETURNING pg_backend_pid() AS pid");
+    await kit.database.query(`SELECT pg_terminate_backend(${rows[0].pid}, 30000)`);
+    await transaction.commit();
+  };
+
+  it('sends no message for a transaction whose failed commit Knex has hidden', async () => {
+    vi.spyOn(console, 'error').mockImplementation(ignore);
+    await expect(kit.scope(() => loseTransaction().then(() => kit.publish('lost')), quiet)).rejects.toThrow(
+      /connection/i,
+    );
+    await kit.expectOnly();
+  });
+
+  it('lets the work repeat that transaction', async () => {
+    await kit.scope(async () => {
+      await loseTransaction();
+      await kit.db.transaction((transaction) => transaction('items').insert({ id: 'a' }));
+      kit.publish('a');
+    }, quiet);
+    await kit.expectOnly('a');
+  });
 });
 
 describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
@@ -122,6 +148,22 @@ describe.skipIf(!mongo.available)('a quiet scope on MongoDB', () => {
     const inSession = () => kit.db.withSession((session) => session.withTransaction(() => addOne({ session })));
     await times(6, (at) => kit.scope(() => (at < 3 ? addOne() : inSession()).then(() => kit.publish(at)), quiet));
     expect([await kit.amount(), kit.sent.length, kit.earlyCommits()]).toEqual([7, 6, 0]);
+  });
+
+  it('applies a write once that it has sent again after a conflict, as the server does without a transaction', async () => {
+    const rival = await new (kit.runtime.load('mongodb').MongoClient)(kit.database.url).connect();
+    const session = rival.startSession();
+    session.startTransaction();
+    await rival
+      .db()
+      .collection('items')
+      .updateOne({ _id: 'seed' }, { $inc: { amount: 10 } }, { session });
+    const aborted = async () => (await rival.db('admin').command({ serverStatus: 1 })).transactions.totalAborted;
+    const before = await aborted();
+    const result = kit.scope(() => addOne().finally(() => kit.publish('a')), quiet);
+    await vi.waitUntil(async () => (await aborted()) > before + 1, 30_000);
+    await session.commitTransaction().finally(() => rival.close());
+    expect([(await result).modifiedCount, await kit.amount(), kit.sent]).toEqual([1, 12, ['a']]);
   });
 
   it('keeps a write when a read fails, and the first documents of a failed insertMany', async () => {
@@ -191,6 +233,7 @@ describe.skipIf(!mariadb.available)('a quiet scope on MariaDB', () => {
       await kit.db.query('INSERT INTO items (id) VALUES (?)', [id]);
       const before = await amount();
       expect(await addOne().then(() => amount())).toBe(before + 1);
+      kit.publish(id);
     };
     const events = [{ type: 'rarely.read', transport: 'test', destinations: ['items'] }];
     for (const id of ['a', 'b']) await kit.scope(work(id), { ...quiet, events });

@@ -31,6 +31,11 @@ export function isFromServer(error: unknown): boolean {
   return Boolean(propertyOf(error, 'severity') ?? propertyOf(error, 'sqlState'));
 }
 
+/** Whether a SQL driver's error says that its connection is gone, or no longer answers. */
+export function isConnectionLost(error: unknown): boolean {
+  return !isFromServer(error) || hasCode(error, /^57P0\d$/);
+}
+
 /** MongoDB refuses the second of two deliveries at once. So may MySQL with three, and PostgreSQL above READ COMMITTED. */
 export function isCopyAtOnce(error: unknown): boolean {
   return isConflict(error) || propertyOf(error, 'code') === 11000;

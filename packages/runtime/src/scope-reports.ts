@@ -16,7 +16,22 @@ const earlyReasons = {
   length: 'its transaction had too many reads',
 } as const;
 
-export type EarlyReason = keyof typeof earlyReasons;
+/** The commits that a quiet scope makes by design. They are early only for a message that still follows. */
+const plannedReasons = {
+  'earlier-message': "an earlier message committed it; list that one in 'defer'",
+  'outside-call': "it called 'commitSoFar', as it does before an outside call",
+  'scope-end': 'the scope had ended; await the work that publishes',
+  'not-held': "its option 'holds' let the write commit by itself",
+  transaction: 'it then began a transaction that wrote nothing',
+} as const;
+
+const reasons = { ...earlyReasons, ...plannedReasons };
+
+export type EarlyReason = keyof typeof reasons;
+
+export function isPlanned(reason: EarlyReason): boolean {
+  return reason in plannedReasons;
+}
 
 const logPauseMs = 60_000;
 const loggedAt = new Map<string, number>();
@@ -26,21 +41,22 @@ export function reportEarlyCommit(scope: string, reason: EarlyReason): void {
   countEarlyCommit(scope, reason);
   if (!isDue(`${reason} ${scope}`, logPauseMs)) return;
   log.warn(
-    `the scope of '${scope}' committed early, because ${earlyReasons[reason]}. The rest of its work ran without the outbox.`,
+    `the scope of '${scope}' committed early, because ${reasons[reason]}. The rest of its work ran without the outbox.`,
   );
 }
 
-/** A quiet scope goes on after such a commit, which may be routine, so each reason is logged once. */
-export function reportQuietCommit(scope: string, reason: EarlyReason): void {
+/** Reports a message of a quiet scope that is stated to be protected, and was stored after its write had committed. */
+export function reportUnprotected(scope: string, type: string, reason: EarlyReason, site: string | undefined): void {
   countEarlyCommit(scope, reason);
-  if (!isDue(`quiet ${reason} ${scope}`, Infinity)) return;
+  if (!isDue(`unprotected ${scope}`, Infinity)) return;
+  const message = site === undefined ? `'${type}'` : `'${type}' (${site})`;
   log.warn(
-    `the scope of '${scope}' committed early, because ${earlyReasons[reason]}. A crash at that point would leave its writes without their event.`,
+    `${message} is stated to be protected, but was stored after its write had committed, so a crash in between would lose it. The scope of '${scope}' committed early (${reason}), because ${reasons[reason]}.`,
   );
 }
 
 function countEarlyCommit(scope: string, reason: EarlyReason): void {
-  const help = 'Scopes that committed before their work had ended.';
+  const help = 'Commits that left a message without the protection that its scope states.';
   addToCounter('outbox_early_commits_total', help, { scope, reason }, 1);
 }
 

@@ -9,19 +9,34 @@ export interface Origin {
 
 /** Returns the first frame above a function that is neither in a package nor in the run time. */
 export function findOrigin(below: (...args: never[]) => unknown): Origin {
-  const [own] = readStack(readStack);
-  // In a bundle, the run time has no folder of its own.
-  const folder = /^(.*[/\\])scope-trace-text\./.exec(own?.site ?? '')?.[1] ?? '\0';
-  const isOwn = ({ site }: Origin): boolean => site.startsWith(folder) || /^(?:node:|internal)|node_modules/.test(site);
-  return readStack(below).find((frame) => !isOwn(frame)) ?? { site: '', caller: '' };
+  return readStack(captureStack(below)).find(isInApplication) ?? { site: '', caller: '' };
 }
 
-function readStack(below: (...args: never[]) => unknown): Origin[] {
+/** Returns the application's places in a stack, innermost first, without the callers of its scope. */
+export function listSitesInScope(stack: Error): string[] {
+  const all = readStack(stack);
+  const end = all.map(({ caller }) => /\brunLevel$/.test(caller)).lastIndexOf(true);
+  return (end < 0 ? all : all.slice(0, end)).filter(isInApplication).map(({ site }) => site);
+}
+
+let ownFolder: string | undefined;
+
+function isInApplication({ site }: Origin): boolean {
+  // In a bundle, the run time has no folder of its own.
+  ownFolder ??= /^(.*[/\\])scope-trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
+  return !site.startsWith(ownFolder) && !/^(?:node:|internal)|node_modules/.test(site);
+}
+
+export function captureStack(below: (...args: never[]) => unknown = captureStack): Error {
   const holder = new Error();
   const limit = Error.stackTraceLimit;
   Reflect.set(Error, 'stackTraceLimit', 40);
   Error.captureStackTrace(holder, below);
   Reflect.set(Error, 'stackTraceLimit', limit);
+  return holder;
+}
+
+function readStack(holder: Error): Origin[] {
   return String(holder.stack)
     .split('\n')
     .flatMap((line) => {

@@ -93,8 +93,6 @@ export class Trace {
   private readonly chain: readonly Trace[];
   private readonly inner: Trace[] = [];
   private readonly earlyCommits: string[] = [];
-  /** The reason of an early commit that no write has followed. */
-  private afterEarlyCommit: string | undefined;
   private steps: Steps = { statements: [], messages: [], outsideCalls: [], stubs: [] };
   private transaction: TransactionTrace | undefined;
   private transactionMs: number | null = null;
@@ -154,8 +152,6 @@ export class Trace {
   add(list: keyof Steps, step: Step): UpdateStep {
     const copies = this.chain.map((trace) => {
       const copy = trace.workEndedAt === null ? { ...step } : { ...step, isLate: true };
-      if (step['isWrite'] === true) trace.noteWrite();
-      if (list === 'messages') Object.assign(copy, { afterEarlyCommit: trace.afterEarlyCommit });
       if (trace.ending !== null) trace.lateSteps += 1;
       trace.steps[list].push(copy);
       trace.write();
@@ -177,17 +173,13 @@ export class Trace {
     this.write();
   }
 
-  noteWrite(): void {
-    this.afterEarlyCommit = undefined;
+  get lastSite(): string {
+    const { statements } = this.steps;
+    return (statements[statements.length - 1]?.['site'] as string | undefined) ?? '';
   }
 
   noteEarlyCommit(reason: string): void {
     this.earlyCommits.push(reason);
-    this.afterEarlyCommit = reason;
-    // A commit on another connection is only reported when the message is stored.
-    if (this.transaction?.beganAt === null)
-      for (const message of this.steps.messages)
-        if (message['isStored'] !== true) message['afterEarlyCommit'] ??= reason;
     this.write();
   }
 
@@ -241,13 +233,16 @@ export function traceTransaction(scope: object, isOpen: boolean): void {
   const transaction = transactionOf(scope);
   const { beganAt, traces } = transaction;
   transaction.beganAt = isOpen ? performance.now() : null;
-  // A write is recorded before the early commit that it causes, and then begins the next transaction.
-  if (isOpen) for (const trace of traces) trace.noteWrite();
   if (beganAt !== null) for (const trace of traces) trace.noteTransaction(performance.now() - beganAt);
 }
 
 export function traceEarlyCommit(scope: object, reason: string): void {
   for (const trace of tracing.transactions.get(scope)?.traces ?? []) trace.noteEarlyCommit(reason);
+}
+
+/** Returns where a scope has sent its latest statement. Empty unless it is traced. */
+export function findLastSite(scope: object): string {
+  return tracing.transactions.get(scope)?.traces[0]?.lastSite ?? '';
 }
 
 interface TracedStatement {

@@ -43,6 +43,7 @@ export function joinKnex(knex: unknown): void {
       ).catch(ignore),
     findExtra: () => fromFactory<Raw>(target.pool, 'creator', 'destroyer'),
     hasHiddenHooks: checkEarlierWrapper(target, 'acquireConnection'),
+    hidesFailedCommits: true,
     emit(event, standIn) {
       if (event === 'release') return target.pool?._executeEventHandlers?.(event, standIn);
       // Listeners pair these two events by an id. The pool's own ids are positive.

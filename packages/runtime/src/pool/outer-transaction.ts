@@ -21,6 +21,7 @@ export interface Follower {
 /** A real transaction of the application in which a scope has written, such as that of the handler's caller. */
 export class OuterTransaction {
   isOpen = true;
+  hasCommitted = false;
   private readonly log = new SavepointLog<Follower>();
   private running = 0;
   private timer: ReturnType<typeof setTimeout> | null = null;
@@ -95,7 +96,8 @@ export class OuterTransaction {
     for (const follower of this.log.entries.slice()) await follower.beforeCommit?.();
     const result = await send().finally(() => (this.isOpen = false));
     const followers = this.log.rollBack();
-    if (isCommitted(result) && followers.length > 0) await outside(() => runAfterCommit(followers));
+    this.hasCommitted = isCommitted(result);
+    if (this.hasCommitted && followers.length > 0) await outside(() => runAfterCommit(followers));
     return result;
   }
 }

@@ -14,6 +14,8 @@ export interface Pool<Real extends Connection = Connection> {
   readonly isInterchangeable?: boolean;
   /** True if application code runs at the checkout of real connections only, so that borrowers cannot share one. */
   readonly hasHiddenHooks?: boolean;
+  /** True if the library may resolve a commit that has failed, as Knex's `commit()` does. */
+  readonly hidesFailedCommits?: boolean;
   acquire(): Promise<Real>;
   /** Opens a connection beyond the pool's size, which its release closes. Returns null if the client cannot. */
   acquireExtra?(): Promise<Real> | null;

@@ -18,7 +18,7 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
   /** Waits for the sends that precede a statement. Null if there are none. */
   waitForSends(statement: Statement): Promise<void> | null;
   /** Called in a turn. */
-  commit(reason: EarlyReason | null): Promise<void>;
+  commit(reason: EarlyReason): Promise<void>;
   /** Called in a turn. Resolves to false if the transaction was rolled back. */
   endOwn(own: OwnTransaction<Real>, kind: 'commit' | 'rollBack'): Promise<boolean>;
   noteStatement(statement: Statement): void;
@@ -119,7 +119,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
     const isForeign = isGuest || !lender.isOpen || (await shared.connect()).resumeTransaction?.() === true;
     const reason = isForeign ? 'connection' : this.reasonToLeave(statement);
     if (reason !== null) {
-      await lender.commit(lender.isOpen ? reason : null);
+      await lender.commit(lender.isOpen ? reason : 'scope-end');
       if (!this.isShutOut) this.apart = shared.take(this.settings);
       return leaves;
     }
@@ -166,7 +166,7 @@ export class QuietLease<Real extends Connection> implements Loan<Real> {
 
   private async begin({ modes = '' }: Statement, send: Send<Real, unknown>): Promise<Answer> {
     const { lender, shared } = this;
-    await lender.commit(null);
+    await lender.commit('transaction');
     const connection = await shared.connect();
     const held = this.held.splice(0);
     for (const each of held) await each.send(connection);

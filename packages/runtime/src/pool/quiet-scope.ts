@@ -1,11 +1,14 @@
 import { setImmediate } from 'timers';
+import { isConnectionLost } from '../conflicts.js';
+import { isInFailurePath } from '../failure-path.js';
 import { log } from '../logger.js';
 import { deleteRows } from '../note-rows.js';
 import { insertRows } from '../rows.js';
 import type { Quiet, QuietMessage } from '../scope-quiet.js';
-import { reportQuietCommit, reportStoreFailure } from '../scope-reports.js';
+import { isPlanned, reportStoreFailure } from '../scope-reports.js';
 import type { EarlyReason } from '../scope-reports.js';
-import { traceEarlyCommit } from '../scope-trace.js';
+import { traceEarlyCommit, tracing } from '../scope-trace.js';
+import { captureStack, findOrigin, listSitesInScope } from '../scope-trace-text.js';
 import { frames, nameOf, openFrame, outside, rowsOf } from '../scope.js';
 import type { Frame, Scope } from '../scope.js';
 import { yieldToNotes } from '../send-notes.js';
@@ -17,6 +20,7 @@ import type { OuterTransaction } from './outer-transaction.js';
 import type { OwnTransaction } from './own-transaction.js';
 import { ignore } from './pool.js';
 import type { Borrowed, Connection, Pool, PoolScope, Statement } from './pool.js';
+import { ProtectionCheck } from './protection-check.js';
 import { QuietLease } from './quiet-lease.js';
 import type { QuietLender } from './quiet-lease.js';
 import { endsTransaction, QuietOuter } from './quiet-outer.js';
@@ -39,24 +43,27 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   private readonly leases = new Set<object>();
   /** A transaction has begun beside other work, so nothing tells whose a message is. */
   private isParallel = false;
-  /** A write has committed on another connection since the last message. */
-  private hasWrittenApart = false;
   private waiting: QuietMessage[] = [];
   /** The commit that a publish has asked for. */
   private committing: Promise<void> | null = null;
   private loss: { readonly error: unknown } | null = null;
   /** The write was lost in a commit that no code was waiting for. */
   private hasUnseenLoss = false;
+  /** The connection broke in the commit of the last write, and the library may not have told the code. */
+  private hiddenLoss: { readonly error: unknown } | null = null;
   private readonly onCommit: (() => void)[] = [];
   private readonly turns = new Turns(() => this.onFree());
   private readonly backstop = new Backstop(() => this.onIdle());
   private readonly sends = new QuietSends();
   private readonly outer = new QuietOuter();
 
+  private readonly protection: ProtectionCheck;
+
   private readonly scope: Scope;
 
   constructor(scope: Scope) {
     this.scope = scope;
+    this.protection = new ProtectionCheck(scope);
   }
 
   get isOpen(): boolean {
@@ -109,7 +116,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
       this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
         commit: (reason) => this.commit(reason),
-        onAutocommit: (reason) => this.reportEarly(reason),
+        onWrite: () => this.protection.forgetCommit(),
+        onAutocommit: (reason) => this.noteCommit(reason),
         onLoss: (error) => this.onLoss(error),
       });
     const { shared } = this.transaction;
@@ -127,7 +135,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.transaction !== null) this.notePool(statement, this.transaction.shared.pool);
     if (!isWrite(statement)) return;
     this.outer.note(statement, null, true);
-    this.hasWrittenApart = false;
+    this.protection.noteWriter();
+    this.hiddenLoss = null;
   }
 
   private notePool(statement: Statement, pool: Pool): void {
@@ -190,16 +199,23 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (this.committing !== null || this.sends.made !== null) await endsInTime(this.settle());
     if (isWrite(statement)) this.sends.throwFailure();
     const isRelated = isWrite(statement) || this.transaction?.shared.pool.database === pool.database;
-    if (!isEnd && isRelated) await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? null : 'connection');
+    if (!isEnd && isRelated)
+      await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? 'transaction' : 'connection');
     if (isWrite(statement)) this.throwUnseenLoss();
     await this.outer.idle;
     this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
     this.notePool(statement, pool);
-    this.hasWrittenApart ||= this.holdsWrites && (isWrite(statement) || statement.reason === 'statement');
+    if (isWrite(statement) || statement.reason === 'statement') this.noteWriteApart(outer);
     if (isWrite(statement) && this.own !== null) this.own.hasForeignWrite = true;
   }
 
-  async stepAside(reason: EarlyReason | null): Promise<void> {
+  private noteWriteApart(outer: OuterTransaction | null): void {
+    this.hiddenLoss = null;
+    this.protection.noteWriter();
+    this.protection.noteCommit(this.holdsWrites ? 'connection' : 'not-held', undefined, outer);
+  }
+
+  async stepAside(reason: EarlyReason): Promise<void> {
     if (this.hasBegun) await Promise.race([this.nextCommit(), this.commitInTurn(reason)]);
   }
 
@@ -220,6 +236,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
 
   add(message: QuietMessage): void {
     this.sends.number(message);
+    this.protection.notePublish(message);
+    if (this.hiddenLoss !== null && !listSitesInScope(captureStack()).some(isInFailurePath))
+      this.onLoss(this.hiddenLoss.error);
     this.usesDatabase = true;
     const { current } = this.outer;
     if (this.isOpen && this.isInTransaction(message.frame)) {
@@ -236,7 +255,6 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   /** Stores a message in a transaction on another connection, and sends it after that has committed. */
   private follow(outer: OuterTransaction, message: QuietMessage): void {
     const rows = rowsOf(message);
-    this.hasWrittenApart = false;
     let [isStored, isDue] = [true, true];
     const onFailure = (error: unknown): void => {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
@@ -262,7 +280,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const committing: Promise<void> = this.inTurn(async () => {
       if (this.waiting.length === 0) return;
       await (isSynchronous ? new Promise<void>((resolve) => setImmediate(resolve)) : Promise.resolve());
-      await this.commit(null).catch(ignore);
+      await this.commit('earlier-message').catch(ignore);
     }).then(() => {
       if (this.committing === committing) this.committing = null;
     });
@@ -270,16 +288,19 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   }
 
   /** Never rejects: the next write, and the end of the scope, report a loss. */
-  private commitInTurn(reason: EarlyReason | null): Promise<void> {
-    return this.inTurn(() => this.commit(reason).catch((): void => void (this.hasUnseenLoss = true)));
+  private commitInTurn(reason: EarlyReason, site?: string): Promise<void> {
+    return this.inTurn(() => this.commit(reason, site).catch((): void => void (this.hasUnseenLoss = true)));
   }
 
-  async commit(reason: EarlyReason | null): Promise<void> {
-    if (reason !== null && this.hasBegun) this.reportEarly(reason);
+  async commit(reason: EarlyReason | null, site?: string): Promise<void> {
     const messages = this.waiting.splice(0);
+    const earlierCommit = this.hasBegun ? null : this.protection.lastCommit;
+    if (reason !== null && this.hasBegun)
+      this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages));
     try {
       // A message must not announce writes that are lost.
       const stored = await this.store(this.loss === null ? messages : []);
+      if (stored !== null && earlierCommit !== null) this.protection.check(messages, earlierCommit);
       if (this.loss === null) this.sends.add(messages, stored);
     } finally {
       for (const { caller } of this.loss === null ? [] : messages) caller?.reject(this.loss?.error);
@@ -287,9 +308,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     }
   }
 
-  private reportEarly(reason: EarlyReason): void {
-    traceEarlyCommit(this.scope, reason);
-    reportQuietCommit(nameOf(this.scope), reason);
+  private noteCommit(reason: EarlyReason, site?: string): void {
+    if (!isPlanned(reason)) traceEarlyCommit(this.scope, reason);
+    this.protection.noteCommit(reason, site);
   }
 
   private onLoss(error: unknown): void {
@@ -303,8 +324,6 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
     const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
     const pool = (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.pool ?? findProcessPool();
-    if ((this.hasWrittenApart || this.own !== null) && outer === null && !this.hasBegun) this.reportEarly('connection');
-    this.hasWrittenApart = false;
     this.pool ??= pool;
     const insert: Work = (handle) => insertRows(handle, rows).then(() => outer?.traceRows(messages));
     const failure = await this.runAndCommit(outer === null ? (handle) => insertRows(handle, rows) : insert, outer);
@@ -358,6 +377,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const transaction = this.transaction as QuietTransaction<Connection>;
     const { shared } = transaction;
     const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
+    if (own.hasWritten || kind === 'rollBack') this.protection.forgetCommit();
     try {
       const isAborted = kind === 'commit' && (await own.isAborted());
       // After an error, PostgreSQL answers COMMIT with a rollback.
@@ -368,12 +388,14 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       await own.outer.run({ kind }, () => (isAborted ? shared.commit() : this.commitOwn(own, transaction)));
       return true;
     } catch (error) {
+      const mayBeHidden = kind === 'commit' && own.hasWritten && shared.pool.hidesFailedCommits === true;
+      if (mayBeHidden && isConnectionLost(error)) this.hiddenLoss = { error };
       await rollBack();
       throw error;
     } finally {
       this.own = null;
       this.waiting.push(...own.messages.map(logged));
-      if (!this.isOpen) await this.commit(null);
+      if (!this.isOpen) await this.commit('scope-end');
     }
   }
 
@@ -384,7 +406,6 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     await shared.restoreSettings(own.settings);
     if (own.canWait) return transaction.adopt(own);
     const rows = own.messages.flatMap(rowsOf);
-    if (rows.length === 0) this.reportEarly(own.needsRealCommit ? 'connection' : 'isolation');
     let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
     const onFailure = (error: unknown): void => {
       if (endsTransaction(shared.pool, error)) throw error;
@@ -393,11 +414,14 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     };
     if (stored !== null) await this.outer.run(own.outer, (handle) => insertRows(handle, rows)).catch(onFailure);
     await shared.commit();
+    if (rows.length === 0) this.noteCommit(own.needsRealCommit ? 'connection' : 'isolation');
+    else this.noteCommit('earlier-message', this.protection.findCommitSite('earlier-message', own.messages));
     this.sends.add(own.messages.splice(0).map(logged), stored);
   }
 
   async commitSoFar(): Promise<void> {
-    if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn(null);
+    const site = tracing.folder === '' ? '' : findOrigin(findOrigin).site;
+    if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn('outside-call', site);
     await this.finishSends();
   }
 
@@ -415,8 +439,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!mustCommit && this.waiting.length === 0) return this.settle().then(() => this.sends.throwFailure());
     if (this.own?.holder === null && this.turns.isFree) this.onFree();
     // The caller does not wait for a statement that the work has not awaited.
-    if (this.isUncommitted) await this.commitInTurn(null);
-    else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn(null);
+    if (this.isUncommitted) await this.commitInTurn(this.waiting.length > 0 ? 'earlier-message' : 'scope-end');
+    else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn('scope-end');
     await this.finishSends();
     if (this.sends.hasNoted) await yieldToNotes();
   }

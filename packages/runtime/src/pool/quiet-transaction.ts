@@ -12,8 +12,10 @@ import type { SharedConnection } from './shared-connection.js';
 
 /** What a transaction needs of its scope. */
 export interface Committer {
-  /** Stores the waiting messages and commits. Null is for a commit that the stated protection allows for. */
+  /** Stores the waiting messages and commits. Null is for the commit before a further write. */
   commit(reason: EarlyReason | null): Promise<void>;
+  /** Called before each write. */
+  onWrite(): void;
   /** Called when a write has had to run without the transaction. */
   onAutocommit(reason: EarlyReason): void;
   /** Called when the database has lost a write that the code takes for committed. */
@@ -102,6 +104,7 @@ export class QuietTransaction<Real extends Connection> {
 
   private async write<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
     const { dialect } = this.shared.pool;
+    this.scope.onWrite();
     const hold = (): Promise<T> => this.hold(statement, connection, send, null);
     const autocommit = async (reason: EarlyReason): Promise<T> => {
       const result = await this.sendAlone(statement, connection, send);

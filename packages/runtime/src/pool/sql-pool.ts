@@ -41,6 +41,7 @@ export interface Source<Raw> {
   /** Returns the source of connections beyond the pool's size, if the pool can make them. */
   findExtra?(): Source<Raw> | null;
   readonly hasHiddenHooks?: boolean;
+  readonly hidesFailedCommits?: boolean;
   /** Runs the application's listeners for a stand-in, as the pool does for a real connection. */
   emit?(event: 'acquire' | 'release', standIn: Raw): void;
 }
@@ -70,6 +71,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
   readonly dialect: 'postgresql' | 'mysql';
   readonly database: object;
   readonly hasHiddenHooks: boolean;
+  readonly hidesFailedCommits: boolean;
   private readonly watches = new WeakMap<Raw, { readonly watch: Watch<Raw>; readonly plain: Raw }>();
 
   private readonly client: Client<Raw>;
@@ -81,6 +83,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     this.dialect = client.dialect;
     this.database = database ?? this;
     this.hasHiddenHooks = source.hasHiddenHooks === true;
+    this.hidesFailedCommits = source.hidesFailedCommits === true;
     notePool(this, 'joined');
     activate();
   }

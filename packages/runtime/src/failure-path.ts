@@ -1,0 +1,40 @@
+// Tells whether a call was made in a `catch` or `finally`. Nothing else shows that a message announces a failure, and not a write.
+import { readFileSync } from 'fs';
+import { URL } from 'url';
+
+/** Comments, strings, a regular expression after an operator, the start of such a block or of a scope, and brackets. */
+const tokens =
+  /\/\/.*|\/\*[^]*?\*\/|(["'`])(?:\\[^]|(?!\1)[^\\])*\1|[=(,:!&|?]\s*\/(?![/*])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n[])+\/|\.catch\s*\(|\b(?:catch|finally)\s*(?:\([^)]*\)\s*)?\{|\b(?:withOutbox|dualPublish|storeOnly)\b|[(){}]/g;
+
+const known = new Map<string, boolean>();
+
+/** `site` is `file:line:column`. Its file is read once. Returns false if that fails. */
+export function isInFailurePath(site: string): boolean {
+  const isInside = known.get(site) ?? findOpenBrackets(readUpTo(site)).some((each) => each.length > 1);
+  known.set(site, isInside);
+  return isInside;
+}
+
+function readUpTo(site: string): string {
+  const [, file = '', line = '', column = ''] = /^(.*):(\d+):(\d+)$/.exec(site) ?? [];
+  try {
+    const lines = readFileSync(file.startsWith('file:') ? new URL(file) : file, 'utf8').split('\n', Number(line));
+    const last = lines.pop() ?? '';
+    return [...lines, last.slice(0, Number(column) - 1)].join('\n');
+  } catch {
+    return '';
+  }
+}
+
+/** A bracket that opens such a block comes with its keyword. */
+function findOpenBrackets(code: string): readonly string[] {
+  const open: string[] = [];
+  for (const token of code.match(tokens) ?? []) {
+    if (token === ')' || token === '}') open.pop();
+    else if (/^(?:[({]$|\.?catch|finally)/.test(token)) open.push(token);
+    else if (token.startsWith('(')) open.push('(');
+    // A block around the scope says nothing about the messages in it.
+    else if (/^\w/.test(token)) open.fill('(');
+  }
+  return open;
+}
