@@ -1,5 +1,8 @@
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import path from 'node:path';
 import { promisify } from 'node:util';
+import { format } from 'prettier';
 import { expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { nest, nestPackages, project, save, script } from '../codemods/publish-kit.js';
@@ -10,7 +13,7 @@ const send = (producer: string): string => `await ${producer}.send({ topic: 'len
 
 /** Loads the service, runs what it has offered to recovery, and returns what happens to the numbered producers. */
 async function runOffers(cwd: string): Promise<string> {
-  linkPackages(cwd, ['test/tools']);
+  if (!existsSync(path.join(cwd, 'node_modules'))) linkPackages(cwd, ['test/tools']);
   const main = `let count = 0;
 require('kafkajs').Kafka.prototype.producer = () => {
   const id = ++count;
@@ -35,6 +38,26 @@ it('never disconnects a shared producer that it cannot make again', async () => 
   const { cwd, agree } = await project(script(shared, { lend }), ['kafkajs']);
   expect(await agree('lend')).toContain('so it opens a connection of its own');
   expect(await runOffers(cwd)).toBe('');
+});
+
+it('offers a client when the module loads, if a closure inside the publisher sends, and only once', async () => {
+  const task = `${head}
+const opening = Promise.resolve(kafka.producer());
+const defineTask = () => ({
+  async submit() {
+    const producer = await opening;
+    const put = async () => { ${send('producer')} };
+    await put();
+  },
+});
+const task = defineTask();`;
+  const handlers = { lend: 'await task.submit();', renew: 'await task.submit();' };
+  const { cwd, agree, read, write } = await project(script(task, handlers), ['kafkajs']);
+  await agree('lend');
+  expect(await runOffers(cwd)).toBe('send 1');
+  write('src/loans.js', await format(read('src/loans.js'), { parser: 'babel', arrowParens: 'avoid', printWidth: 40 }));
+  expect(await agree('renew')).toContain('"outcome":"written"');
+  expect(await runOffers(cwd)).toBe('send 1');
 });
 
 /** `rewrite` checks the types of these, and offers no client if that fails. */

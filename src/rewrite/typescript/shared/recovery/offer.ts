@@ -17,7 +17,7 @@ import { findVariable, freeName, identifiersIn } from '../../../../editing/scope
 import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
 import type { Code } from '../trace/code.js';
 import { findInSources } from '../trace/sources.js';
-import { fileOf } from '../trace/trace.js';
+import { fileOf, levelsOf, type Level } from '../trace/trace.js';
 import { usesThis, type Recipe } from './recipe.js';
 
 /** What recovery needs of the edits of a rewrite. */
@@ -124,6 +124,11 @@ export function mayBeMadeLate(code: Code, home: Home): home is ts.ClassLikeDecla
   return makers.length > 0 && makers.every(isOfRequest);
 }
 
+/** True if the home is in a function on the way to a publish. A restarted process would reach it only by publishing. */
+export function runsInRequest(home: Home, publish: Level): boolean {
+  return levelsOf(publish).some(({ frame }) => isInside(containerOf(home), frame.fn));
+}
+
 export interface Offer {
   readonly edits: RecoveryEdits;
   /** The client's name. */
@@ -142,7 +147,7 @@ export function writeOffers(offers: readonly Offer[]): void {
     const container = containerOf(home);
     const self = 'self' in home ? home.self : null;
     const call = renderCall(name, recipe, self, edits.set.open(fileOf(container)).style);
-    const withoutFormatting = (source: string): string => source.replace(/[\s,;'"]/g, '');
+    const withoutFormatting = (source: string): string => source.replace(/[\s,;'"()]/g, '');
     // An existing offer that first waits for the same client also serves a publisher that does not wait.
     const coversOffer = (other: string): boolean =>
       recipe.before.length + recipe.after.length === 0 &&

@@ -22,7 +22,7 @@ import { INTERNAL_ERROR } from '../../../engine/internal-error.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { isInSources } from '../trace/sources.js';
 import { describe, type PublishStep } from '../trace/trace.js';
-import { findHome, mayBeMadeLate, type Offer, type RecoveryEdits } from './offer.js';
+import { findHome, mayBeMadeLate, runsInRequest, type Offer, type RecoveryEdits } from './offer.js';
 import { findRecipe } from './recipe.js';
 import { clientName, throughClient, throughPublisher } from './ways.js';
 
@@ -139,7 +139,7 @@ function offerClients(
     const recipe = findRecipe(code, steps, step);
     if (recipe === null) return [];
     const home = findHome(recipe);
-    if (home === null) return [];
+    if (home === null || runsInRequest(home, step)) return [];
     if (!edits.canImportInto(recipe.fn)) return [];
     return [{ step, recipe, home }];
   });

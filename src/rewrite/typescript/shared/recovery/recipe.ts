@@ -26,6 +26,7 @@ import {
   isPublish,
   isQuery,
   isUnder,
+  nodeIn,
   type TraceFrame,
   type PublishStep,
   type TraceStep,
@@ -128,8 +129,16 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
     };
   };
   const isShortLived = nodes.some(usesThis) && isMadeByRequest(search.code, frame);
-  if (slice.parameters.length === 0 && !isShortLived)
-    return { ...compose((node) => textOf(node)), fn: frame.fn, nodes };
+  if (slice.parameters.length === 0 && !isShortLived) {
+    const body = compose((node) => textOf(node));
+    const enclosing = findEnclosingSite(search.step, frame, nodes);
+    if (enclosing === null) return { ...body, fn: frame.fn, nodes };
+    const outer = climb(search, enclosing, (texts) => ({
+      ...body,
+      before: [...redeclare(enclosing, texts), ...body.before],
+    }));
+    return outer && { ...outer, nodes: [...outer.nodes, ...nodes] };
+  }
   const { parent, site: call } = frame;
   if (parent === null || frame.kind !== 'call' || call === null || !ts.isCallExpression(call)) return null;
   // The names of this function's surroundings may mean nothing at the caller.
@@ -155,6 +164,33 @@ function climb(search: Search, site: Site, build: (values: readonly string[]) =>
   const clashes = outer?.nodes.some((node) => identifiersIn(node).some(({ text }) => declared.includes(text)));
   if (outer === null || clashes === true) return null;
   return { ...outer, nodes: [...outer.nodes, ...nodes] };
+}
+
+/**
+ * For a closure, returns the site in the caller whose variables it uses. Those exist only while a request runs that
+ * caller, so the recipe has to make them too. Null if the nodes use no variable of a caller.
+ */
+function findEnclosingSite(step: PublishStep, inner: TraceFrame, nodes: readonly ts.Node[]): Site | null {
+  const names = nodes.flatMap(identifiersIn);
+  for (let frame = inner.parent; frame !== null; frame = frame.parent) {
+    const { fn } = frame;
+    const values = names.filter((name) => {
+      const variable = findVariable(name, name.text);
+      return variable !== null && isInside(variable, fn) && !isInside(variable, inner.fn);
+    });
+    const call = nodeIn(step, frame);
+    if (values.length > 0 && call !== null) return { frame, call, values };
+  }
+  return null;
+}
+
+/** Declares the closure's names that the recipe has replaced with a caller's arguments. */
+function redeclare({ values }: Site, texts: readonly string[]): readonly string[] {
+  const replaced = values.flatMap((name, at) => {
+    const { semicolon } = styleOf(name.getSourceFile().text, 80);
+    return texts[at] === name.getText() ? [] : `const ${name.getText()} = ${texts[at] ?? ''}${semicolon}`;
+  });
+  return [...new Set(replaced)];
 }
 
 /**
