@@ -228,3 +228,15 @@ export const callsIn = oncePerObject((root: ts.Node): readonly ts.CallExpression
   walk(root, (node) => void (ts.isCallExpression(node) && calls.push(node)));
   return calls;
 });
+
+/** Returns the expressions that a function returns. */
+export function listReturned(fn: ts.FunctionLikeDeclaration): readonly ts.Node[] {
+  if (fn.body === undefined) return [];
+  if (!ts.isBlock(fn.body)) return [fn.body];
+  const results: ts.Node[] = [];
+  walk(fn.body, (node) => {
+    if (ts.isReturnStatement(node) && node.expression !== undefined) results.push(node.expression);
+    return !isFunctionNode(node);
+  });
+  return results;
+}

@@ -163,6 +163,19 @@ it('names the fields of a stored message that look like secrets', async () => {
   expect((await shop.rewrite('Subject.run', 'dual-publish')).followUps.join()).toContain("a secret ('rawToken')");
 });
 
+it.each([
+  ['$digits', true],
+  ["hash('sha256', $digits)", false],
+])('warns of a value that is hashed for the write, if it is sent as it is: %s', async (sent, warns) => {
+  const write = "$order->pin = hash('sha256', $digits);";
+  const body = `$digits = (string) random_int(1, 9); ${write} ${FLUSH} $this->bus->dispatch(new Special(${sent}));`;
+  const shop = open({ name: '', body, files: message('public string $text;'), outcome: '' }, 'dual-publish');
+  const { followUps, reasons } = await shop.rewrite('Subject.run', 'dual-publish');
+
+  expect(reasons).toEqual([]);
+  expect(followUps.join().includes("'digits', of which your database keeps only a hash")).toBe(warns);
+});
+
 it('names the secret columns of an entity that a message holds', async () => {
   const files = {
     ...message('public \\App\\Entity\\Member $member;'),

@@ -1,12 +1,16 @@
 /**
- * Warns if a message seems to hold a secret, judged by the names of its fields, such as `password` or `resetToken`. A
- * broker forgets a message soon, but the outbox table and its backups keep it in plain text.
+ * Warns if a message seems to hold a secret, judged by the names of its fields, such as `password` or `resetToken`,
+ * or by a value that the service hashes before it stores it.
+ * A broker forgets a message soon, but the outbox table and its backups keep it in plain text.
  */
 import { note, type Note } from '../../core/note.js';
 
 /** Matches the end of a name in snake case. A token for paging or for a lock is no secret. */
 const SECRET =
   /(?:^|_)(?:pass(?:word|wd|phrase)|secret|credentials?|authorization|jwt|otp|(?<!(?:page|next|continuation|lock)_)token|(?:api|access|secret|private|signing|encryption)_?key|(?:reset(?:_password)?|verify|verification|magic|invite|invitation|activation)_(?:code|link|url))(?:_hash|_digest)?$/;
+
+const KEPT_UNENCRYPTED =
+  "The outbox table and its backups keep that unencrypted. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.";
 
 /** True for a name such as `id`, `userId` or `order_ids`. */
 export function isIdName(name: string): boolean {
@@ -31,7 +35,20 @@ export function describeSecrets(message: string, fields: readonly string[], mode
   const whole = model === undefined ? '' : `a whole ${model}, and with it `;
   return note(
     'warning',
-    `${message} appears to hold ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). The outbox table and its backups keep that unencrypted. Send an id instead, or see 'Sensitive payloads' in outboxify's docs/operations.md.`,
+    `${message} appears to hold ${whole}a secret (${names.map((name) => `'${name}'`).join(', ')}). ${KEPT_UNENCRYPTED}`,
+  );
+}
+
+/** Matches the name of a function that computes a digest, such as `hash`, `hashSync`, `sha256` or `password_hash`. */
+export const HASH_FUNCTION = /hash(?!tag|map|set|id)|digest|hmac|^(?:sha\d+|md5|[bs]?crypt)|argon|pbkdf2/i;
+
+/** Returns the warning for values of which the service stores a digest, and which it sends as they are. Null for none. */
+export function describeHashedValues(message: string, values: readonly string[]): Note | null {
+  const names = [...new Set(values)].filter((name) => !isSecretName(name) && !isIdName(name));
+  if (names.length === 0) return null;
+  return note(
+    'warning',
+    `${message} holds ${names.map((name) => `'${name}'`).join(', ')}, of which your database keeps only a hash. ${KEPT_UNENCRYPTED}`,
   );
 }
 

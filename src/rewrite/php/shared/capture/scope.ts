@@ -15,6 +15,7 @@ import type { HandlerFindings } from '../../../engine/codemod.js';
 import { describeProtection } from '../../../engine/questions/protection.js';
 import type { Injector } from '../edits/injection.js';
 import { renderDoubles } from '../project-tests/doubles.js';
+import { noteHashedValues } from '../rules/hashed-values.js';
 import { checkConsumer, checkMessage, noteCallSecrets } from '../rules/messages.js';
 import { needsOnlyTransaction, sendsInTransaction } from '../rules/own-database.js';
 import type { CommitPoint } from '../rules/partial-commits.js';
@@ -69,6 +70,7 @@ export function checkMessages(
     checkConsumer(plan, message);
   }
   for (const call of clientCalls) noteCallSecrets(plan, call);
+  for (const finding of stored) noteHashedValues(plan, finding);
   return [
     ...new Set([
       ...dispatched,

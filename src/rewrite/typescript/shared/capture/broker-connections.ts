@@ -9,7 +9,7 @@
  * variables and parameters followed to their values.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, isAssignment, isFunctionNode, walk } from '../../../../editing/ast.js';
+import { enclosingFunction, isAssignment, isFunctionNode, listReturned } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { findCodeFile } from '../../../../scaffold/common/language.js';
 import { connectionVariable } from '../../../../scaffold/node/connections.js';
@@ -179,6 +179,7 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
   if (ts.isObjectLiteralExpression(node))
     return combine(node.properties.map((each) => addressesOfOption(code, each, depth + 1)));
   if (ts.isArrayLiteralExpression(node)) return ofAll(node.elements);
+  if (ts.isSpreadElement(node)) return ofAll([node.expression]);
   if (ts.isTemplateExpression(node)) {
     const fixed = [node.head, ...node.templateSpans.map(({ literal }) => literal)].map((each) => each.text).join('*');
     return ofAll(node.templateSpans.map(({ expression }) => expression)).map((parts) => [fixed, ...parts]);
@@ -188,18 +189,21 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
     if (/^(?:\?\?|\|\|)$/.test(node.operatorToken.getText())) return ofAll([node.left]);
     return ofAll([node.left, node.right]);
   }
-  if (isFunctionNode(node)) return ofAll(resultsOf(node));
+  if (isFunctionNode(node)) return ofAll(listReturned(node));
   if (ts.isCallOrNewExpression(node)) {
     const { expression: callee, arguments: all = [] } = node;
     const isMethod = ts.isCallExpression(node) && ts.isPropertyAccessExpression(callee);
     if (isMethod && /^(?:duplicate|split)$/.test(methodOf(node)))
       return ofAll([callee.expression, ...all.filter(ts.isObjectLiteralExpression)]);
+    // `names.map((name) => ({ name }))` is a list of options.
+    const mapped =
+      isMethod && methodOf(node) === 'map' ? all.map(bare).filter(isFunctionNode).flatMap(listReturned) : [];
+    if (mapped.length > 0 && mapped.map(bare).every(isOptions)) return ofAll(mapped);
     if (/^(?:Number|parseInt)$/.test(callee.getText())) return ofAll(all.slice(0, 1));
     if (/^(?:io)?redis$/.test(packageExportOf(code, callee)?.module ?? '')) return ofAll(all);
     // A function without arguments that only returns options stands for those.
     const results = ts.isCallExpression(node) && all.length === 0 ? findCallResults(code, node) : [];
-    if (!isMethod && results.length === 1 && results.map(bare).every(ts.isObjectLiteralExpression))
-      return ofAll(results);
+    if (!isMethod && results.length === 1 && results.map(bare).every(isOptions)) return ofAll(results);
     return ofAll(all).map((parts) => [callee.getText().replace(/^.*\./s, ''), ...parts]);
   }
   const values = valuesOf(code, node);
@@ -210,10 +214,16 @@ function addressesOf(code: Code, given: ts.Node, depth: number): readonly Addres
   return isElement(node) ? [[text], [text, 'next']] : [[text]];
 }
 
+/** True for an object of options, and for a list of them. */
+function isOptions(node: ts.Node): boolean {
+  if (ts.isArrayLiteralExpression(node)) return node.elements.map(bare).every(isOptions);
+  return ts.isObjectLiteralExpression(node) || (ts.isCallExpression(node) && methodOf(node) === 'map');
+}
+
 /** Returns what a call can return. The analysis resolves no call in a decorator, so the callee is followed here, too. */
 function findCallResults(code: Code, call: ts.CallExpression): readonly ts.Node[] {
   const callees = new Set([...calleeFunctions(code, call), ...endsOf(code, call.expression)]);
-  return [...callees].filter(isFunctionNode).flatMap(resultsOf);
+  return [...callees].filter(isFunctionNode).flatMap(listReturned);
 }
 
 function addressesOfOption(code: Code, option: ts.ObjectLiteralElementLike, depth: number): readonly Address[] {
@@ -239,18 +249,6 @@ function combine(choices: readonly (readonly Address[])[]): readonly Address[] {
     (all, next) => all.flatMap((parts) => next.map((more) => [...parts, ...more])).slice(0, MAX_ADDRESSES),
     [[]],
   );
-}
-
-/** Returns the expressions that a function returns. */
-function resultsOf(fn: ts.FunctionLikeDeclaration): readonly ts.Node[] {
-  if (fn.body === undefined) return [];
-  if (!ts.isBlock(fn.body)) return [fn.body];
-  const results: ts.Node[] = [];
-  walk(fn.body, (node) => {
-    if (ts.isReturnStatement(node) && node.expression !== undefined) results.push(node.expression);
-    return !isFunctionNode(node);
-  });
-  return results;
 }
 
 /** Returns what callers pass for a parameter, for a property of one, or for the field that a constructor's parameter declares. */

@@ -7,11 +7,12 @@
 import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { describeSecrets, isIdName, isSecretName } from '../../../engine/secrets.js';
+import { describeHashedValues, describeSecrets, isIdName, isSecretName } from '../../../engine/secrets.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { followFurther } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
 import { describe, levelsOf, type TraceFrame, type PublishStep } from '../trace/trace.js';
+import { findHashedValues } from './hashed-values.js';
 
 const MAX_NODES = 2_000;
 
@@ -31,6 +32,10 @@ export function noteSecrets({ code, verdict }: PlanState, step: PublishStep): vo
       `the message of ${describe(call)}`,
       secrets.map(({ name }) => name),
     );
+  });
+  verdict.notes.add(() => {
+    const call = levelsOf({ frame: step.frame, node: step.call }).at(-1)?.node ?? step.call;
+    return describeHashedValues(`The message of ${describe(call)}`, findHashedValues(code, step));
   });
 }
 

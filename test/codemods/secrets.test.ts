@@ -1,0 +1,32 @@
+import { expect, it } from 'vitest';
+import { project, script } from './publish-kit.js';
+
+it('warns of a value that is hashed for the write and sent as it is', async () => {
+  const head = `const { createHash, randomInt } = require('crypto');
+const bcrypt = require('bcrypt');
+const { Queue } = require('bullmq');
+const queue = new Queue('mail');
+const scramble = (text) => createHash('sha256').update(text).digest('hex');
+const tell = (id, body) => queue.add('mail', { id, body });
+async function issue(id) {
+  const digits = String(randomInt(1e6));
+  await db('pins').insert({ id, pin: await bcrypt.hash(digits, 10) });
+  return digits;
+}`;
+  const draw = 'const digits = String(randomInt(1e6));';
+  const keep = "await db('pins').insert({ id, pin: scramble(digits) });";
+  const handlers = {
+    direct: [`${draw} ${keep} await queue.add('mail', { id, digits });`, true],
+    inText: [`${draw} ${keep} await tell(id, \`Enter \${digits}\`);`, true],
+    fromHelper: ['const given = await issue(id); await tell(id, given);', true],
+    sentHashed: [`${draw} ${keep} await tell(id, scramble(digits));`, false],
+    alsoKept: [`${draw} await db('pins').insert({ digits, sum: scramble(digits) }); await tell(id, digits);`, false],
+    notHashed: [`${draw} await tell(id, digits);`, false],
+  };
+  const bodies = Object.fromEntries(Object.entries(handlers).map(([name, [body]]) => [name, body]));
+  const { run } = await project(script(head, bodies), ['bullmq', 'bcrypt']);
+  for (const [name, [, warns]] of Object.entries(handlers)) {
+    const { notes } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
+    expect([name, notes.join().includes("'digits', of which your database keeps only a hash")]).toEqual([name, warns]);
+  }
+});
