@@ -443,7 +443,7 @@ function noteBound({ handlers }: InterpreterState, fn: Value): void {
 }
 
 /** Calls a library method detached from its object. The call site has no receiver expression. */
-function callDetachedMethod(
+export function callDetachedMethod(
   state: InterpreterState,
   frame: Frame,
   { object, name, preset = [] }: Extract<Value, { kind: 'method' }>,

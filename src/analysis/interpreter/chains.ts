@@ -4,7 +4,7 @@ import type { Node } from '../domain/effects.js';
 import { alternatives, UNDEFINED, union, type Value } from '../domain/values.js';
 import { spanKey, spanOf } from '../symbols/keys.js';
 import { runInPlace } from './callbacks.js';
-import type { Call } from './calls.js';
+import { callDetachedMethod, type Call } from './calls.js';
 import { definitionOf } from './definitions.js';
 import { pushWithAwaitState } from './push-calls.js';
 import { awaitedValue } from './queries.js';
@@ -93,9 +93,17 @@ function runCallback(
   const nodes = collect(frame, () => {
     for (const fn of callback === undefined ? [] : alternatives(callback))
       if (fn.kind === 'function') results.push(runInPlace(state, frame, fn, call, values));
+      else if (fn.kind === 'method' && call.method === 'then' && callback === call.args[0])
+        results.push(callDetachedMethod(state, frame, fn, toCallOfArgument(call, values)));
       else if (fn.kind === 'symbol') pushUnreadValue(state, frame, { call, value: fn });
   });
   return [nodes, union(...results)];
+}
+
+/** Returns the call that `then` makes of a library's method, as in `.then(Order.create.bind(Order))`. Its place is that argument. */
+function toCallOfArgument(call: Call, args: readonly Value[]): Call {
+  const { start, end } = call.fact.args[0] ?? call.fact;
+  return { ...call, args, fact: { ...call.fact, start, end, args: [], awaited: true, waited: true, discarded: false } };
 }
 
 /** Records that promises held in variables are awaited: `saving`, `Promise.all([saving, sending])`. */

@@ -17,7 +17,7 @@ import { isIteration, returnsList } from './callbacks.js';
 import { methodOf } from './external-calls.js';
 import { isTrackableListener, isWrappedInWaitFor } from './listeners.js';
 import { useIn } from './passed-promises.js';
-import { findExecutor } from './query-callbacks.js';
+import { findExecutor, skipRelease } from './query-callbacks.js';
 import { ancestorsOf, isInFailurePath, levelsOf, type TraceFrame, type Level, type TraceStep } from './trace.js';
 import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
 
@@ -195,7 +195,7 @@ function useKindInFrame(frame: TraceFrame, use: Use): Use['kind'] {
   // `new Promise((resolve, reject) => { query.then(resolve).catch(reject); })`
   const resolve = executor.parameters[0]?.name.getText() ?? 'resolve';
   const settles = referencedNames(use.node).has(resolve);
-  return settles && isTail(use.node, frame.fn) ? 'returned' : use.kind;
+  return settles && isTail(skipRelease(use.node), frame.fn) ? 'returned' : use.kind;
 }
 
 /** Returns the `try` statements around a level whose `catch` may not rethrow, or whose `finally` exits. */

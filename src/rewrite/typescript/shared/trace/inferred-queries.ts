@@ -13,6 +13,7 @@ import { findIn, unwrap } from '../../../../editing/ast.js';
 import { modelQuestion } from '../../../engine/questions/databases.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
 import { ormRewriters } from '../stacks/orms.js';
+import { findBoundWrite } from './bound-writes.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
 import { isRow } from './models.js';
@@ -30,6 +31,8 @@ const ORM_ON_POSTGRES_JS = /(?:drizzle-orm\/|kysely-)postgres-js/;
  * guess, which `confirmQuery` puts to the user. `enlist(…)` leaves an object that is no model unchanged.
  */
 export function inferQuery(code: Code, node: ts.CallExpression, verdict: Verdict): Omit<QueryStep, 'frame'> | null {
+  const bound = findBoundWrite(code, node);
+  if (bound !== null) return bound;
   const orm = ormRewriters.find(({ id }) => id === code.context.service.orm);
   const resolved = code.resolved(node);
   const callee = unwrap(node.expression);

@@ -8,27 +8,38 @@
  * The callback of `new Promise` is called its executor.
  */
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction, findIn, isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
-import { referencedNames } from '../../../../editing/scope.js';
+import { enclosingFunction, findIn, isFunctionNode, statementOf, type FunctionNode } from '../../../../editing/ast.js';
+import { findVariable, referencedNames } from '../../../../editing/scope.js';
 import { isNewPromise, readMethodCall } from './bluebird.js';
 import type { Code } from './code.js';
 import { findChain, type Chain } from './queries.js';
 import type { TraceFrame } from './trace.js';
 import { alwaysFails, isRejection, isTail } from './uses.js';
 
-const QUERY_METHOD = /^(?:query|execute)$/;
+/** The methods that run a statement, and those that lend a connection. */
+const QUERY_METHOD = /^(?:query|execute|getConnection|connect)$/;
 
 /**
  * Returns the callback of `pool.query(sql, callback)` if it runs in its caller's transaction: on a pg or mysql2 pool
- * passed to `joinPool`.
+ * passed to `joinPool`, or on a connection that such a pool lends to a callback.
  */
-export function callbackOfQuery(code: Code, { node, orm, links }: Chain): FunctionNode | null {
+export function callbackOfQuery(code: Code, { node, orm, links, receiver }: Chain): FunctionNode | null {
   const last = ts.isCallExpression(node) ? node.arguments.at(-1) : undefined;
-  const isOnPool = /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && links[0].type === 'Pool';
-  const keepsTransaction = code.isJoined && isOnPool && /^(?:query|execute)$/.test(links[0].method);
+  const isOnPool =
+    /^(?:pg|mysql2)$/.test(orm.id) && links.length === 1 && (links[0].type === 'Pool' || isLent(code, receiver));
+  const keepsTransaction = code.isJoined && isOnPool && QUERY_METHOD.test(links[0].method);
   if (!keepsTransaction) return null;
   if (last === undefined || !isFunctionNode(last)) return null;
   return last;
+}
+
+/** True for `connection` in `pool.getConnection((error, connection) => …)`. */
+function isLent(code: Code, connection: ts.Expression): boolean {
+  const parameter = ts.isIdentifier(connection) ? findVariable(connection, connection.text) : null;
+  if (parameter === null || !ts.isParameter(parameter)) return false;
+  const { parent: call } = parameter.parent;
+  const chain = ts.isCallExpression(call) ? findChain(code, call) : null;
+  return chain !== null && callbackOfQuery(code, chain) === parameter.parent;
 }
 
 /** True if a query's callback settles the promise whose executor the frame belongs to, as in the example above. */
@@ -77,10 +88,17 @@ function settles(callback: FunctionNode, executor: FunctionNode): boolean {
     return ts.isStatement(failure) ? alwaysFails(failure) : isRejection(failure);
   };
   return (
-    isTail(callback.parent, enclosingFunction(callback) ?? executor) &&
+    isTail(skipRelease(callback.parent), enclosingFunction(callback) ?? executor) &&
     referencedNames(callback).has(executor.parameters[0]?.name.getText() ?? '') &&
     findIn(callback, rejects) !== undefined
   );
+}
+
+/** Returns the `connection.release()` that directly follows a query, or else the query. The driver still finishes that. */
+export function skipRelease(query: ts.Node): ts.Node {
+  const place = statementOf(query);
+  const next = place?.list.statements.find(({ pos }) => pos >= place.statement.end);
+  return next !== undefined && /^[\w$]+\.release\(\);?$/.test(next.getText()) ? next : query;
 }
 
 /** Returns the branch that runs if a variable holds an error. */
