@@ -134,6 +134,8 @@ export interface Finding {
   readonly partialCommits?: readonly PartialCommit[];
   /** Set if a quiet scope stores its message. With a gap, it is still a finding at outbox-only. */
   readonly protection?: Protection;
+  /** Only a setting puts the publish in the place of a write to the project's own outbox. Internal. */
+  readonly bypassesOwnOutbox?: true;
   /** The handler makes several writes for the event that share no transaction. Internal. */
   readonly hasSeparateWrites?: true;
   /** Its quiet scope states `all-writes`, and the code gives only `last-write`. Internal. */

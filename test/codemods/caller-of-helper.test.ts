@@ -8,8 +8,10 @@ it('rewrites the caller of a helper that has its scope already', async () => {
   const cwd = temporaryProject(Object.fromEntries(readTree(path.join(root, 'fixtures/scan/pg/write-before-helper'))));
   await outboxify(['migration', 'outbox', '--tool', 'sql', '--write'], { cwd });
 
-  for (const handler of ['sendOnErrand', 'orderSuit'])
-    await outboxify(['rewrite', handler, '--to', 'dual-publish', '--write'], { cwd });
+  const rewrite = async (handler) =>
+    (await outboxify(['rewrite', handler, '--to', 'dual-publish', '--write', '--format', 'json'], { cwd })).stdout;
+  expect(await rewrite('sendOnErrand')).not.toContain('adds no protection');
+  expect(await rewrite('orderSuit')).toContain('this scope adds no protection');
 
   const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd });
   expect(JSON.parse(stdout)).toMatchObject({ findings: [{ stage: 'dual-publish' }, { stage: 'dual-publish' }] });

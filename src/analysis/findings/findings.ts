@@ -276,6 +276,7 @@ function toFinding(
     stage,
     ...withSeparateWrites(protection, hasSeparateWrites),
     ...(hasSeparateWrites && { hasSeparateWrites }),
+    ...(isShortcut && { bypassesOwnOutbox: true }),
     severity:
       stage === 'legacy' &&
       !byName &&
@@ -284,11 +285,12 @@ function toFinding(
         ? 'error'
         : 'warning',
     confidence: byName ? 'low' : isGuess ? 'medium' : 'high',
-    witness: witnessOf(handler, shownOf(decisive, isLost), depth, source).map((step) =>
-      stage === 'dual-publish' && protection !== 'gap' && step.role === 'crash'
-        ? { ...step, text: 'a crash here loses nothing: the event is in the outbox' }
-        : step,
-    ),
+    witness: witnessOf(handler, shownOf(decisive, isLost), depth, source).map((step) => {
+      if (step.role !== 'crash') return step;
+      if (stage === 'dual-publish' && protection !== 'gap')
+        return { ...step, text: 'a crash here loses nothing: the event is in the outbox' };
+      return isShortcut ? { ...step, text: `only if a setting turns your outbox off: ${step.text}` } : step;
+    }),
   };
 }
 

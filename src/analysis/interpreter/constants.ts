@@ -61,6 +61,7 @@ function outcomeOf(test: Expression, decide: (part: Expression) => boolean | nul
 /** Evaluates a test of flags in this context: `notify`, `notify && !silent`, `options.notify !== false`. Null if undecided. */
 export function decideFlagTest(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => {
+    if (isTestRunnerVariable(part)) return false;
     if (
       part.kind === 'other' &&
       (part.operator === '===' || part.operator === '!==') &&
@@ -84,6 +85,11 @@ export function isParameter(scope: Scope, name: string): boolean {
 /** Evaluates a comparison of a parameter with strings: `name === 'orders' || name === 'returns'`. Null if undecided. */
 export function decideComparison(state: InterpreterState, frame: Frame, test: Expression): boolean | null {
   return outcomeOf(test, (part) => decidedTest(frame.scope, part) ?? decideEquality(state, frame, part));
+}
+
+/** True for a variable that only Jest or Vitest sets. */
+function isTestRunnerVariable(e: Expression): boolean {
+  return e.kind === 'member' && /^(?:JEST_WORKER_ID|VITEST(?:_WORKER_ID)?)$/.test(e.name);
 }
 
 /** Evaluates one `===` or `!==` of a constant parameter with a string. Null if undecided. */

@@ -29,7 +29,7 @@ export const refusalReasons = {
   'in-process': 'The publish goes to an in-process bus, which a relay in another process cannot reach.',
   'by-name': 'The call is recognised as a publish or a write only by its name, because no adapter knows its package.',
   'own-outbox':
-    "The event is stored in the project's own outbox, but outside the transaction of its write. Put both into one transaction.",
+    "The event is stored in the project's own outbox, but outside the transaction of its write. Put both into one transaction. Or it is stored there with its write, and only a setting sends it directly.",
   bridge:
     'An in-process bus lies between the handler and the publish. A scope needs to follow all of its listeners, and the explicit form follows none.',
   hook: 'The handler is a hook of the ORM, or triggers a hook, validator or extension whose publish or query cannot take part in the transaction.',

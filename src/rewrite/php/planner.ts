@@ -8,6 +8,7 @@ import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { findHookObstacle } from '../engine/php-hooks.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
+import { guardOwnOutbox } from '../engine/own-outbox.js';
 import { findRefusal, guarded, refuse } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
 import { questionId, Verdict } from '../engine/verdict.js';
@@ -147,6 +148,7 @@ function guardMail({ publish }: Finding): void {
 function guardFinding(finding: Finding): void {
   const { handler, publish, confidence } = finding;
   const at = `${publish.file}:${publish.line}`;
+  guardOwnOutbox(finding);
   if (publish.transport === 'in-process')
     refuse('in-process', `The message at ${at} is handled in this process, so a relay has nobody to send it to.`);
   if (publish.bus === OUTBOX)

@@ -35,6 +35,7 @@ import {
 import { isTail, useOf } from '../shared/trace/uses.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
+import { describeEarlyConnect } from './early-connects.js';
 import type { Send } from './sends.js';
 import { separatePaths } from './withdrawn-paths.js';
 
@@ -69,7 +70,9 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
     const calls = separation.calls.map((call) => describe(call)).join(' and ');
     verdict.notes.add(`A failed send of ${calls} is withdrawn, and your code gets its error, as today: ${cause ?? ''}`);
   }
-  verdict.notes.add(hasRecovery(state) ? OUTAGE_FAILS_NO_REQUEST : WITHOUT_RECOVERY);
+  verdict.notes.add(
+    hasRecovery(state) ? (describeEarlyConnect(state, sends) ?? OUTAGE_FAILS_NO_REQUEST) : WITHOUT_RECOVERY,
+  );
   return { option: 'recover: true' };
 }
 

@@ -1,6 +1,7 @@
 /** Names the writes that commit together with an event, for the note of the protection `last-write`. */
 import { listAlternatives } from '../../engine/questions/protection.js';
-import { describe, levelsOf } from '../shared/trace/trace.js';
+import { describe, isInFrame, levelsOf } from '../shared/trace/trace.js';
+import type { MessageCoverage } from './protection.js';
 import type { Part } from './spans.js';
 
 /** Names each write by the handler's own call that leads to it, which is the one that the patch shows. */
@@ -11,4 +12,25 @@ export function describeLastWrites(parts: readonly Part[]): string {
     ),
   );
   return listAlternatives(writes.map((write) => describe((levelsOf(write).at(-1) ?? write).node)));
+}
+
+/**
+ * Returns a sentence if the scopes only wrap helpers that have scopes of their own, and that always write before they
+ * publish. The handler's own write is then never the last one, so a crash leaves what it left before.
+ */
+export function describeUnchangedProtection(parts: readonly Part[]): string | null {
+  const messages = parts.flatMap(({ draft }) => draft.coverage.messages);
+  const commitsInHelper = ({ send, lastWrites }: MessageCoverage): boolean => {
+    const helper = levelsOf(send.step).at(-2)?.frame;
+    return (
+      send.isScoped &&
+      helper !== undefined &&
+      lastWrites.length > 0 &&
+      lastWrites.every((write) => isInFrame(write, helper))
+    );
+  };
+  const [first] = messages;
+  if (first === undefined || !messages.every(commitsInHelper)) return null;
+  const call = describe(levelsOf(first.send.step).at(-1)?.node ?? first.send.step.call);
+  return `${call} already stores the event with a write of its own, so this scope adds no protection: it only marks the handler as migrated. To commit this handler's write with the event too, rewrite it with '--answer gap=close' instead.`;
 }

@@ -35,7 +35,7 @@ import { checkDatabase } from '../shared/rules/service-rules.js';
 import { Code } from '../shared/trace/code.js';
 import { describe, fileOf, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
 import { writeScope } from './capture.js';
-import { describeLastWrites } from './last-writes.js';
+import { describeLastWrites, describeUnchangedProtection } from './last-writes.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
 import { endOf, startsOf, type Part } from './spans.js';
@@ -93,6 +93,7 @@ export function planQuietly(
 
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
+  verdict.notes.add(() => describeUnchangedProtection(parts));
   const place = protection === 'gap' ? gapCalls[0] : describeLastWrites(weakestParts);
   const statement = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);
   const result = finishScopes({ code, findings, verdict, edits }, scopes, statement, protection);

@@ -1,7 +1,8 @@
 /** The refusal `nothing-to-protect`, for a handler whose scopes would store rows that never deliver an event. */
+import type { ts } from '../../../core/typescript.js';
 import { describeUseless } from '../../engine/questions/protection.js';
 import type { Verdict } from '../../engine/verdict.js';
-import { describe, levelsOf } from '../shared/trace/trace.js';
+import { describe, isUnder, isWrite, levelsOf, type PublishStep } from '../shared/trace/trace.js';
 import type { QuietScope } from './capture.js';
 import type { Part } from './spans.js';
 
@@ -20,7 +21,7 @@ export function refuseUseless(
   const recoversAny = withdrawals.length < scopes.length;
   if (recoversAny || protectsAny) return;
   const call = parts.flatMap(({ gaps }) => gaps).find((gap) => gap.cause === null);
-  const publish = describe(levelsOf(send.step).at(-1)?.node ?? send.step.call);
+  const publish = describe(findMovableCall(parts, send.step));
   let gap = cause ?? '';
   let move = `Move ${publish} to directly after the commit of its write.`;
   if (call !== undefined) {
@@ -28,4 +29,10 @@ export function refuseUseless(
     move = 'Move that call before the write, or after the publish.';
   }
   verdict.refuse('nothing-to-protect', describeUseless(gap, withdrawal, move));
+}
+
+/** Returns the outermost call that leads to a publish and to no write. Moving a write out of its transaction would make a dual write. */
+function findMovableCall(parts: readonly Part[], publish: PublishStep): ts.Node {
+  const writes = parts.flatMap(({ draft }) => draft.state.steps.filter(isWrite));
+  return levelsOf(publish).findLast((call) => !writes.some((write) => isUnder(write, call)))?.node ?? publish.call;
 }

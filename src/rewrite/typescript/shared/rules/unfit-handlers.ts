@@ -4,10 +4,13 @@
  */
 import { adapters } from '../../../../adapters/registry.js';
 import { OUTBOX, type Finding } from '../../../../core/finding.js';
+import { guardOwnOutbox } from '../../../engine/own-outbox.js';
 import { refuse } from '../../../engine/refusal.js';
 
 /** Throws a refusal if the finding is one of those. */
-export function guardBus({ handler, publish, writes }: Finding): void {
+export function guardBus(finding: Finding): void {
+  const { handler, publish, writes } = finding;
+  guardOwnOutbox(finding);
   const at = `(${publish.file}:${publish.line})`;
   if (publish.transport === 'in-process')
     refuse(
