@@ -93,6 +93,22 @@ async function insist(id) {
     }
   }
 }
+async function repeat(id) {
+  try {
+    await queue.add('repeated', { id });
+  } catch {
+    await new Promise((resolve) => setTimeout(resolve, 1));
+    await queue.add('repeated', { id });
+  }
+}
+async function end(id) {
+  try {
+    await queue.add('ended', { id });
+  } catch (error) {
+    await db('loans').where({ id }).del();
+    throw error;
+  }
+}
 const timeout = (ms) => new Promise((_, reject) => setTimeout(reject, ms, new Error('Late')));
 async function offer(id) {
   try {
@@ -104,8 +120,10 @@ async function offer(id) {
 }`,
       handlers: {
         direct: "await queue.add('lent', { id });",
+        branched: "if (id === 'ended') await end(id);\n  else await queue.add('branched', { id });",
         wrapped: 'await tell(id);',
         retried: 'await insist(id);',
+        repeated: 'await repeat(id);',
         raced: "await Promise.race([queue.add('raced', { id }), timeout(300)]);",
         undone:
           "try {\n    await queue.add('undone', { id });\n  } catch (error) {\n    await db('loans').where({ id }).del();\n    throw error;\n  }",
@@ -116,9 +134,9 @@ async function offer(id) {
   const client = new (require('ioredis'))(Number(process.env.REDIS_PORT), '127.0.0.1');
   const refuse = (count) => client.config('SET', 'min-replicas-to-write', count);
   const answers = {};
-  for (const name of ['direct', 'wrapped', 'retried', 'undone', 'replaced', 'numbered']) {
+  for (const name of ['direct', 'wrapped', 'retried', 'repeated', 'branched', 'ended', 'undone', 'replaced', 'numbered']) {
     await refuse('1');
-    answers[name] = await ask(name, name);
+    answers[name] = await ask(name === 'ended' ? 'branched' : name, name);
     await refuse('0');
     if (answers[name] === 'done') await ask('direct', 'after ' + name);
     await drain();
@@ -133,9 +151,10 @@ async function offer(id) {
     expect(result, source).toEqual({
       answers: {
         ...{ direct: 'done', wrapped: 'done', retried: 'done', raced: 'done' },
+        ...{ repeated: 'done', branched: 'done', ended: 'NOREPLICAS' },
         ...{ undone: 'NOREPLICAS', replaced: 'inline', numbered: 'NOREPLICAS' },
       },
-      ids: ['direct', 'after direct', 'wrapped', 'after wrapped', 'retried', 'after retried', 'raced'],
+      ids: [...['direct', 'wrapped', 'retried', 'repeated', 'branched'].flatMap((id) => [id, `after ${id}`]), 'raced'],
       seen: [],
     });
   },

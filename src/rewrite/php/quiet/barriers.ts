@@ -11,7 +11,7 @@ import { findMiddlewareRelease } from '../shared/rules/lock-middleware.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
 import { isSetting } from '../shared/rules/tenants.js';
-import { nameOf } from '../shared/source/nodes.js';
+import { argumentValues, nameOf } from '../shared/source/nodes.js';
 import { isUnknownCall, mayWriteUnseen } from '../shared/trace/external-calls.js';
 import { ownMiddleware } from '../shared/trace/middleware.js';
 import { outsideEffectOf } from '../shared/trace/outside-effects.js';
@@ -27,6 +27,7 @@ import {
   type TraceStep,
 } from '../shared/trace/steps.js';
 import { traceBody } from '../shared/trace/traces.js';
+import { parameterOf } from '../shared/trace/types.js';
 import { isFlushObserved } from './observing-bundles.js';
 import { leadsTo, runsWith } from './order.js';
 import { needsCommitFirst } from './selects.js';
@@ -97,9 +98,19 @@ function findEmptyTransactions(steps: readonly TraceStep[]): readonly TraceStep[
   return ends.flatMap((end) => {
     const own = steps.filter((step) => isSameUnit(step, end));
     const isWritten = own.some((step) => writes.includes(step) && runsWith(step, end));
-    if (isWritten) return [];
+    if (isWritten || runsGivenWrite(writes, end)) return [];
     return { ...end, kind: 'connection' as const, index: (own[0] ?? end).index - 0.5 };
   });
+}
+
+/** True for `$db->transactional($work)` in a helper, if the closure that its caller passes always writes. */
+function runsGivenWrite(writes: readonly TraceStep[], end: TraceStep): boolean {
+  const { caller } = end.frame;
+  const [work] = argumentValues(end.node);
+  if (caller === null || work === undefined || parameterOf({ file: end.file, node: work }) === undefined) return false;
+  const isInClosure = ({ transactions: [opening] }: TraceStep): boolean =>
+    opening?.node === caller.node && opening.frame === caller.frame;
+  return writes.some((write) => isInClosure(write) && runsWith(write, end));
 }
 
 /**

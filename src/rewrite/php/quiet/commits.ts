@@ -35,6 +35,8 @@ export interface Commits {
   readonly isTogether: boolean;
   /** The statements before which `commitSoFar()` goes. */
   readonly statements: readonly PhpNode[];
+  /** Each barrier that needs a commit, with the statement before which the write has committed. */
+  readonly commits: readonly { readonly barrier: TraceStep; readonly statement: PhpNode }[];
   /** A barrier before which no commit can go, so that the scope holds no write at all. */
   readonly obstacle: TraceStep | undefined;
 }
@@ -86,7 +88,8 @@ export function planCommits(
         other.start < statement.start &&
         !writes.some((write) => contains({ start: other.start, end: statement.start }, rootOf(write).node)),
     );
-  return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), obstacle };
+  const commits = needed.flatMap(({ barrier, statement }) => (statement === undefined ? [] : { barrier, statement }));
+  return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), commits, obstacle };
 }
 
 /** Whether a step runs in a region, directly or in a function that the region calls. */

@@ -12,6 +12,7 @@ import type { Region } from '../shared/source/region.js';
 import { isInside, isSameUnit, loopsAround, unitOf, type TraceStep } from '../shared/trace/steps.js';
 import { isIn, repeats, type Commits } from './commits.js';
 import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
+import { findEarlyCommits, isOnOtherBranch } from './other-branches.js';
 import { sendsInPlace, type Span } from './spans.js';
 
 export interface Protected {
@@ -68,10 +69,11 @@ function precedesItsFlush({ steps }: ScopePlan, step: TraceStep): boolean {
  */
 function protectionOf(
   plan: ScopePlan,
-  { region, obstacle }: Commits,
+  scope: Commits,
   span: Span,
   { barriers, sends }: { readonly barriers: readonly TraceStep[]; readonly sends: readonly TraceStep[] },
 ): Protected {
+  const { region, obstacle } = scope;
   const { publish, position, earlier } = span;
   // The message may be about a later write, and is sent before it.
   if (position === 'between') return { protection: 'gap', places: [publish] };
@@ -82,6 +84,7 @@ function protectionOf(
       step.kind !== 'exit' &&
       step.transactions.length === 0 &&
       leadsTo(step, publish) &&
+      !isOnOtherBranch(step, span) &&
       earlier.some((write) => leadsTo(write, step)),
   );
   const isFollowedByWrite = (step: TraceStep): boolean =>
@@ -99,6 +102,7 @@ function protectionOf(
   const gaps = [
     ...(obstacle === undefined || position === 'inside' ? [] : [obstacle]),
     ...forcedCommits.filter((step) => !isFollowedByWrite(step) && !precedesLastWrite(step)),
+    ...findEarlyCommits(scope, span),
     ...(sends.includes(publish) && repeats(span) ? [publish] : []),
   ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };

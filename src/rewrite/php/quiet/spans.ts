@@ -35,6 +35,7 @@ import {
 import { findRowWrites, isUnresolved } from './barriers.js';
 import { isNoticeBefore } from './failure-notices.js';
 import { alwaysPrecedes, leadsTo, liesBetween } from './order.js';
+import { isOnOtherBranch } from './other-branches.js';
 
 /**
  * Where a publish stands among its writes.
@@ -257,6 +258,7 @@ function findHeldWrites(
         isHeldAt(write, barrier) &&
         leadsTo(write, barrier) &&
         leadsTo(barrier, publish) &&
+        !isOnOtherBranch(barrier, span) &&
         (barrier.kind === 'lock' ||
           alwaysPrecedes(barrier, publish) ||
           contains(statementOf(barrier, fn) ?? handler.node, rootOf(write).node)),

@@ -3,8 +3,8 @@
  *   try { $bus->dispatch($placed); } catch (\Throwable) { $em->remove($order); $em->flush(); }
  * It may undo or repeat the work, so a rewrite must not hide the error from it or send the event all the same.
  */
-import { childrenOfType, fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
-import { ancestorsOf, contains, findOwn, isLoop, type Located } from '../source/nodes.js';
+import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
+import { ancestorsOf, argumentValues, contains, findOwn, isLoop, nameOf, type Located } from '../source/nodes.js';
 import type { PhpCode } from '../trace/code.js';
 import { isUnknownCall } from '../trace/external-calls.js';
 import { outsideEffectOf } from '../trace/outside-effects.js';
@@ -56,7 +56,9 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
       );
       const finallies = childrenOfType(statement, 'finally_clause').filter((clause) => !contains(clause, node));
       const clauses = seen === 'error-stops' ? catches : [...catches, ...finallies];
-      const found = clauses.find((clause) => reacts(code, { file, node: clause }));
+      // Where the error of an outage stops at the send, no attempt follows, and recovery makes the next one.
+      const send = seen === 'error-stops' ? { file, node } : undefined;
+      const found = clauses.find((clause) => reacts(code, { file, node: clause }, send));
       if (found !== undefined) return { file, node: found };
       // The error ends here if a `catch` takes everything, and none passes it on by a `throw` or a returned value.
       const takesAll = (clause: PhpNode): boolean =>
@@ -83,24 +85,52 @@ function findAround({ code, types: given, seen }: Search, places: readonly Locat
   return undefined;
 }
 
-/** Whether a `catch` or `finally` does more than log and clean up. */
-function reacts(code: PhpCode, clause: Located): boolean {
+/** Whether a `catch` or `finally` does more than log and clean up. Another attempt at `send` does not count. */
+function reacts(code: PhpCode, clause: Located, send: Located | undefined): boolean {
   const steps = traceBody(code, clause);
   if (clause.node.type === 'finally_clause') return steps.some((step) => isWrite(step) || step.kind === 'publish');
-  return steps.some((step) => hasEffect(code, step)) || (!rethrows(clause.node) && leavesItToLater(code, clause));
+  const isRetry = (step: TraceStep): boolean =>
+    send !== undefined &&
+    ((step.kind === 'publish' && toText(rootOf(step)) === toText(send)) ||
+      /^u?sleep$/.test(nameOf(step.file, step.node)));
+  if (steps.some((step) => hasEffect(code, step) && !isRetry(step))) return true;
+  return !rethrows(clause.node) && (mayRepeatWork(code, clause, send) || leavesItToLater(code, clause));
 }
 
 /** Logging, reporting and cleaning up do not count. */
 function hasEffect(code: PhpCode, step: TraceStep): boolean {
+  if ((step.kind === 'external' || step.kind === 'library') && isReport(step)) return false;
   if (step.kind === 'external') return outsideEffectOf(code, step) === 'unknown';
   if (step.kind === 'library') return isUnknownCall(code, step);
   return isWrite(step) || step.kind === 'publish' || step.kind === 'change';
 }
 
-/** Whether a loop may try again after a `catch`, or a later write may depend on what it has assigned. */
+function toText({ file, node }: Located): string {
+  return sourceOf(file, node).replace(/\s/g, '');
+}
+
+/** True for a call that counts a failure, or whose name says that it reports the error that it is given. */
+function isReport({ file, node }: Located): boolean {
+  const name = nameOf(file, node);
+  if (/^(?:h?incr(?:by)?|inc|increment\w*|count\w*)$/i.test(name))
+    return /fail|error|retr(?:y|ies)|metric|stat(?:s|istic)|monitor/i.test(sourceOf(file, node));
+  const isGivenError = /^\$(?:e|ex|t|err\w*|\w*[eE]xception|throwable)$/.test(sourceOf(file, argumentValues(node)[0]));
+  return isGivenError && /^(?:report|notice|notify|capture|track|record|log)/.test(name);
+}
+
+/** Whether a loop may try again after a `catch`, and then does more than send. */
+function mayRepeatWork(code: PhpCode, clause: Located, send: Located | undefined): boolean {
+  const loop = ancestorsOf(clause.node).find((node) => isLoop(node) && node.type !== 'foreach_statement');
+  const method = methodAround(clause);
+  if (loop === undefined) return false;
+  if (send === undefined || method === undefined) return true;
+  const isWork = (step: TraceStep): boolean => isWrite(step) || step.kind === 'change';
+  return traceBody(code, method).some((step) => isWork(step) && contains(loop, rootOf(step).node));
+}
+
+/** Whether a later write may depend on what a `catch` has assigned. */
 function leavesItToLater(code: PhpCode, clause: Located): boolean {
   const method = methodAround(clause);
-  if (ancestorsOf(clause.node).some((node) => isLoop(node) && node.type !== 'foreach_statement')) return true;
   return (
     method !== undefined &&
     findOwn([clause.node], ({ type }) => type === 'assignment_expression').length > 0 &&
