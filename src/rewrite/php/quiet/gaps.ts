@@ -31,12 +31,13 @@ interface PlannedScope {
 
 /** Returns, for each step that forces a commit, the methods that the owner may declare harmless. */
 export function listDeclarable(plan: ScopePlan, places: readonly TraceStep[]): GapFacts['declarable'] {
-  return places.flatMap((place) => {
+  const hasCall = places.some(({ kind }) => kind !== 'publish');
+  return [...new Set(places)].flatMap((place) => {
     const isOfMiddleware = place.kind === 'external' && !Number.isInteger(place.index);
     const steps = isOfMiddleware ? findCallsInMiddleware(plan) : [place];
     const calls = steps.flatMap((step) => findDeclarableCall(plan, step) ?? []);
     // An earlier send is in the way only while it cannot wait across one of the calls.
-    return place.kind === 'publish' && places.some(({ kind }) => kind !== 'publish') ? [] : [calls];
+    return place.kind === 'publish' && hasCall ? [] : [calls];
   });
 }
 

@@ -3,6 +3,7 @@
  * then need not commit before it, which can close a gap. The answer is kept for that method in the whole project. It
  * covers the outside calls below it, and never a query or a publish.
  */
+import { oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf } from '../../../../frontends/php/syntax.js';
 import { shortName } from '../../../../ir/php.js';
 import { harmlessId, isHarmless, type DeclarableCall } from '../../../engine/questions/protection.js';
@@ -30,12 +31,15 @@ export function isDeclaredHarmless({ code, verdict }: Plan, step: TraceStep): bo
  */
 export function findDeclarableCall({ code, steps }: ScopePlan, step: TraceStep): DeclarableCall | null {
   if (!isDeclarable(code, step)) return null;
-  const runsAny = (frame: TraceFrame, some: readonly TraceStep[]): boolean =>
-    some.some((each) => levelsOf(each).some((level) => level.frame === frame));
-  const frames = listCalledFrames(step).filter((frame) => !runsAny(frame, publishesAmong(steps)));
-  const frame = frames.find((each) => !runsAny(each, writesAmong(steps))) ?? frames.at(-1);
+  const frames = listCalledFrames(step).filter((frame) => !findFrames(publishesAmong(steps)).has(frame));
+  const frame = frames.find((each) => !findFrames(writesAmong(steps)).has(each)) ?? frames.at(-1);
   return frame === undefined ? identifyCall(code, step) : identifyMethod(frame);
 }
+
+/** Returns the frames in which some steps run, directly or through calls. */
+const findFrames = oncePerObject(
+  (steps: readonly TraceStep[]): ReadonlySet<TraceFrame> => new Set(steps.flatMap(levelsOf).map(({ frame }) => frame)),
+);
 
 function isDeclarable(code: PhpCode, step: TraceStep): boolean {
   // A barrier with a fractional index is no call of the trace.
