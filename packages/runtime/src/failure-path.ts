@@ -10,20 +10,24 @@ const known = new Map<string, boolean>();
 
 /** `site` is `file:line:column`. Its file is read once. Returns false if that fails. */
 export function isInFailurePath(site: string): boolean {
-  const isInside = known.get(site) ?? findOpenBrackets(readUpTo(site)).some((each) => each.length > 1);
-  known.set(site, isInside);
-  return isInside;
+  if (!known.has(site)) known.set(site, isInBlock(site));
+  return known.get(site) === true;
+}
+
+function isInBlock(site: string): boolean {
+  try {
+    return findOpenBrackets(readUpTo(site)).some((each) => each.length > 1);
+  } catch {
+    // The file is not deployed, or has a string that is too long for a regular expression. Neither may fail a publish.
+    return false;
+  }
 }
 
 function readUpTo(site: string): string {
   const [, file = '', line = '', column = ''] = /^(.*):(\d+):(\d+)$/.exec(site) ?? [];
-  try {
-    const lines = readFileSync(file.startsWith('file:') ? new URL(file) : file, 'utf8').split('\n', Number(line));
-    const last = lines.pop() ?? '';
-    return [...lines, last.slice(0, Number(column) - 1)].join('\n');
-  } catch {
-    return '';
-  }
+  const lines = readFileSync(file.startsWith('file:') ? new URL(file) : file, 'utf8').split('\n', Number(line));
+  const last = lines.pop() ?? '';
+  return [...lines, last.slice(0, Number(column) - 1)].join('\n');
 }
 
 /** A bracket that opens such a block comes with its keyword. */

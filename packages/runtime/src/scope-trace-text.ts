@@ -19,11 +19,11 @@ export function listSitesInScope(stack: Error): string[] {
   return (end < 0 ? all : all.slice(0, end)).filter(isInApplication).map(({ site }) => site);
 }
 
-let ownFolder: string | undefined;
+let ownFolder = '';
 
 function isInApplication({ site }: Origin): boolean {
   // In a bundle, the run time has no folder of its own.
-  ownFolder ??= /^(.*[/\\])scope-trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
+  ownFolder ||= /^(.*[/\\])scope-trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
   return !site.startsWith(ownFolder) && !/^(?:node:|internal)|node_modules/.test(site);
 }
 
