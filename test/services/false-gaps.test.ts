@@ -59,7 +59,7 @@ exports.unawaited = async function unawaited(id) {
   await db('loans').insert({ id });
   tell('copied', id);
   await db('loans').first();
-  tell('lent', id);
+  await tell('lent', id);
 };
 exports.otherBranch = async function otherBranch(id, isLocal) {
   await db('loans').insert({ id });

@@ -52,12 +52,13 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
     const undeferred = withoutDeferral(send, []);
     return mayDefer && sends.some((later) => findCommitBetween(state, sends, undeferred, later) !== null);
   });
-  // A send that nothing awaits could not pass on the error of an earlier one, so it waits too, and the scope's end does.
+  // A listener's send could not pass on the error of an earlier one, so it waits too, and the scope's end does.
   const followers = sends.filter(
     ({ step, flow, lateWork }) =>
-      flow.isUnawaited &&
       lateWork.length === 0 &&
-      levelsOf(step).some(({ frame }) => isListener(state, frame)) &&
+      levelsOf(step).some(
+        ({ frame }) => frame.kind === 'awaited-listener' || (flow.isUnawaited && isListener(state, frame)),
+      ) &&
       wanted.some((earlier) => !earlier.flow.isUnawaited && precedes(state.steps, earlier.step, step)),
   );
   let deferred = withSameRoutes(state, sends, [...new Set([...wanted, ...followers])]);
@@ -65,7 +66,7 @@ export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayD
   for (let previousCount = -1; previousCount !== deferred.length;) {
     const chosen = deferred;
     const refused = chosen.filter(
-      (send) => !canDoWithoutAnswer(state, send) || routeError(state, sends, send, chosen) === null,
+      (send) => !canDoWithoutAnswer(state, send, chosen) || routeError(state, sends, send, chosen) === null,
     );
     const dropped = withSameRoutes(state, sends, refused);
     [previousCount, deferred] = [chosen.length, chosen.filter((send) => !dropped.includes(send))];
@@ -200,7 +201,7 @@ function dropsListenersResult(call: ts.Node): boolean {
 }
 
 /** True if no code needs the broker's answer, or counts on the message being there. */
-function canDoWithoutAnswer(state: ScopeState, send: Send): boolean {
+function canDoWithoutAnswer(state: ScopeState, send: Send, deferred: readonly Send[]): boolean {
   const { code } = state;
   const { step, flow, block, isScoped, isInTransaction, lostWork } = send;
   if (isScoped || isInTransaction || callbackOf(step) !== undefined) return false;
@@ -211,7 +212,7 @@ function canDoWithoutAnswer(state: ScopeState, send: Send): boolean {
       isInBlock: block !== null,
     });
     const isUsed = jobIdReads.length + doubtfulUses.length + realAnswerUses.length > 0 || isReturned || observesError;
-    if (isUsed && !(isOnlyReported(state, send) && realAnswerUses.length === 0)) return false;
+    if (isUsed && !(isOnlyReported(state, send, deferred) && realAnswerUses.length === 0)) return false;
   }
   const sites = levelsOf({ frame: step.frame, node: step.call }).map(({ node }) => node);
   return findExpectation(code, sites, () => true) === null;

@@ -16,6 +16,7 @@ import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../..
 import { findVariable } from '../../../editing/scope.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { assignedBy } from '../shared/rules/changed-values.js';
+import type { Detached } from '../shared/trace/flow.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
@@ -51,9 +52,10 @@ export function routeError(
   // frame.kind === 'retry')) => A retry needs the error at the call itself.
   if (levelsOf(step).some(({ frame }) => frame.kind === 'retry')) return null;
   if (innermost !== undefined && isLogOnly(innermost) && skipsOnlyLogs(step, innermost)) return withoutFlush;
+  if (deferred.includes(send) && isOnlyReported(state, send, deferred)) return withoutFlush;
   if (flow.isUnawaited) {
     const isCaughtInWork = catches.some((each) => flow.detached.every((work) => isUnder(each, work)));
-    return !isCaughtInWork || (deferred.includes(send) && isOnlyReported(state, send)) ? withoutFlush : null;
+    return isCaughtInWork ? null : withoutFlush;
   }
   if (innermost === undefined && flow.swallowers.length > 0)
     return flow.swallowers.every(isIgnoredOutcome) ? withoutFlush : null;
@@ -81,16 +83,18 @@ export function routeError(
  * True if nothing awaits a send, and the work that makes it only reports the outcome. The code can then tell neither its
  * result nor its error, which the runtime logs.
  */
-export function isOnlyReported({ code }: ScopeState, { step, flow }: Send): boolean {
-  const [work] = flow.detached;
-  if (work === undefined || flow.lost !== null || work.callback !== undefined) return false;
-  const use = useOf(work.node);
-  if (use.kind !== 'discarded' || use.isRead) return false;
+export function isOnlyReported({ code }: ScopeState, send: Send, deferred: readonly Send[]): boolean {
+  const { step, flow } = send;
+  const work = flow.detached[0] ?? findSharedPublisher(send, deferred);
+  if (work === undefined || flow.lost !== null || work.callback !== undefined || !isIgnoredOutcome(work)) return false;
   const levels = levelsOf(step);
   const inWork = levels.slice(
     0,
     levels.findIndex(({ frame }) => frame === work.frame),
   );
+  // An error that leaves an awaited publisher reaches the handler.
+  const mayThrow = (each: Catch): boolean => findIn(each.body, ts.isThrowStatement) !== undefined;
+  if (!flow.isUnawaited && inWork.slice(-1).flatMap(catchesAt).some(mayThrow)) return false;
   return inWork.every((level) => {
     const ancestors = ancestorsOf(level);
     if (level.frame.kind !== 'call' || ancestors.some((node) => ts.isIterationStatement(node, false))) return false;
@@ -106,6 +110,16 @@ export function isOnlyReported({ code }: ScopeState, { step, flow }: Send): bool
       catchesAt(level).every((each) => isLogOnly(each) || callbackOnlyReports(code, each.body))
     );
   });
+}
+
+/**
+ * Returns the awaited call of a publisher that ends its own errors, if a deferred send that nothing awaits goes through
+ * it too. The two share a route, so neither can wait without the other.
+ */
+function findSharedPublisher({ step, flow }: Send, deferred: readonly Send[]): Detached | undefined {
+  const { parent, site } = flow.swallowers[0]?.frame ?? { parent: null, site: null };
+  const isShared = deferred.some((other) => other.flow.isUnawaited && other.step.call === step.call);
+  return isShared && parent !== null && site !== null ? { frame: parent, node: site } : undefined;
 }
 
 /** True if a value is dropped, returned or kept in a new variable. */
