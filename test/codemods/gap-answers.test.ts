@@ -173,6 +173,16 @@ describe("the answer 'harmless'", () => {
     ]);
   });
 
+  it('is offered for a call before which no commit fits', async () => {
+    const { rewrite, read } = await open({
+      lend: [`await db('loans').update({ id }).then(() => note('lent')).then(() => db('audit').insert({ id }));`, add],
+    });
+
+    expect(await rewrite('lend')).toMatchObject({ questions: [{ text: expect.stringContaining('No commit fits') }] });
+    expect(await rewrite('lend', '--answer', 'gap=harmless')).toMatchObject({ outcome: 'written' });
+    expect(read('src/loans.js')).not.toMatch(/commitSoFar|'gap'/);
+  });
+
   it('hides no write', async () => {
     const { run, rewrite, answers } = await open({
       lend: ['await audit(id);', add],

@@ -150,12 +150,11 @@ function findChangedProperty(code: PhpCode, writer: Located, reader: Located): s
 function listNodesRun(code: PhpCode, statement: Located): readonly Located[] {
   const roots = new Map([[statement.node, statement]]);
   const nodes: Located[] = [];
-  for (const { file, node: root } of roots.values())
-    for (const node of findAll([root], () => true)) {
-      nodes.push({ file, node });
-      if (!isCall(node) || node.type === 'object_creation_expression') continue;
-      for (const callee of findCallees(code, { file, node }))
-        if (!roots.has(callee.node)) roots.set(callee.node, callee);
-    }
+  for (const { file, node: root } of roots.values()) {
+    const own = findAll([root], () => true).map((node) => ({ file, node }));
+    const calls = own.filter(({ node }) => isCall(node) && node.type !== 'object_creation_expression');
+    for (const callee of calls.flatMap((call) => findCallees(code, call))) roots.set(callee.node, callee);
+    for (const each of own) nodes.push(each);
+  }
   return nodes;
 }

@@ -66,8 +66,9 @@ export function planQuietly(
   if (protection === 'gap' && parts.length > 0 && gapId !== null) {
     const answer = verdict.answerTo(gapId);
     // A call before which no commit fits is an obstacle that goes with the gap. Any other one stays.
-    const staysBlocked = obstacle !== null && gaps.every(({ draft }) => draft.commits.stuck.length === 0);
-    const declarable = [...gaps.map((gap) => gap.declarable), ...(staysBlocked ? [[]] : [])];
+    const stuck = weakestParts.flatMap((part) => part.stuck ?? []);
+    const staysBlocked = obstacle !== null && stuck.length === 0;
+    const declarable = [...[...gaps, ...stuck].map((gap) => gap.declarable), ...(staysBlocked ? [[]] : [])];
     if (isHarmless(answer) && declarable.flat().length > 0)
       return planQuietly(withDeclarations(code, declarable, answer), fn, findings, null);
     const move = staysBlocked ? CANNOT_MOVE.noCall : planPublishFirst(fn, gaps);

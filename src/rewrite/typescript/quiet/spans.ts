@@ -37,6 +37,8 @@ export interface Part {
   readonly gaps: readonly Gap[];
   /** Why the last write is outside the scope, if it is. */
   readonly obstacle: string | null;
+  /** The calls before which no commit fits, if they keep the last write outside. */
+  readonly stuck?: readonly Gap[] | undefined;
 }
 
 /** How many starts are tried one by one, last write first. Beyond those, only the handler's first write is tried. */
@@ -55,7 +57,9 @@ export function choosePart(code: Code, fn: FunctionNode, findings: HandlerFindin
   const held = followsWrite(code, fn, findings) ? 'none' : 'all';
   const alone = toPart(findings, draft, held, obstacle);
   // The calls that would remain without the obstacle tell the owner more than it does.
-  return blocked === null ? alone : { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps) };
+  if (blocked === null) return alone;
+  const stuck = explainGaps(blocked, blocked.commits.stuck);
+  return { ...alone, gaps: explainGaps(blocked, blocked.coverage.gaps), stuck };
 }
 
 /** Like `choosePart`, but returns null in place of a scope with a gap. */

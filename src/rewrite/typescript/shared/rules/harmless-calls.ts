@@ -92,7 +92,9 @@ const identifyCall = oncePerView((code, node: ts.Node): DeclarableCall => {
 });
 
 function isDeclarable(code: Code, steps: readonly TraceStep[], step: TraceStep): step is ExternalStep {
-  if (step.kind !== 'external' || step.node === step.frame.fn.body) return false;
+  const { node, frame } = step;
+  const isInnerScope = node === frame.fn.body && (ts.isBlock(node) || frame.kind === 'scope');
+  if (step.kind !== 'external' || isInnerScope) return false;
   // Closing a client or acknowledging a message must still wait for an earlier send.
   if (step.role !== 'other' && steps.slice(0, steps.indexOf(step)).some(isPublish)) return false;
   return !(step.parts ?? [step.node]).some((part) => hidesWork(code, part));
@@ -140,7 +142,9 @@ function findReached(code: Code, start: ts.Node, skips: (call: ts.Node) => boole
   const calleesOf = (call: ts.Node): readonly ts.Node[] =>
     ts.isCallExpression(call) && parameterOf(call.expression) !== null ? [] : calleeFunctions(code, call);
   const reached = new Set(calleeFunctions(code, start));
-  for (const fn of reached)
-    for (const call of callsIn(fn)) if (!skips(call)) for (const callee of calleesOf(call)) reached.add(callee);
+  for (const fn of reached) {
+    const calls = callsIn(fn).filter((call) => !skips(call));
+    for (const callee of calls.flatMap(calleesOf)) reached.add(callee);
+  }
   return reached;
 }
