@@ -1,13 +1,14 @@
 // Counts how many broker findings of real repositories get a patch. See docs/measurements.md.
-//   npm run build && node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...
+//   npm run build && node bench/coverage.mjs [--sample 8] [--answers bench/gap-answers.json] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
 // `migration outbox --write`, and then the rewrite to dual-publish with its verification.
 // Questions get their recommended choice, or else their first. Each risk counts as one question.
+// With `--answers`, a handler that the file lists is also rewritten with its answer to `gap`, for `protectedWithAnswers`.
 // If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
 // A finding counts as rewritten if its handler gets a patch, and as protected if its own message then has no gap.
 // 'broken-promise' means that `scan` offered a rewrite which the commands then refused.
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
@@ -20,15 +21,17 @@ import { toPatch } from '../dist/src/workspace/patch.js';
 import { serviceOf } from '../dist/src/workspace/services.js';
 import { open, setUp } from './set-up.mjs';
 
-const options = { sample: { type: 'string', default: '8' }, patches: { type: 'string' } };
+const options = { sample: { type: 'string', default: '8' }, answers: { type: 'string' }, patches: { type: 'string' } };
 const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
 const missing = checkouts.find((folder) => !existsSync(folder));
 if (checkouts.length === 0 || missing !== undefined || !/^[1-9]\d*$/.test(values.sample)) {
-  const usage = 'Usage: node bench/coverage.mjs [--sample 8] [--patches <folder>] <checkout>...';
+  const usage = 'Usage: node bench/coverage.mjs [--sample 8] [--answers <file>] [--patches <folder>] <checkout>...';
   console.error(`${missing === undefined ? '' : `There is no folder '${missing}'. `}${usage}`);
   process.exit(2);
 }
 
+const labels = values.answers === undefined ? [] : JSON.parse(readFileSync(values.answers, 'utf8')).gaps;
+const isProtected = (protection) => protection !== undefined && protection !== 'gap';
 const repositories = [];
 for (const folder of checkouts) {
   const copy = mkdtempSync(path.join(tmpdir(), 'outboxify-coverage-'));
@@ -59,7 +62,8 @@ console.log(
     findings: repositories.flat().length,
     automatic: meanShare(['automatic']),
     rewritten: meanShare(['automatic', 'asks']),
-    protected: meanOf(({ protection }) => protection !== undefined && protection !== 'gap'),
+    protected: meanOf(({ protection }) => isProtected(protection)),
+    ...(values.answers && { protectedWithAnswers: meanOf(({ answered }) => isProtected(answered)) }),
     questionsPerHandler: {
       handlers: counts.length,
       mean: (counts.reduce((sum, count) => sum + count, 0) / Math.max(counts.length, 1)).toFixed(2),
@@ -92,26 +96,36 @@ async function measure(copy, repository) {
   const setUps = new Map([...needed].map((service) => [service, setUp(workspace, service, 'outbox')]));
   const input = open(copy);
   const attempts = [];
-  const byHandler = new Map();
+  const [byHandler, withAnswer] = [new Map(), new Map()];
   for (const { id, handler, publish } of drawn) {
     const key = `${handler.file}:${handler.line}`;
     const finding = input.analysis.result.findings.find((each) => each.id === id);
     if (!byHandler.has(key)) byHandler.set(key, await attempt(input, finding, {}));
     const result = { ...byHandler.get(key) };
     result.protection = result.protections?.[id] ?? result.protection;
+    const { answer = 'as-is' } = labels.find((each) => each.repository.endsWith(`/${repository}`) && each.handler === key) ?? {};
+    if (answer !== 'as-is' && !withAnswer.has(key)) withAnswer.set(key, await attempt(input, finding, { gap: answer }));
+    const answered = withAnswer.get(key) ?? result;
+    result.answered = answered.protections?.[id] ?? answered.protection;
     const { wasAsked, refusal } = setUps.get(serviceOf(services, handler.file));
     if (result.outcome === 'automatic' && wasAsked) Object.assign(result, { outcome: 'asks', detail: 'init' });
     if (result.outcome === 'refused' && refusal !== '') result.detail += `\tmigration: ${refusal}`;
     if (result.outcome === 'refused' && promised.has(id))
       Object.assign(result, { outcome: 'broken-promise', codes: ['broken-promise', ...result.codes] });
-    console.log(`${result.outcome}\t${repository} ${key} (${publish.bus})\t${result.protection ?? '-'}\t${result.detail}`);
+    console.log(`${result.outcome}\t${repository} ${key} (${publish.bus})\t${result.protection ?? '-'}${answer === 'as-is' ? '' : `, with ${answer} ${result.answered ?? '-'}`}\t${result.detail}`);
     attempts.push(result);
     if (values.patches === undefined || result.changes.length === 0) continue;
     mkdirSync(values.patches, { recursive: true });
     const name = `${repository} ${key}`.replace(/[^\w.-]+/g, '_');
     writeFileSync(path.join(values.patches, `${name}.patch`), toPatch(result.changes));
     const questions = result.asked.map(
-      ({ id, text, choices }) => `${choices.length === 1 ? 'Risk' : 'Question'} ${id}: ${text}`,
+      ({ id, text, choices, lines = [], notOffered = [] }) =>
+        [
+          `${choices.length === 1 ? 'Risk' : 'Question'} ${id}: ${text}`,
+          ...lines.map((each) => `  ${each.line} ${each.text}`),
+          ...choices.map(({ value, text }) => `  ${value}: ${text}`),
+          ...notOffered.map(({ value, reason }) => `  not ${value}: ${reason}`),
+        ].join('\n'),
     );
     writeFileSync(path.join(values.patches, `${name}.txt`), `${[...questions, ...result.followUps.map(({ text }) => text)].join('\n')}\n`);
   }
