@@ -296,6 +296,24 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     180_000,
   );
 
+  test('marks a handler with a gap, and shows the lines in that gap', async () => {
+    const source = provable['src/orders.js'].replace('[id]);', "[id]);\n  await fetch('/charge', { method: 'POST' });");
+    const terminal = onTerminal(
+      [],
+      await prepared({
+        ...provable,
+        'src/orders.js': source,
+        'migrations/001_orders.sql': 'CREATE TABLE orders (id int);\n',
+      }),
+    );
+    await terminal.choose('What next?', 'Rewrite to dual-publish');
+    expect(terminal.shown()).toContain('has a gap');
+    await terminal.choose('Your answer?', 'Leave it for now');
+    expect(terminal.shown()).toMatch(/\d+ \| await fetch/);
+    await terminal.choose('What next?', 'Finish');
+    expect(await terminal.done).toBe(0);
+  });
+
   test('asks a question that Enter alone does not answer, and leaves uncommitted changes out of its commit', async () => {
     const root = await prepared(asking);
     writeFileSync(path.join(root, 'notes.txt'), 'mine');
