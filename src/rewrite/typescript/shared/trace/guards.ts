@@ -92,7 +92,7 @@ const listFacts = oncePerObject((node: ts.Node): readonly Fact[] =>
 );
 
 /** Returns the declaration of a parameter or local variable that is never assigned, or null. */
-export function findUnchangedVariable(name: ts.Node): ReturnType<typeof findVariable> {
+function findUnchangedVariable(name: ts.Node): ReturnType<typeof findVariable> {
   if (!ts.isIdentifier(name)) return null;
   const variable = findVariable(name, name.text);
   const fn = variable === null ? null : enclosingFunction(variable);
