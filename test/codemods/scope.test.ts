@@ -154,7 +154,7 @@ test('a question is listed by scan, checked, and its answer is kept', async () =
   const { rewrite } = (await run('scan')).findings[0];
   expect(rewrite).toMatchObject({ possible: false, reasons: [] });
   const [{ id, choices }] = rewrite.questions;
-  expect(choices.map(({ value }) => value)).toEqual(['as-is', 'close']);
+  expect(choices.map(({ value }) => value)).toEqual(['as-is', 'harmless', 'publish-first', 'close']);
   const command = ['rewrite', 'place', '--to', 'dual-publish', '--write'];
   expect(await run(...command)).toMatchObject({ code: 1, outcome: 'refused', questions: [{ id }] });
   expect((await outboxify([...command, '--answer', `${id}=later`], { cwd })).code).toBe(2);

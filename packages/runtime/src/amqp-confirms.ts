@@ -1,4 +1,4 @@
-// A confirm channel of amqplib reports a failed send through `waitForConfirms`, which the code may call after its scope.
+// An AMQP confirm channel reports a failed send through `waitForConfirms`, which the code may call after its scope.
 import type { OnSent } from './legacy-send.js';
 
 interface ConfirmChannel {
