@@ -249,3 +249,44 @@ it('sets TypeORM 0.2 up in its own words', async () => {
   expect(patch).toContain('inject: [getConnectionToken()]');
   expect(patch).not.toMatch(/import .*\bDataSource\b/);
 });
+
+it.each([
+  ['MANAGER', "useExisting: getEntityManagerToken('geo')", ['several-data-sources']],
+  ['MANAGER', "useFactory: (db) => db.manager, inject: [getDataSourceToken('geo')]", ['several-data-sources']],
+  ["getEntityManagerToken('geo')", 'useValue: null', ['several-data-sources']],
+  ['MANAGER', 'useExisting: getEntityManagerToken()', []],
+])('a write through @Inject(%s), with { %s }, has the refusals %j', async (token, provider, refusals) => {
+  const { run } = open({
+    'package.json': manifest('orders', '@nestjs/common', '@nestjs/core', '@nestjs/typeorm', 'typeorm', 'pg', 'kafkajs'),
+    'src/app.module.ts': `import { Module } from '@nestjs/common';
+import { getDataSourceToken, getEntityManagerToken, TypeOrmModule } from '@nestjs/typeorm';
+import { MANAGER, Orders } from './orders';
+const geo = { type: 'postgres', name: 'geo' };
+@Module({
+  imports: [TypeOrmModule.forRoot({ type: 'postgres' }), TypeOrmModule.forRoot({ ...geo })],
+  providers: [Orders, { provide: MANAGER, ${provider} }],
+})
+export class AppModule {}
+`,
+    'src/orders.ts': `import { Inject, Injectable } from '@nestjs/common';
+import { getEntityManagerToken } from '@nestjs/typeorm';
+import { Kafka } from 'kafkajs';
+import { EntityManager } from 'typeorm';
+export const MANAGER = Symbol();
+const producer = new Kafka({ brokers: [] }).producer();
+@Injectable()
+export class Orders {
+  constructor(@Inject(${token}) private readonly manager: EntityManager) {}
+  async place(id: string) {
+    const orders = this.manager.getRepository('Order');
+    await orders.query('INSERT INTO orders VALUES ($1)', [id]);
+    await producer.send({ topic: 'placed', messages: [{ value: JSON.stringify({ id }) }] });
+  }
+}
+`,
+  });
+  await run('migration', 'outbox', '--tool', 'sql', '--write');
+  const { outcome, reasons = [] } = await run('rewrite', 'place', '--to', 'dual-publish', '--write');
+  expect(reasons.map(({ code }: { code: string }) => code)).toEqual(refusals);
+  expect(outcome).toBe(refusals.length === 0 ? 'written' : 'refused');
+});

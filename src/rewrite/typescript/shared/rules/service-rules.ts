@@ -6,8 +6,6 @@
  * its queries take part unchanged.
  */
 import { transactionsOf } from '../../../../core/finding.js';
-import { ts } from '../../../../core/typescript.js';
-import { findIn } from '../../../../editing/ast.js';
 import { hasScope, upgradeCommand } from '../../../../scaffold/node/delivery.js';
 import { findOldLibraries } from '../../../../scaffold/node/floor.js';
 import { hasMongoose5 } from '../../../../scaffold/node/mongoose-5.js';
@@ -21,13 +19,12 @@ import { questionId, type Decision, type Verdict } from '../../../engine/verdict
 import { ormRewriters } from '../stacks/orms.js';
 import type { OrmRewriter } from '../stacks/seams.js';
 import type { Code } from '../trace/code.js';
-import { injectionsOf } from '../trace/constants.js';
+import { findInjectedConnection } from '../trace/injected-connections.js';
 import { choosePool } from '../trace/pool-choice.js';
-import { isDefaultConnection } from '../trace/pool-makers.js';
 import { findClients, findPools } from '../trace/pools.js';
 import { isInSources, sourcesWith, type Source } from '../trace/sources.js';
 import { describe, fileOf, isQuery, isWrite, type QueryStep } from '../trace/trace.js';
-import { checkClients, describeClients, clientNamesOf } from './client-rules.js';
+import { checkClients, describeClients, clientNamesOf, rootOf } from './client-rules.js';
 import { checkIndirectWrites } from './indirect-writes.js';
 import type { PlanState } from './plan-state.js';
 import {
@@ -181,15 +178,10 @@ export function checkOutbox({ workspace, service, advise }: CodemodContext, verd
 /** Refuses or asks if the queries may use a connection other than the outbox's, as with `@InjectRepository(Order, 'reports')`. */
 function checkConnections(state: PlanState, orm: OrmRewriter, queries: readonly QueryStep[]): void {
   const { code, verdict } = state;
-  // The connection that Nest injects into the query's field: 'default', a name, or undefined if there is no such
-  // injection.
-  const connectionOf = ({ root }: QueryStep): string | undefined => {
-    const field = findIn(root, (node) => ts.isPropertyAccessExpression(node) && node.expression.getText() === 'this');
-    const [injection] = field === undefined ? [] : injectionsOf(field as ts.Expression);
-    const index = orm.injectors?.[injection?.expression.getText() ?? ''];
-    if (index === undefined) return undefined;
-    const name = injection?.arguments[index];
-    return isDefaultConnection(code, name) ? 'default' : name?.getText();
+  const connectionOf = (step: QueryStep): string | undefined => {
+    // A variable can have several sources, so it only shows that a named connection is among them.
+    const ofVariable = findInjectedConnection(code, orm, rootOf(code, step));
+    return findInjectedConnection(code, orm, step.root) ?? (ofVariable === 'default' ? undefined : ofVariable);
   };
   const names = [...new Set(queries.map(connectionOf))];
   const [one, other] = names.filter((name) => name !== undefined);
