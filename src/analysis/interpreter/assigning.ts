@@ -27,6 +27,7 @@ import { bound } from './prototypes.js';
 import type { Frame, InterpreterState } from './state.js';
 import { staticKey } from './statics.js';
 import { collect } from './steps.js';
+import { setTransactionField } from './transaction-fields.js';
 import { asObject } from './whole-modules.js';
 
 /** Evaluates an assignment: stores the value in the target and returns it. */
@@ -142,6 +143,7 @@ function assignTo(
     if (object.kind === 'instance') assignHandles(state, frame, { object, written: e.target.object }, [[name, value]]);
     for (const each of alternatives(object)) {
       if (each.kind === 'object') setField(each, name, value);
+      else if (each.kind === 'instance') setTransactionField(state, each.ref, name, value);
       else if (each.kind === 'namespace') noteAssigned(state, exportKey(each.file, name), value);
       else if (each.kind === 'function') setFunctionProperty(each, name, value);
       else if (each.kind === 'external') state.model.assignment(state, frame, { object: each, name, value, at: e });

@@ -43,6 +43,7 @@ import { mergeWithClassField } from './own-handles.js';
 import { asMethod, bound } from './prototypes.js';
 import type { Frame, InterpreterState } from './state.js';
 import { staticMember } from './statics.js';
+import { readTransactionField } from './transaction-fields.js';
 import { heldField } from './type-arguments.js';
 import { filledByType, typeValue } from './typing.js';
 import { foreignHandle, unknownOf } from './unknown-packages.js';
@@ -279,6 +280,8 @@ function instanceMember(
     const fn: FunctionValue = { kind: 'function', file: method.file, id: method.id, self: value, scope: null };
     return fact.isAccessor ? runAccessor(state, frame, fn, [], frame.at) : fn;
   }
+  const transaction = readTransactionField(state, value.ref, name);
+  if (transaction !== null) return transaction;
   const field =
     heldField(state, value, name) ??
     resolveTransactionField(state, memberKey(value.ref, name), fieldValue(state, value.ref, name));

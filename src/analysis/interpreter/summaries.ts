@@ -18,6 +18,7 @@ import { bindParameter } from './parameters.js';
 import { simplifyIdleBody } from './push-calls.js';
 import { DEPTH_LIMIT, functionRef, homeOf, type Frame, type InterpreterState, type Summary } from './state.js';
 import { runSteps } from './steps.js';
+import { restoreTransactionFields } from './transaction-fields.js';
 import { typeArgumentValue, withReturnTypeArgs } from './type-arguments.js';
 import { typeValue } from './typing.js';
 
@@ -74,9 +75,10 @@ export function summarizeFunction(state: InterpreterState, run: Run): Summary {
   state.running.add(current);
   state.nested.set(nesting, nested + 1);
   state.depth += 1;
-  const { changes } = state.asyncContext;
+  const { changes, values } = state.asyncContext;
   const start = startRun(state.lists);
   const done = runIsolated(state, run, fact);
+  restoreTransactionFields(state, values);
   const lists = endRun(state.lists, start);
   const summary: Summary = {
     nodes: done.nodes,

@@ -51,7 +51,7 @@ export function isEmptied(facts: FileFacts, target: string): boolean {
 }
 
 /** `name`, `this.name`, `Class.name`; null: it is something else. */
-function nameOf(e: Expression): string | null {
+export function nameOf(e: Expression): string | null {
   return e.kind === 'name'
     ? e.name
     : e.kind !== 'member'
