@@ -78,7 +78,8 @@ const cases: readonly (readonly [
     knex('await dropIndex(knex);', "import { dropIndex } from '../util';\n"),
     '3 outbox-index',
     {
-      'db/util/index.js': "export * from './indexes.js';\n",
+      'db/util/index.js': "export * from './tables.js';\nexport * from './indexes.js';\n",
+      'db/util/tables.js': "import { dropIndex } from './index.js';\nexport const dropAll = (k) => dropIndex(k);\n",
       'db/util/indexes.js': `export const dropIndex = (k) => k.raw('${drop}');\n`,
     },
   ],

@@ -223,7 +223,11 @@ function exported(runner: Runner, from: Module, name: string, hands = 0): Value 
       if (value !== null && value.kind !== 'chain') return value;
     }
   }
-  const value = nameValue(runner, found?.local ?? name, { module: from, scope: from.scope });
+  // A name that a file only imports is none of its exports, and may lead back to the index that has asked for it.
+  const isOnlyImported = found?.module !== null && from.facts.imports.some(({ local }) => local === name);
+  const value = isOnlyImported
+    ? chainOf(name)
+    : nameValue(runner, found?.local ?? name, { module: from, scope: from.scope });
   if (value.kind !== 'chain') return value;
   const whole = from.scope.names.get(WHOLE);
   return whole?.kind === 'fields' ? (whole.fields.get(name) ?? value) : value;
