@@ -215,6 +215,7 @@ it('shows the lines of a gap, and plans its handler last', async () => {
 
   await run('plan');
 
+  expect(/outboxify rewrite (\w+)/.exec(read('OUTBOX-MIGRATION.md'))[1]).toBe('renew');
   expect(read('OUTBOX-MIGRATION.md').match(/^### `(?:lend|renew)`|an outage only/gm)).toEqual([
     '### `renew`',
     '### `lend`',

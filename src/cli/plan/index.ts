@@ -39,7 +39,11 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
   const { rewriteOf, inboxOf } = await previewsOf(context, analysis);
   const notRead = notReadSentence(listNotRead(analysis.result));
   // The plan exists once this run ends, so writing it is not one of its next steps.
-  const progress = { ...(await readProgress(context, { analysis, facts })), hasPlan: true };
+  const progress = {
+    ...(await readProgress(context, { analysis, facts })),
+    hasPlan: true,
+    facts: { ...facts, handlers: putGapsLast(facts.handlers, rewriteOf) },
+  };
   const steps = checklist({
     notRead,
     facts,
@@ -63,7 +67,7 @@ export async function runPlan(options: PlanOptions): Promise<ExitCode> {
     after,
     notRead,
     isRestOptional: isSecondHalfOptional(facts),
-    next: nextLine({ ...progress, facts: { ...facts, handlers: putGapsLast(facts.handlers, rewriteOf) } }),
+    next: nextLine(progress),
   });
   return exitCode.ok;
 }
