@@ -125,7 +125,7 @@ function isBound({ name }) {
 function noteStubbedScope(stub) {
   if (stub.isNoted === true || stub.original === undefined) return;
   stub.isNoted = true;
-  if (/\bwithOutbox\b/.test(Function.prototype.toString.call(stub.original)))
+  if (/\b(?:withOutbox|dualPublish|storeOnly)\b/.test(Function.prototype.toString.call(stub.original)))
     appendFileSync(`${folder}/${process.pid}.stubs`, `${stub.name} ${siteOf(stub.madeAt)}\n`);
 }
 

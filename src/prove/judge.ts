@@ -56,7 +56,7 @@ export function judge(calls: Calls, surroundings: Surroundings): Judgement {
   if (off.length + on.length === 0)
     return notProved(
       'its scope was not entered: no test calls it, or each call takes another path',
-      "Add a test that gets as far as the handler's 'withOutbox'.",
+      "Add a test that gets as far as the handler's rewritten lines.",
     );
   if (off.some(({ scope }) => scope !== 'off') || on.some(({ scope }) => scope !== 'on'))
     return notProved('the command sets OUTBOX_SCOPES itself', 'Remove that variable from it.', 'command-unreliable');

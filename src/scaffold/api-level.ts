@@ -19,6 +19,7 @@ const FEATURES = {
   quietScope: 5,
   recovery: 5,
   oneOutcome: 6,
+  dualPublish: 7,
   withdrawnSends: 7,
 } as const;
 

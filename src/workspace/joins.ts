@@ -1,6 +1,7 @@
 import type { ServiceConfig } from '../core/config.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../core/memo.js';
 import { lineIn, type Place } from '../core/place.js';
+import { SCOPE_CALL } from '../core/scope-names.js';
 import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
@@ -14,7 +15,7 @@ const JOIN =
   /^(?!\s*(?:\/\/|\/?\*))(?:(?!\/\/).)*(?:(?<!function |host\.)\bjoinPool\(|\.then\(joinPool\)|\buseFactory:\s*joinPool\b)/m;
 const UNJOINED_ROUTER = /^(?!\s*(?:\/\/|\/?\*)).*(?<!joinPool\(\s*)\bwithReplicas\(/m;
 const MONGODB_CLIENT = /\bMongoClient(?:\.connect)?\(|['"](?:mongojs|mongoist|[\w@/-]+[/-]mongodb?)['"]/;
-const SCOPE = /^(?!\s*(?:\/\/|\/?\*)).*\b[wW]ith(?:Out|In)box\(/m;
+const SCOPE = new RegExp(String.raw`^(?!\s*(?://|/?\*)).*${SCOPE_CALL.source}`, 'm');
 
 const knownOf = oncePerObject((_: Workspace) => new Map<string, boolean>());
 
@@ -77,7 +78,7 @@ function findUse(workspace: Workspace, { root, outbox, runtime = outbox }: Servi
     )
       continue;
     const text = workspace.read(file) ?? '';
-    const found = /joinPool|withReplicas|[wW]ith(?:Out|In)box/.test(text) ? pattern.exec(text) : null;
+    const found = /joinPool|withReplicas/.test(text) || SCOPE_CALL.test(text) ? pattern.exec(text) : null;
     if (found !== null) return { file, line: lineIn(text, found.index + found[0].length) };
   }
   return null;

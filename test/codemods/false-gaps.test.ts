@@ -404,5 +404,7 @@ async function both(id: number) { ${add} await end(id); }`;
     inTurn: [`${save}\nawait fetch('/');\nawait both(id);`, 'refused'],
   });
   expect(await rewrite('either', '--answer', 'gap=as-is')).toMatchObject({ outcome: 'written' });
-  expect(read('src/loans.ts')).toMatch(/sendAs\('withdrawn', \(\) => end\(id\)\)[^]*recover: true/);
+  expect(read('src/loans.ts')).toMatch(
+    /sendAs\('withdrawn', \(\) => end\(id\)\)(?![^]*withdraw: true)[^]*[dD]ualPublish\(/,
+  );
 });

@@ -223,7 +223,7 @@ it('stores the message of a listener that only publishes together with the job b
 it('leaves the write and the call in the way outside a scope with a gap', async () => {
   const { rewrite, read } = await project(script(head, { lend: `await fetch('/hook');\n  ${add}` }), packages);
   await rewrite('lend', '--answer', 'gap=as-is');
-  expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await withOutbox\(/);
+  expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await dualPublish\(/);
 });
 
 it('takes a cache of clients for no outside call, unlike a cache of rows', async () => {
@@ -276,13 +276,7 @@ it('explains the options of a scope in its patch, once, and takes the comments b
   const before = read('src/loans.js');
   await rewrite('lend');
   await rewrite('renew');
-  expect(read('src/loans.js').match(/(?<=\/\/ .*\n +)\S+/g)).toEqual([
-    'quiet:',
-    'defer:',
-    'recover:',
-    'quiet:',
-    'recover:',
-  ]);
+  expect(read('src/loans.js').match(/(?<=\/\/ .*\n +)\S+/g)).toEqual(['await']);
   for (const name of ['lend', 'renew']) await run('rewrite', name, '--undo', '--write');
   expect(read('src/loans.js')).toBe(before);
 });

@@ -3,6 +3,7 @@ import path from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
+import { spellOut } from './released-spelling.js';
 
 vi.setConfig({ testTimeout: 180_000 });
 
@@ -98,7 +99,7 @@ test('the gates wait for each inbox that cannot read an id beside the body', asy
   edit('src/bells.js', 'message: event', 'message: event.data');
   expect(await causes()).toEqual(['body-only']);
   // A released scope puts the id into the body.
-  edit('src/bells.js', /,\s*\/\/.*\s*quiet: true/, '');
+  edit('src/bells.js', /[^]+/, (text) => spellOut(text, []));
   expect(await causes()).toEqual([]);
 });
 

@@ -62,7 +62,7 @@ module.exports = { bookshelf, Loan: bookshelf.model('Loan', { tableName: 'loans'
     );
     const before = made.read('src/loans.js');
     await made.rewrite('undone');
-    expect(made.read('src/loans.js')).toMatch(/return Promise\.resolve\(withOutbox\(\{[^}]*withdraw: true/);
+    expect(made.read('src/loans.js')).toMatch(/return Promise\.resolve\(dualPublish\(\w+, \{[^}]*withdraw: true/);
     await made.run('rewrite', 'undone', '--undo', '--write');
     expect(made.read('src/loans.js')).toBe(before);
   });

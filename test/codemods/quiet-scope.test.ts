@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { nest, nestPackages, project, save, script } from './publish-kit.js';
+import { spellOut } from './released-spelling.js';
 
 // These tests are about verdicts, options and stages. The oracle runs such rewrites on real databases.
 
@@ -231,7 +232,7 @@ it('recovers a failed send whatever a caller does with an error, since that gets
   const caller = `exports.serve = async (ctx) => {\n  try {\n    await exports.lend(ctx.id);\n  } catch (error) {\n    await db('loans').del();\n  }\n};`;
   const { run } = await project(script(`${head}\n${caller}`, { lend: add }), packages);
   const { patch, notes } = await run('rewrite', 'lend', '--to', 'dual-publish');
-  expect(patch).toMatch(/^\+.*recover: true/m);
+  expect(patch).toMatch(/^\+.*dualPublish\(\w+, async/m);
   expect(notes.join()).toContain('An outage of the broker does not fail this request');
 });
 
@@ -311,10 +312,33 @@ it("asks where each call belongs after 'close', and takes a stored answer about 
   expect((await run('status')).redo).toBeUndefined();
 });
 
+it('moves dualPublish to storeOnly one handler at a time, imports only what is used, and takes it back', async () => {
+  const { run, rewrite, read } = await project(script(head, { lend: add, renew: add }), packages);
+  const imported = () =>
+    /const \{([^}]*)\} = require\('.\/outbox/.exec(read('src/loans.js'))[1].match(/dualPublish|storeOnly/g);
+  const stages = async () =>
+    (await run('status')).handlers.flatMap(({ name, stage }) => (stage === 'legacy' ? [] : `${name} ${stage}`)).sort();
+  const moveOn = (name) => run('rewrite', name, '--to', 'outbox-only', '--force', 'test', '--write');
+  const original = read('src/loans.js');
+  await rewrite('lend');
+  await rewrite('renew');
+  await moveOn('lend');
+  expect([imported(), await stages()]).toEqual([
+    ['dualPublish', 'storeOnly'],
+    ['lend outbox-only', 'renew dual-publish'],
+  ]);
+  await moveOn('renew');
+  expect([imported(), await stages()]).toEqual([['storeOnly'], ['lend outbox-only', 'renew outbox-only']]);
+  await run('rewrite', 'lend', '--undo', '--write');
+  expect(await stages()).toEqual(['lend dual-publish', 'renew outbox-only']);
+  for (const name of ['renew', 'lend', 'renew']) await run('rewrite', name, '--undo', '--write');
+  expect(read('src/loans.js')).toBe(original);
+});
+
 it('names the scopes of earlier releases that have to be redone', async () => {
   const { run, rewrite, read, write } = await project(script(head, { plain: add }), packages);
   await rewrite('plain');
-  const released = read('src/loans.js').replace(/,\s*\/\/.*\s*quiet: true/, '');
+  const released = spellOut(read('src/loans.js'), ['recover: true']);
   const reasons = async (text) => {
     write('src/loans.js', text);
     return ((await run('status')).redo ?? []).map(({ reason }) => reason);
@@ -399,7 +423,7 @@ exports.lend = async function lend(req) {
     const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
     const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
     expect(patch).toContain("protection: 'gap'");
-    expect(patch).toMatch(/^ +await register\(.*\n(?:[-\\].*\n)*\+ +await withOutbox/m);
+    expect(patch).toMatch(/^ +await register\(.*\n(?:[-\\].*\n)*\+ +await dualPublish/m);
   });
 
   it.each([

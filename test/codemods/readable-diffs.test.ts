@@ -83,7 +83,7 @@ test('a return joins the scope only if its value cannot throw or change', async 
   );
   const heads = Object.entries(await patches()).map(([name, patch]) => [
     name,
-    /\+ +(.*) withOutbox\(/.exec(patch)?.[1],
+    /\+ +(.*) dualPublish\(/.exec(patch)?.[1],
   ]);
   expect(Object.fromEntries(heads)).toEqual({
     plain: 'return',
@@ -139,7 +139,7 @@ describe('the inbox of a forwarding arrow', () => {
   });
 });
 
-describe('@WithOutbox', () => {
+describe('@DualPublish', () => {
   test('is used only where it is certain to change nothing else', async () => {
     const signatures = [
       'async plain(id: number, at?: Date)',
@@ -158,8 +158,8 @@ describe('@WithOutbox', () => {
       method('async partly()', save, publish, 'console.log();'),
     );
     const all = Object.entries(await patches());
-    expect(all.filter(([, patch]) => patch.includes('@WithOutbox(')).map(([name]) => name)).toEqual(['plain', 'dto']);
-    expect(all.filter(([, patch]) => /withOutbox\(\{\s*\+?\s*stage/.test(patch))).toHaveLength(8);
+    expect(all.filter(([, patch]) => patch.includes('@DualPublish(')).map(([name]) => name)).toEqual(['plain', 'dto']);
+    expect(all.filter(([, patch]) => / dualPublish\(/.test(patch))).toHaveLength(8);
   });
 
   test('keeps its event when a caller gets a scope', async () => {
@@ -168,10 +168,7 @@ describe('@WithOutbox', () => {
       method('async order()', save, 'await this.make();', publish.replace('loomTransaction.made', 'ordered')),
     );
     for (const name of ['make', 'order']) await write('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
-    expect(read().match(/(?<=events: (?:\(\) => )?)\[.*?\]/g)).toEqual([
-      '[loomTransactionMadeRoute]',
-      '[orderedRoute]',
-    ]);
+    expect(read().match(/(?<=ualPublish\((?:\(\) => )?)\w+/g)).toEqual(['loomTransactionMadeRoute', 'orderedRoute']);
     expect(await stages()).not.toContain('legacy');
   });
 
@@ -185,13 +182,15 @@ describe('@WithOutbox', () => {
     for (const name of ['make', 'mend']) await write('rewrite', name, '--to', 'dual-publish');
     await write('inbox', 'shifts');
     const dual = read();
-    expect(dual.match(/ithOutbox\(/g)).toHaveLength(2);
+    expect(dual.match(/ualPublish\(|ithOutbox\(/g)).toHaveLength(2);
     expect(await stages()).toEqual(['dual-publish', 'dual-publish']);
-    writeFileSync(file, dual.replace(/events: \(\) => \[\w+\]/, 'events: () => []'));
+    writeFileSync(file, dual.replace(/\(\) => \w+Route/, '() => []'));
     expect((await stages()).sort()).toEqual(['dual-publish', 'legacy']);
     writeFileSync(file, dual);
     for (const name of ['make', 'mend']) await write('rewrite', name, '--to', 'outbox-only', '--force', 'test');
-    expect([read(), await stages()]).toEqual([dual.replaceAll('dual-publish', 'outbox-only'), []]);
+    const classOf = (text) => text.slice(text.indexOf('@Injectable'));
+    expect([classOf(read()), await stages()]).toEqual([classOf(dual).replaceAll('DualPublish', 'StoreOnly'), []]);
+    expect(read()).not.toContain('DualPublish');
     await write('inbox', 'shifts', '--undo');
     for (const name of ['make', 'make', 'mend', 'mend']) await write('rewrite', name, '--undo');
     expect(read()).toBe(original);

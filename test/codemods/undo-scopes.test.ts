@@ -111,7 +111,7 @@ exports.job = (order) => withOutbox({ stage: 'dual-publish', events: [] }, () =>
   await run('rewrite renew --undo --write');
   expect(read('src/orders.js')).toContain("function renew(order) {\n  await enlist(db)('renewals').insert(order);\n");
   expect(read('src/orders.js')).toMatch(/const \{ enlist \} = require/);
-  expect(read('src/orders.js')).not.toContain('withOutbox');
+  expect(read('src/orders.js')).not.toMatch(/withOutbox|dualPublish/);
   expect(read('src/repository.js')).toContain("enlist(db)('customers').count()");
 });
 

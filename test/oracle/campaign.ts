@@ -74,7 +74,7 @@ export const ruleOf = ({ difference }: Failure): string =>
 /** Returns the stated protection of a rewrite with quiet scopes. */
 function protectionOf({ changes, protection }: Exclude<Rewrite, { refusal: string }>): Protection | undefined {
   const isQuiet = Object.entries(changes).some(
-    ([file, text]) => file.startsWith('src/case-') && text.includes('quiet: true'),
+    ([file, text]) => file.startsWith('src/case-') && /\b[dD]ualPublish\(/.test(text),
   );
   return isQuiet ? protection : undefined;
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { spellOut } from '../codemods/released-spelling.js';
 import { service } from '../services/service.js';
 import { ruleOf, runBatch } from './campaign.js';
 import { contended, hazardContentions } from './contention.js';
@@ -78,7 +79,7 @@ describe.skipIf(!postgres.available)('the oracle of hazards', { timeout: 600_000
   it('fails for code that joins two writes, ignores a broken connection, or leaves a rejection unhandled', async () => {
     const sabotage = (text: string): string => {
       const [, guard, replacement] = sabotages[Number(/function place(\d+)/.exec(text)?.[1])] ?? [];
-      return guard === undefined ? text : text.replace(guard, replacement);
+      return guard === undefined ? text : spellOut(text).replace(guard, replacement);
     };
     const { failures } = await runBatch({
       ...batch,

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { spellOut } from '../codemods/released-spelling.js';
 import { service } from '../services/service.js';
 import { programsFrom, ruleOf, runBatch, subscribersFrom } from './campaign.js';
 import { defaultShapes, withDefaults } from './defaults.js';
@@ -49,7 +50,7 @@ describe.skipIf(!postgres.available)('the oracle of quiet scopes', () => {
     ['announces work that a catch undoes', [undone], 'withdraw: true', 'withdraw: false', 'announces-undone-work'],
   ] as const)('fails for code that %s', async (_, body, guard, replacement, rule) => {
     const sabotage = (text: string): string =>
-      text.includes('function place1') ? text.replace(guard, replacement) : text;
+      text.includes('function place1') ? spellOut(text).replace(guard, replacement) : text;
     const { failures } = await runBatch({ ...batch, programs: [programOf(...body)], sabotage });
     expect(failures.map(ruleOf)).toEqual([rule]);
   });

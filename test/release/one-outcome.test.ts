@@ -22,3 +22,10 @@ it('a scope of 0.5.0 keeps its behaviour until it is rewritten, and that can be 
   await runOk(project, ['rewrite', 'placeOrder', '--undo', '--write']);
   expect(readText(project, 'src/orders.js')).toBe(released);
 });
+
+it('a runtime without dualPublish gets a patch that it can run, and its owner is told to update', async () => {
+  const project = copyProject({ release: fifthPackageRelease });
+  await runOk(project, ['rewrite', 'placeOrder', '--undo', '--write']);
+  expect((await runOk(project, rewrite)).notes.join()).toMatch(/update --write' first.* too old for 'dualPublish'/);
+  expect(readText(project, 'src/orders.js')).not.toContain('dualPublish');
+});

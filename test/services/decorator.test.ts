@@ -42,7 +42,7 @@ export class App {}
 
 /** The team may move the decorator up, and add one that marks the prototype's function. */
 const reordered = (text: string): string =>
-  `${text.replace(/(@HttpCode\(202\))\s*(@WithOutbox\([^]*?\}\))/, '@Marked $2 $1')}
+  `${text.replace(/(@HttpCode\(202\))\s*((?:\/\/.*\s*)?@DualPublish\(.*)/, '@Marked $2 $1')}
 function Marked(target: Items, key: 'add', _: PropertyDescriptor) {
   Reflect.defineMetadata('marked', true, target[key]);
 }`;
@@ -63,7 +63,7 @@ require('@nestjs/core').NestFactory.create(App, { logger: false }).then(async (a
 `;
 
 test.skipIf(!postgres.available || !redis.available)(
-  'under @WithOutbox, each concurrent request of a Nest route keeps its writes, and stores its event',
+  'under @DualPublish, each concurrent request of a Nest route keeps its writes, and stores its event',
   async () => {
     const dependencies = { knex: '3', pg: '8', bullmq: '5', '@nestjs/common': '11' };
     const compilerOptions = {

@@ -100,7 +100,13 @@ it.skipIf(!redis.available || !database.available)(
     for (const name of ['given', 'firstUse', 'unawaited', 'otherBranch'])
       expect(await rewrite(name), name).toMatchObject({ outcome: 'written' });
     // On a busy machine the backstop would commit early.
-    write('src/loans.js', read('src/loans.js').replaceAll('quiet: true', 'quiet: true, idleMs: 60_000'));
+    write(
+      'src/loans.js',
+      read('src/loans.js').replace(
+        /(dualPublish\((?:\[[^\]]*\]|\w+), )(\{)?/g,
+        (_, call, brace) => `${call}{ idleMs: 60_000${brace ? ',' : ' }, '}`,
+      ),
+    );
     write('main.js', script);
     linkPackages(cwd, ['test/tools']);
     const env = {

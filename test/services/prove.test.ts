@@ -48,7 +48,7 @@ describe.skipIf(!postgres.available || !redis.available)('outboxify prove', () =
     for (const line of [answering('restock', 'close'), answering('order', 'as-is'), 'receive', 'ship', 'scrap'])
       expect((await outboxify(['rewrite', ...line.split(' '), '--to=dual-publish', '--write'], { cwd })).code).toBe(0);
     // Only 'restock' has a scope that rolls back.
-    expect(readFileSync(path.join(cwd, 'src/depot.js'), 'utf8').match(/quiet: true/g)).toHaveLength(4);
+    expect(readFileSync(path.join(cwd, 'src/depot.js'), 'utf8').match(/dualPublish\(/g)).toHaveLength(4);
     symlinkSync(path.resolve('node_modules'), path.join(cwd, 'node_modules'), 'junction');
   });
   beforeEach(() => {

@@ -1,6 +1,6 @@
 import { findOrigin } from './scope-trace-text.js';
-import { withOutbox } from './scope.js';
-import type { ScopeOptions } from './scope.js';
+import { toScopeOptions, withOutbox } from './scope.js';
+import type { HandlerOptions, Routes, ScopeOptions } from './scope.js';
 
 export interface DecoratorOptions extends Omit<ScopeOptions, 'events'> {
   /** A function, because in an import cycle a route may not exist yet when the class is defined. */
@@ -9,9 +9,32 @@ export interface DecoratorOptions extends Omit<ScopeOptions, 'events'> {
 
 type AsyncMethod = (...args: never[]) => Promise<unknown>;
 
+type ScopeDecorator = <Method extends AsyncMethod>(
+  target: object,
+  key: string | symbol,
+  descriptor: TypedPropertyDescriptor<Method>,
+) => void;
+
 /** Runs a method's body in `withOutbox`. Keep it below other decorators, so that their code stays outside the transaction. */
-export function WithOutbox(options: DecoratorOptions) {
-  const site = process.env['OUTBOX_TRACE'] ? findOrigin(WithOutbox).site : '';
+export function WithOutbox(options: DecoratorOptions): ScopeDecorator {
+  return createDecorator(WithOutbox, () => ({ ...options, events: options.events() }));
+}
+
+/**
+ * Runs a method's body in `dualPublish`: each `capture`d message commits with the write before it, and is then sent as before.
+ * After a crash or an outage, recovery sends it. Keep it below other decorators. `routes` is a function because of import cycles.
+ */
+export function DualPublish(routes: () => Routes, options: HandlerOptions = {}): ScopeDecorator {
+  return createDecorator(DualPublish, () => toScopeOptions('dual-publish', routes(), options));
+}
+
+/** Like `@DualPublish`, but only stores each message. The relay sends it. */
+export function StoreOnly(routes: () => Routes, options: HandlerOptions = {}): ScopeDecorator {
+  return createDecorator(StoreOnly, () => toScopeOptions('outbox-only', routes(), options));
+}
+
+function createDecorator(called: (...args: never[]) => unknown, getOptions: () => ScopeOptions): ScopeDecorator {
+  const site = process.env['OUTBOX_TRACE'] ? findOrigin(called).site : '';
   return <Method extends AsyncMethod>(
     target: object,
     key: string | symbol,
@@ -19,9 +42,9 @@ export function WithOutbox(options: DecoratorOptions) {
   ): void => {
     const method = descriptor.value as AsyncMethod;
     const owner = typeof target === 'function' ? target : target.constructor;
-    const named = { ...options, origin: { site, caller: `${owner.name}.${String(key)}` } };
+    const origin = { site, caller: `${owner.name}.${String(key)}` };
     const scoped: AsyncMethod = async function (this: unknown, ...args) {
-      return await withOutbox({ ...named, events: options.events() }, () => method.apply(this, args));
+      return await withOutbox({ ...getOptions(), origin }, () => method.apply(this, args));
     };
     Object.defineProperties(scoped, { name: { value: method.name }, length: { value: method.length } });
     copyMetadata(method, scoped);

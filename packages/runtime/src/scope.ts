@@ -63,7 +63,7 @@ export interface ScopeOptions {
   readonly record?: 'before' | 'last';
   /** Set for a level that `OUTBOX_SCOPES` has switched off inside an open scope. It stores no messages. */
   readonly isOff?: boolean;
-  /** Set by the decorator, whose method is not on the stack. */
+  /** Where the application opens the scope, if it does not call `withOutbox` itself. */
   readonly origin?: Origin;
 }
 
@@ -270,6 +270,54 @@ export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>)
   if (options.quiet !== true || thrown.length === 0) return result;
   result.catch((): undefined => undefined);
   throw thrown[0];
+}
+
+/** The route of each event that a handler may publish. */
+export type Routes = CapturedRoute | readonly CapturedRoute[];
+
+/** What differs from the usual `dualPublish` or `storeOnly`. */
+export type HandlerOptions = Pick<
+  ScopeOptions,
+  'protection' | 'withdraw' | 'send' | 'holds' | 'sendFirst' | 'defer' | 'inTransaction' | 'idleMs'
+>;
+
+type Work<T> = () => PromiseLike<T>;
+
+/**
+ * Runs `work`. Each `capture`d message is stored in the outbox in one transaction with the write before it, and then sent
+ * as before. If the process dies or the broker is down, recovery sends it later, and `work` gets no error for the outage.
+ * No write is ever rolled back.
+ */
+export function dualPublish<T>(routes: Routes, work: Work<T>): Promise<T>;
+export function dualPublish<T>(routes: Routes, options: HandlerOptions, work: Work<T>): Promise<T>;
+export function dualPublish<T>(routes: Routes, second: HandlerOptions | Work<T>, third?: Work<T>): Promise<T> {
+  return runHandler('dual-publish', routes, second, third);
+}
+
+/** Like `dualPublish`, but only stores each message. The relay sends it, and the publish returns a placeholder. */
+export function storeOnly<T>(routes: Routes, work: Work<T>): Promise<T>;
+export function storeOnly<T>(routes: Routes, options: HandlerOptions, work: Work<T>): Promise<T>;
+export function storeOnly<T>(routes: Routes, second: HandlerOptions | Work<T>, third?: Work<T>): Promise<T> {
+  return runHandler('outbox-only', routes, second, third);
+}
+
+function runHandler<T>(
+  stage: ScopeOptions['stage'],
+  routes: Routes,
+  second: HandlerOptions | Work<T>,
+  third: Work<T> | undefined,
+): Promise<T> {
+  const called = stage === 'dual-publish' ? dualPublish : storeOnly;
+  const work = third ?? second;
+  if (typeof work !== 'function') throw new TypeError(`The last argument of ${called.name} must be a function.`);
+  const options = toScopeOptions(stage, routes, typeof second === 'function' ? {} : second);
+  return withOutbox(isTraceOn() ? { ...options, origin: findOrigin(called) } : options, work);
+}
+
+/** Returns the options of `withOutbox` that `dualPublish` and `storeOnly` stand for. */
+export function toScopeOptions(stage: ScopeOptions['stage'], routes: Routes, options: HandlerOptions): ScopeOptions {
+  const events = new Array<CapturedRoute>().concat(routes);
+  return { ...options, stage, events, quiet: true, recover: options.withdraw !== true };
 }
 
 async function enter<T>(options: ScopeOptions, work: () => Promise<T>): Promise<T> {

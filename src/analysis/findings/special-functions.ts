@@ -13,6 +13,8 @@ const GENERATED = [
   { file: 'inbox', name: 'isFirstDelivery', kind: 'guard' },
   { file: 'integration-event', name: 'integrationEvent', kind: 'event' },
   { file: 'scope', name: 'withOutbox', kind: 'with-outbox' },
+  { file: 'scope', name: 'dualPublish', kind: 'dual-publish' },
+  { file: 'scope', name: 'storeOnly', kind: 'outbox-only' },
   { file: 'with-inbox', name: 'withInbox', kind: 'with-inbox' },
   { file: 'scope', name: 'waitFor', kind: 'wait-for' },
   { file: 'scope', name: 'commitSoFar', kind: 'commit-so-far' },

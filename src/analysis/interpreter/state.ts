@@ -297,6 +297,8 @@ export function transactionAt(
 /** The generated functions that open or use an outbox scope, such as `withOutbox`. The interpreter sees through them and records where they are called. */
 export type ScopeFunction =
   | 'with-outbox'
+  | 'dual-publish'
+  | 'outbox-only'
   | 'with-inbox'
   | 'enlist'
   | 'join-pool'

@@ -3,6 +3,7 @@ import { invocation } from '../../core/invocation.js';
 import { getOrMake } from '../../core/memo.js';
 import type { Protection } from '../../core/outcome.js';
 import { lineIn } from '../../core/place.js';
+import { OUTBOX_SCOPE_NAMES } from '../../core/scope-names.js';
 import { matchRecord, type Target } from '../../prove/match.js';
 import type { TraceRecord } from '../../prove/record.js';
 import type { Locate } from '../../workspace/source-maps.js';
@@ -41,7 +42,8 @@ export function findSubjects(workspace: Workspace, { analysis: { result }, facts
         events: [...events, ...stored.flatMap(({ type }) => type ?? [])],
         findingIds: findings.map(({ id }) => id),
         protection,
-        isExplicit: /\bstore(?:All)?\(/.test(text.slice(start, end)) && !/withOutbox/i.test(text),
+        isExplicit:
+          /\bstore(?:All)?\(/.test(text.slice(start, end)) && !OUTBOX_SCOPE_NAMES.some((each) => text.includes(each)),
       };
     });
 }

@@ -2,6 +2,7 @@ import { listSubjects, textsOf, type NoteKind } from '../../core/note.js';
 import { bearsCopies, busLabel, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { invocation, shellWord } from '../../core/invocation.js';
+import { SCOPE_CALL } from '../../core/scope-names.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand } from '../../plan/recovery.js';
 import type { Prepared } from '../../rewrite/execute.js';
@@ -124,7 +125,7 @@ function describeDelivery(
     return `${withdrawn}The service has a relay, so subscribers get each event twice once the relay has its route.`;
   const byRelay = `${withdrawn}A stored event is delivered only once the relay runs.`;
   const isPhp = findings[0]?.handler.file.endsWith('.php') === true;
-  if (!isPhp && !prepared.changes.some(({ after }) => /\b[wW]ithOutbox\(/.test(after ?? ''))) return byRelay;
+  if (!isPhp && !prepared.changes.some(({ after }) => SCOPE_CALL.test(after ?? ''))) return byRelay;
   if (recovery == null) return `${byRelay} ${quote(recoveryCommand(service))} has the service send it instead.`;
   const limit = textsOf(prepared.followUps, 'unrecovered').length > 0 ? ', with the exceptions below' : '';
   if (withdraws) return `${withdrawn}If the process dies before the send, recovery sends the stored event${limit}.`;
@@ -143,14 +144,15 @@ function describeSharedEdits({ findings }: HandlerChange, prepared: Prepared, qu
     .filter(({ before, after }) => countIn(after) > countIn(before))
     .map(({ file }) => quote(file));
   if (files.length === 0) return [];
-  return [`It also wraps calls in ${listSubjects(files)}. Outside ${quote('withOutbox')}, they run as before.`];
+  return [`It also wraps calls in ${listSubjects(files)}. Outside a rewritten handler, they run as before.`];
 }
 
 const WRAPPED_CALL = /\b(?:capture|captureCall|commitSoFar|afterCommit|waitFor|sendAs)\(/g;
 
 /** Whether the patch sets an option of a scope to `true`. Comments do not count. */
 function addsOption({ changes }: Prepared, name: 'quiet' | 'withdraw' | 'sendFirst'): boolean {
-  const option = new RegExp(String.raw`^(?!\s*(?:/?\*|//)).*\b${name}: true\b`, 'gm');
+  const implied = name === 'quiet' ? String.raw`|(?<!>)[dD]ualPublish\(` : '';
+  const option = new RegExp(String.raw`^(?!\s*(?:/?\*|//)).*\b(?:${name}: true\b${implied})`, 'gm');
   const countIn = (source: string | null): number => source?.match(option)?.length ?? 0;
   return changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before));
 }

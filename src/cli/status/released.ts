@@ -16,7 +16,8 @@ export async function findReleasedHandlers(input: RewriteInput): Promise<readonl
 /** Saves loading the rewrite's code for a file in which each scope has chosen. */
 function mayLackOutcome(text: string | null): boolean {
   const count = (pattern: RegExp): number => text?.match(pattern)?.length ?? 0;
-  return count(/\b[wW]ithOutbox\(|->quiet\(/g) > count(/\b(?:recover|withdraw): true\b/g);
+  // A `withdraw` does not count, since it may belong to a `dualPublish`.
+  return count(/\b[wW]ithOutbox\(|->quiet\(/g) > count(/\brecover: true\b/g);
 }
 
 export function releasedLines(findings: readonly Finding[]): readonly string[] {

@@ -1,4 +1,5 @@
 import { findEventName, isForOutbox, type Finding } from '../../core/finding.js';
+import { supports } from '../../scaffold/api-level.js';
 import { planEntry, withRouteSection } from '../../scaffold/node/entry.js';
 import { joinExports } from '../../scaffold/node/join.js';
 import { recoveryExports } from '../../scaffold/node/recovery.js';
@@ -17,7 +18,11 @@ export async function withEntry(
   const hasDelivery = plan.code.some(({ file }) => /\/capture\.[jt]s$/.test(file));
   const recovery = plan.code.some(({ file }) => /\/recovery\.[jt]s$/.test(file)) ? recoveryExports : [];
   const wanted = [...tableExports(service, role, { hasDelivery, isManual }), ...joinExports(plan.code), ...recovery];
-  const [change] = planEntry(withChanges(workspace, plan.changes), service, wanted);
+  const changed = withChanges(workspace, plan.changes);
+  // A runtime that another service has brought may be older.
+  if (wanted.some(({ stem }) => stem === 'scope') && supports(changed, service, 'dualPublish'))
+    wanted.push({ stem: 'scope', names: ['dualPublish', 'storeOnly'] });
+  const [change] = planEntry(changed, service, wanted);
   if (change?.after == null) return plan;
   if (role === 'inbox' || hasTableCode(workspace, service, role))
     return { ...plan, changes: chain(plan.changes, [change]) };

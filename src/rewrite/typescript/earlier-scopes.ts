@@ -23,7 +23,7 @@ import { writeOffers, type Offer } from './shared/recovery/offer.js';
 import { planRecovery, type RouteToRecover } from './shared/recovery/plan-recovery.js';
 import { clientName } from './shared/recovery/ways.js';
 import { Code } from './shared/trace/code.js';
-import { findDecoratorOptions } from './shared/trace/scope-decorator.js';
+import { findScopeDecorator } from './shared/trace/scope-syntax.js';
 import { describe, fileOf, isPublish, type PublishStep } from './shared/trace/trace.js';
 import { findScopes, traceScope, workOf } from './undo/other-scopes.js';
 
@@ -86,17 +86,11 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
   };
 }
 
-/** Returns the names in a scope's options. Its routes are among them. */
+/** Returns the names in a scope's first argument. Its routes are among them. */
 function namesIn(scope: ts.Node): readonly string[] {
-  return listOptions(scope)
-    .flatMap(identifiersIn)
-    .map(({ text }) => text);
-}
-
-function listOptions(scope: ts.Node): readonly ts.Node[] {
-  if (ts.isCallExpression(scope)) return scope.arguments.filter(ts.isObjectLiteralExpression);
-  const options = findDecoratorOptions(scope);
-  return options ? [options] : [];
+  const first = (ts.isCallExpression(scope) ? scope : findScopeDecorator(scope))?.arguments[0];
+  if (first === undefined) return [];
+  return identifiersIn(first).map(({ text }) => text);
 }
 
 /** False for a `captureCall` without `notesSend: true`, which does not record on its row that the send succeeded. */

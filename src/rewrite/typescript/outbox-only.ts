@@ -1,7 +1,8 @@
 /**
  * The codemod for the last stage, at which a handler only stores its event and the relay delivers it. In a scope, that
- * changes one option; in the explicit form, it removes the publish:
+ * changes one word; in the explicit form, it removes the publish:
  *
+ *     dualPublish(route, …)                      // becomes storeOnly(route, …)
  *     withOutbox({ stage: 'dual-publish', … })   // becomes stage: 'outbox-only'
  *
  * It refuses if the gate is not met (nothing shows that the relay delivers), or if the code needs the broker's answer.
@@ -30,7 +31,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
   const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
   if (reasons.length > 0 || questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null };
   const stages = findStages(findings, context);
-  const result = stages.length > 0 ? toOutboxOnly(stages) : removePublishes(findings, context);
+  const result = stages.length > 0 ? toOutboxOnly(stages, context) : removePublishes(findings, context);
   if (result.kind !== 'edits') return result;
   const { followUps, newFiles } = helpWithTests(findings, context);
   return { ...result, newFiles, answers, followUps: [...result.followUps, ...notes, ...followUps] };

@@ -10,7 +10,7 @@ import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../edi
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { Code } from './shared/trace/code.js';
-import { findDecoratorOptions } from './shared/trace/scope-decorator.js';
+import { findScopeDecorator, isQuietScope } from './shared/trace/scope-syntax.js';
 import { describe, fileOf } from './shared/trace/trace.js';
 import { findScopes, reachedFrom, workOf } from './undo/other-scopes.js';
 
@@ -19,11 +19,9 @@ const FOLLOWS_SEND = /\.(?:close|disconnect|quit|connect|ack|flush|drain)\(|^(?:
 
 export function findScopesToRedo(input: RewriteInput): readonly (Place & { readonly reason: string })[] {
   return findScopes(input.workspace).flatMap((scope) => {
-    const isCall = ts.isCallExpression(scope);
-    const optionsNode = isCall ? scope.arguments[0] : findDecoratorOptions(scope);
-    const options = optionsNode?.getText() ?? '';
-    if (/\bquiet\b/.test(options)) return [];
-    if (isCall && scope.expression.getText() !== 'withOutbox') return [];
+    const call = ts.isCallExpression(scope) ? scope : findScopeDecorator(scope);
+    if (call === null || isQuietScope(call) || call.expression.getText() === 'withInbox') return [];
+    const options = call.arguments[0]?.getText() ?? '';
     const code = new Code(contextFor(input, fileOf(scope), {}), true);
     const repeatedUndo = /\bkeep: true\b/.test(options) ? null : findRepeatedUndo(code, scope);
     const reasons = [repeatedUndo, ...workOf(scope).map((work) => findDefaultMove(code, work))];

@@ -27,6 +27,7 @@ const NODE: readonly Sign[] = [
   [5, ['scope'], /\bquiet\b/],
   [5, ['message-id'], /eventFor/],
   [6, ['scope'], /findRecoveredSends/],
+  [7, ['scope'], /\bdualPublish\b/],
   [7, ['capture'], /'withdrawn'/],
 ];
 

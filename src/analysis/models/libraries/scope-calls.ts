@@ -1,6 +1,7 @@
-/** Evaluates and records calls of the runtime that outboxify generates. A "scope" is one `withOutbox(options, callback)`. */
+/** Evaluates and records calls of the runtime that outboxify generates. A "scope" is one call of `dualPublish`, `storeOnly` or `withOutbox`. */
 import type { Protection } from '../../../core/outcome.js';
 import { isWithin, type Span } from '../../../core/place.js';
+import { findImpliedStage } from '../../../core/scope-names.js';
 import type { Expression, FunctionFact } from '../../../ir/facts.js';
 import { alternatives, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
@@ -14,7 +15,7 @@ import { moduleFrame } from '../../interpreter/modules.js';
 import { summarizeFunction } from '../../interpreter/summaries.js';
 import { enclosingLoopSpan } from './scope-rounds.js';
 
-/** A call of `withOutbox`, or a method with its decorator. */
+/** A call that opens a scope, or a method with its decorator. */
 export interface ScopeCall {
   readonly span: Span;
   readonly line: number;
@@ -23,7 +24,7 @@ export interface ScopeCall {
   readonly events: readonly { readonly type: string | null; readonly transport: string | null }[];
   /** True if the callback returns the name of a `return`, `break` or `continue` to execute after the scope. */
   readonly handsOverExit: boolean;
-  /** Set only with `quiet: true`: the `protection` option, or else `all-writes`. */
+  /** Set only for a quiet scope: the `protection` option, or else `all-writes`. */
   readonly protection?: Protection | undefined;
   /** Set if that option states one for each type. `protection` is then `gap`. */
   readonly protectionByType?: ReadonlyMap<string, Protection> | undefined;
@@ -74,21 +75,20 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
       // Its only option keeps it from committing a scope that is one transaction.
       if (call.fact.args.length === 0) commits.set(spanKey(span), span);
       return UNKNOWN;
+    case 'dual-publish':
+    case 'outbox-only':
     case 'with-outbox': {
-      const events = eventsOf(fieldOf(first, 'events'));
-      const round = enclosingLoopSpan(state.program.facts(frame.file), span);
+      const stage = kind === 'with-outbox' ? null : kind;
       const scope = {
         span,
-        round,
+        round: enclosingLoopSpan(state.program.facts(frame.file), span),
         line: call.fact.line,
-        stage: textOf(fieldOf(first, 'stage')),
-        events,
-        protection: protectionOf(call.fact.args[0], first),
-        protectionByType: protectionByTypeOf(first),
+        events: eventsOf(stage === null ? fieldOf(first, 'events') : first),
+        ...readOptions(stage, call.fact.args[0], stage === null ? first : second),
       };
       // Insert before the callback runs, so that an outer scope precedes nested ones in the map.
       scopes.set(spanKey(span), scopes.get(spanKey(span)) ?? { ...scope, handsOverExit: false });
-      const result = run(second, []);
+      const result = run(call.args.at(-1) ?? UNKNOWN, []);
       const handsOverExit = scopes.get(spanKey(span))?.handsOverExit === true || namesExit(result);
       scopes.set(spanKey(span), { ...scope, handsOverExit });
       return result;
@@ -121,32 +121,33 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
   }
 }
 
-/** Records the scope of a method with `@WithOutbox`. */
+/** Records the scope of a method with a decorator such as `@DualPublish`. */
 export function noteDecoratedScope(state: InterpreterState, { file, home }: Frame, fact: FunctionFact): void {
   const decorator = fact.decorators.find(isScopeDecorator);
   if (decorator?.args[0] === undefined) return;
   const symbol = state.program.lookup(file, decorator.name);
   if (symbol?.kind !== 'function' || !state.isScopeRuntime(symbol.file)) return;
-  const options = evaluate(state, moduleFrame(state, file), decorator.args[0]);
-  const value = fieldOf(options, 'events');
+  const stage = findImpliedStage(decorator.name);
+  const [first = UNKNOWN, second = UNKNOWN] = decorator.args.map((each) =>
+    evaluate(state, moduleFrame(state, file), each),
+  );
+  const options = stage === null ? first : second;
+  const value = stage === null ? fieldOf(first, 'events') : first;
   const events = value.kind === 'function' ? eventsOf(summarizeFunction(state, { value, args: [], home }).value) : [];
   const span = { file, start: decorator.start, end: fact.end };
-  const stage = textOf(fieldOf(options, 'stage'));
   const { scopes, keeping } = scopeCallsOf(state);
   scopes.set(spanKey(span), {
     span,
     line: decorator.line,
-    stage,
     events,
     handsOverExit: false,
-    protection: protectionOf(decorator.args[0], options),
-    protectionByType: protectionByTypeOf(options),
+    ...readOptions(stage, decorator.args[0], options),
   });
   if (mayKeep(options)) keeping.set(spanKey(span), span);
 }
 
 function eventsOf(routes: Value): ScopeCall['events'] {
-  return itemsOf(routes).map((route) => ({
+  return (routes.kind === 'object' ? [routes] : itemsOf(routes)).map((route) => ({
     type: textOf(fieldOf(route, 'type')),
     transport: textOf(fieldOf(route, 'transport')),
   }));
@@ -187,11 +188,23 @@ export function withCapturedArguments(
   return isForwarded ? { ...call, fact: { ...fact, args: activeCapture.args } } : call;
 }
 
-/** Returns a quiet scope's protection, else undefined. The interpreter does not evaluate booleans, so `quiet` is read from the source. */
-function protectionOf(source: Expression | undefined, options: Value): Protection | undefined {
+/** The interpreter does not evaluate booleans, so `quiet` is read from the source of the first argument. */
+function readOptions(
+  impliedStage: string | null,
+  source: Expression | undefined,
+  options: Value,
+): Pick<ScopeCall, 'stage' | 'protection' | 'protectionByType'> {
   const quiet = source?.kind === 'object' ? source.properties.find(({ name }) => name === 'quiet')?.value : undefined;
+  const isQuiet = impliedStage !== null || (quiet?.kind === 'boolean' && quiet.value);
+  return {
+    stage: impliedStage ?? textOf(fieldOf(options, 'stage')),
+    protection: isQuiet ? protectionOf(options) : undefined,
+    protectionByType: protectionByTypeOf(options),
+  };
+}
+
+function protectionOf(options: Value): Protection {
   const stated = textOf(fieldOf(options, 'protection'));
-  if (quiet?.kind !== 'boolean' || !quiet.value) return undefined;
   if (protectionByTypeOf(options) !== undefined) return 'gap';
   return stated === 'gap' || stated === 'last-write' ? stated : 'all-writes';
 }

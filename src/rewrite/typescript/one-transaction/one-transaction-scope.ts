@@ -169,6 +169,7 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
     needs,
     onError: checkCatches(state),
     commitsRounds: commitEachRound(state),
+    callee: 'withOutbox',
     renderOptions: (isDecorator) => renderOptions(events, needs, style, isDecorator, recovers),
   };
 }

@@ -1,5 +1,5 @@
 /**
- * Turns the plan of one quiet scope into edits, checks its sends, and builds the options of its `withOutbox` call.
+ * Turns the plan of one quiet scope into edits, checks its sends, and builds the options of its call.
  *
  * The edits are the `commitSoFar()` calls, the calls that are deferred until after the commit, and a `capture` around
  * each publish, which stores the message before it is sent:
@@ -14,7 +14,7 @@ import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
 import { checkCapturable, checkFound, writeCaptures } from '../shared/capture/publish-rules.js';
 import { checkResult } from '../shared/capture/result-rules.js';
-import { renderEvents, planEvents, planRoutes } from '../shared/capture/routes.js';
+import { planEvents, planRoutes } from '../shared/capture/routes.js';
 import { checkCallback } from '../shared/capture/send-callbacks.js';
 import { separateModes } from '../shared/capture/send-modes.js';
 import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
@@ -31,11 +31,11 @@ import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
 import type { Send } from './sends.js';
 import type { Part } from './spans.js';
+import { spellScope, type Spelling } from './spelling.js';
 
-export interface QuietScope {
+export interface QuietScope extends Spelling {
   readonly events: readonly ScopeEvent[];
   readonly failedSend: FailedSend;
-  renderOptions(isDecorator: boolean): string;
 }
 
 /** The outcome of a send that stays inside the user's transaction, where recovery must not take it over. */
@@ -94,7 +94,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
       step.kind !== 'throw' &&
       !sends.some(({ parts }) => parts.has(step)),
   );
-  const fields = ['quiet: true'];
+  const fields: string[] = [];
   if (part.protection !== 'all-writes') fields.push(`protection: ${renderProtection(state, part, events)}`);
   const omitsHolds = commits.holds === 'all' || (commits.holds === 'none' && !hasQueries);
   if (!omitsHolds) fields.push(`holds: ${quoted(style, commits.holds)}`);
@@ -105,11 +105,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   }
   fields.push(failedSend.option);
   if (isInOuterTransaction || keepsPhantoms) fields.push(`inTransaction: ${String(!keepsPhantoms)}`);
-  return {
-    events,
-    failedSend,
-    renderOptions: (isDecorator) => `{ ${[...renderEvents(events, style, isDecorator), ...fields].join(', ')} }`,
-  };
+  return { events, failedSend, ...spellScope(state, events, fields) };
 }
 
 /**

@@ -6,7 +6,7 @@
  *   await payments.charge(order);  // the barrier: a step that others can observe
  *
  * The place must be in an async function, and must not change the order in which concurrent requests see shared state.
- * The span is the statements that `withOutbox` wraps.
+ * The span is the statements that the scope wraps.
  */
 import { ts } from '../../../core/typescript.js';
 import {

@@ -1,7 +1,7 @@
 /**
  * Works out what a quiet scope around one span would do, without editing anything.
  *
- * The span is the statements that `withOutbox` wraps. spans.ts tries several, which begin at different writes, and
+ * The span is the statements that the scope wraps. spans.ts tries several, which begin at different writes, and
  * compares their drafts. A draft is made by tracing the span, and then planning its sends, its commits and the
  * protection that results. Traces and plans are cached per handler. A scope holds a write if it keeps it uncommitted
  * until the message is stored.

@@ -2,7 +2,7 @@
  * Finds an obstacle: a reason why a quiet scope cannot hold the writes of a span, that is, keep them uncommitted until
  * the message is stored. Examples are a write that nothing awaits, and a hook that makes an outside call.
  *
- * The span is the statements that `withOutbox` wraps. An obstacle is no refusal: the scope then begins later, and those
+ * The span is the statements that the scope wraps. An obstacle is no refusal: the scope then begins later, and those
  * writes commit by themselves, as before.
  */
 import { ts } from '../../../core/typescript.js';

@@ -1,7 +1,7 @@
 /**
  * Decides which steps of a span others can observe. None of those may run while the scope's transaction is open.
  *
- * The span is the statements that `withOutbox` wraps. The tracer lists plain outside calls, such as HTTP, as `external`
+ * The span is the statements that the scope wraps. The tracer lists plain outside calls, such as HTTP, as `external`
  * steps. This file adds less obvious ones, such as `lock.release()`, and rules out harmless ones, such as a read of a
  * cache. An `external` step has the role `broker` if it connects or disconnects, and `other` if it has no special role.
  */
@@ -18,7 +18,7 @@ import { commonFrameOf } from '../shared/trace/branches.js';
 import type { Code } from '../shared/trace/code.js';
 import { calleeFunctions, keyOf } from '../shared/trace/origins.js';
 import { effectsOf, isCallOnLocalValue } from '../shared/trace/outside-effects.js';
-import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { isQuietScope, findScopeDecorator } from '../shared/trace/scope-syntax.js';
 import { findInSources, oncePerService } from '../shared/trace/sources.js';
 import { framesOf, indexOf } from '../shared/trace/step-index.js';
 import {
@@ -168,9 +168,8 @@ function endsFirst(step: TraceStep, level: Level): boolean {
 /** True for a scope inside the span that is not quiet. */
 function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
   const isScopeCall = kind === 'scope' && site !== null && ts.isCallExpression(site);
-  const options = isScopeCall ? site.arguments[0] : findDecoratorOptions(fn);
-  if (parent === null || options === null || options === undefined) return false;
-  return !/\bquiet\b/.test(options.getText());
+  const scope = isScopeCall ? site : findScopeDecorator(fn);
+  return parent !== null && scope !== null && !isQuietScope(scope);
 }
 
 /**

@@ -5,7 +5,7 @@
  * - `last-write`: it commits with its last write, and earlier writes have committed before.
  * - `gap`: the last write commits before the message is stored, so a crash in between loses the event.
  *
- * The span is the statements that `withOutbox` wraps. A barrier is a step, such as an HTTP call, before which the scope
+ * The span is the statements that the scope wraps. A barrier is a step, such as an HTTP call, before which the scope
  * commits. One between the last write and its publish is the usual cause of a gap.
  */
 import type { Protection } from '../../../core/outcome.js';

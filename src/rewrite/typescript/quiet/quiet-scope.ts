@@ -1,7 +1,7 @@
 /**
  * Entry point of the default rewrite to dual-publish. Unless the process dies, the handler does what it did before.
  *
- * It divides the handler into parts, one for each `withOutbox` (parts.ts), asks the user about any gap, checks and
+ * It divides the handler into parts, one for each scope (parts.ts), asks the user about any gap, checks and
  * writes each scope (capture.ts), and states the resulting protection. A gap is a point between the last write and its
  * publish at which the write has committed already, so that a crash loses the event. An obstacle is a reason why a
  * scope cannot keep a write uncommitted at all.

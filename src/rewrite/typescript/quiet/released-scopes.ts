@@ -32,6 +32,7 @@ export function findReleasedScopes(
   if (!isAtDualPublish || readRecovery(context.workspace, context.service) === null) return [];
   return (
     findStages(findings, context)
+      .filter(ts.isStringLiteralLike)
       .map((stage) => stage.parent.parent)
       .filter(ts.isObjectLiteralExpression)
       .filter((options) => !hasOption(options, 'recover') && !hasOption(options, 'withdraw'))

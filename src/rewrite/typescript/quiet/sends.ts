@@ -2,7 +2,7 @@
  * Describes each publish of a span as a `Send`: whether it is inside a transaction, whether the code waits for it, and
  * which statements belong to it. The rest of the quiet scope plans with these facts.
  *
- * - The span is the statements that `withOutbox` wraps.
+ * - The span is the statements that the scope wraps.
  * - A block is a publish with its set-up, such as `await producer.connect()`. They run together after the commit.
  * - A stand-in is what the code gets in place of the broker's answer.
  * - A flow lists the calls whose promise is dropped (`detached`), and where one cannot be followed (`lost`).
@@ -19,7 +19,7 @@ import type { SendMode } from '../shared/rules/plan-state.js';
 import { callBusRewriter } from '../shared/stacks/buses.js';
 import type { Detached, Flow } from '../shared/trace/flow.js';
 import { asyncOptionOf } from '../shared/trace/listeners.js';
-import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { findScopeDecorator } from '../shared/trace/scope-syntax.js';
 import { stepsUnder } from '../shared/trace/step-index.js';
 import {
   isInFrame,
@@ -98,7 +98,7 @@ export function readSend(
     parts,
     flow,
     mode: modeOf(flow),
-    isScoped: levels.some(({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null),
+    isScoped: levels.some(({ frame }) => frame.kind === 'scope' || findScopeDecorator(frame.fn) !== null),
     isInTransaction,
     isPhantom: isUncommitted && keepsPhantoms,
     isSynchronous,

@@ -1,5 +1,5 @@
 /**
- * Chooses the span of one quiet scope: the statements that `withOutbox` wraps.
+ * Chooses the span of one quiet scope: the statements that the scope wraps.
  *
  * It prefers one span around all writes, if that needs no commit inside. Otherwise it begins at the last write before
  * the publish, and moves back only while some path to a publish has no write in the span. If no write can be held (kept

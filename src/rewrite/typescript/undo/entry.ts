@@ -3,6 +3,7 @@
  * as `withOutbox` for the service's own code.
  */
 import { findSpecifiers } from '../../../core/import-specifiers.js';
+import { SCOPE_NAMES } from '../../../core/scope-names.js';
 import { projectOf } from '../../../editing/project.js';
 import { withoutExports } from '../../../scaffold/node/entry.js';
 import { exportsIn } from '../../../workspace/entry.js';
@@ -34,7 +35,7 @@ export function undoEntry(
   const isUsed = (name: string): boolean => {
     // A shared library reaches the service's `enlist` if that is loaded.
     const servesLibrary = name === 'enlist' && libraryOutboxes(workspace).length > 0;
-    if (servesLibrary && ['withOutbox', 'WithOutbox', 'withInbox'].some(isUsed)) return true;
+    if (servesLibrary && SCOPE_NAMES.some(isUsed)) return true;
     const present = projectOf(workspace)
       .filesMentioning(name)
       .map((each) => ({ file: each, before: workspace.read(each) }));

@@ -8,6 +8,7 @@
  * called the `Body`. They are reverted by name instead, because other code may still need them.
  */
 import { applyEdits } from '../../../core/edit.js';
+import { SCOPE_CALL } from '../../../core/scope-names.js';
 import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { mergeDeletions } from '../../../editing/deletions.js';
@@ -15,7 +16,7 @@ import { linesAround, parse } from '../../../editing/edits.js';
 import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../engine/hunks.js';
 import { changedSince } from '../../engine/undo-records.js';
 import { routeEntries } from '../shared/edits/route-table.js';
-import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { findScopeDecorator } from '../shared/trace/scope-syntax.js';
 import { addedImports, importLines, linesOf, undoImports, type Versions } from './imports.js';
 import { namesAround, nodeAtLine, ownersOfLines, placeOf } from './places.js';
 
@@ -54,7 +55,7 @@ export function toFileUndo(versions: Versions): FileUndo {
     const inner = hunk.from.length > 0 ? first : ts.findAncestor(first, enclosesAbove);
     const node = inner ?? source;
     const isBody = (each: ts.Node): boolean =>
-      findDecoratorOptions(each) !== null ||
+      findScopeDecorator(each) !== null ||
       (ts.isBlock(each) && isFunctionNode(each.parent) && !ts.isConstructorDeclaration(each.parent));
     const names = namesAround(node);
     const isShared = names.length > 0 && names.at(-1) !== 'constructor';
@@ -95,7 +96,7 @@ export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], need
   const located = locate(undo, now, hunks).filter((hunk) => hunk !== null);
   if (located.length < hunks.length) throw changedSince(undo.file, 'the lines of the rewrite have been edited');
   const code = withoutRoutes(undo, applyHunks(bodyOf(undo.file, now), located), needs);
-  const hasScope = /\b[wW]ith(?:Out|In)box\(/.test(code);
+  const hasScope = SCOPE_CALL.test(code);
   // Some generated files are imported only for their side effect, which a remaining scope still needs.
   const hasSideEffectImport = (text: string): boolean =>
     /^(?:import |require\()['"].*\/(?:capture|enlist|join-shared)\b/m.test(text);

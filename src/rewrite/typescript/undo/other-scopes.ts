@@ -2,12 +2,13 @@
  * Finds the functions that other scopes and handlers still run. If two rewritten handlers share a publisher, the undo
  * of one has to leave the `capture(…)` in that publisher for the other.
  *
- * A scope is a `withOutbox(…)`, a `withInbox(…)` or a method under `@WithOutbox`. A place is a function, named by its
+ * A scope is a call such as `dualPublish(…)`, or a method with its decorator. A place is a function, named by its
  * file and the names around it, such as `src/events.ts#Events.placed`.
  */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';
 import { isWithin, type Span } from '../../../core/place.js';
+import { SCOPE_NAMES } from '../../../core/scope-names.js';
 import { ts } from '../../../core/typescript.js';
 import { findCall, isFunctionNode, walk, type FunctionNode } from '../../../editing/ast.js';
 import { projectOf } from '../../../editing/project.js';
@@ -17,7 +18,7 @@ import { contextFor } from '../../engine/context.js';
 import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
 import { Verdict } from '../../engine/verdict.js';
 import { Code } from '../shared/trace/code.js';
-import { findDecoratorOptions } from '../shared/trace/scope-decorator.js';
+import { findScopeDecorator, isScopeCall } from '../shared/trace/scope-syntax.js';
 import { fileOf, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { placeOf } from './places.js';
@@ -79,14 +80,12 @@ export function workOf(scope: ts.Node): readonly FunctionNode[] {
 export function findScopes(workspace: Workspace): readonly ts.Node[] {
   const project = projectOf(workspace);
   const scopes: ts.Node[] = [];
-  for (const file of new Set(
-    ['withOutbox(', '@WithOutbox(', 'withInbox('].flatMap((text) => project.filesMentioning(text)),
-  )) {
+  for (const file of new Set(SCOPE_NAMES.flatMap((name) => project.filesMentioning(`${name}(`)))) {
     const source = project.source(file);
     if (source === null || /function [wW]ith(?:Out|In)box\b/.test(source.text)) continue;
     walk(source, (node) => {
-      if (ts.isCallExpression(node) && /^with(?:Out|In)box$/.test(node.expression.getText())) scopes.push(node);
-      if (findDecoratorOptions(node) !== null) scopes.push(node);
+      if (isScopeCall(node)) scopes.push(node);
+      if (findScopeDecorator(node) !== null) scopes.push(node);
     });
   }
   return scopes;

@@ -8,6 +8,7 @@
  */
 import type { Config } from '../../../core/config.js';
 import { ToolError } from '../../../core/errors.js';
+import { SCOPE_CALL } from '../../../core/scope-names.js';
 import { readBytes } from '../../../workspace/folder.js';
 import { libraryOutboxes } from '../../../workspace/library-outboxes.js';
 import type { Change } from '../../../workspace/sink.js';
@@ -46,12 +47,12 @@ interface UndoOutcome {
   readonly rest: readonly UndoFile[];
 }
 
-const SCOPE = /\b[wW]ith(?:Out|In)box\(/g;
+const SCOPE = new RegExp(SCOPE_CALL, 'g');
 const CAPTURE = /\bcapture(?:Call)?\(/g;
 /** The call that tells recovery, which resends stored events, how to reach a broker's client. */
 const OFFER = /\brecoverWith\(/g;
 /** The calls that mark a function as the rewritten handler or subscriber itself, and not a helper of it. */
-const SUBJECT_MARKER = /\b(?:[wW]ithOutbox|withInbox|store|storeAll|isFirstDelivery)\(/g;
+const SUBJECT_MARKER = new RegExp(String.raw`${SCOPE_CALL.source}|\b(?:store|storeAll|isFirstDelivery)\(`, 'g');
 
 /**
  * Returns the changes that take a rewrite back. What other rewrites use of it stays, in a record of its own, and goes

@@ -11,7 +11,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { findVaryingPart } from '../../shared/subscriber-rules/varying-names.js';
 import { Code } from '../../shared/trace/code.js';
 import { findMessageType } from '../../shared/trace/message-type.js';
-import { findDecoratorOptions } from '../../shared/trace/scope-decorator.js';
+import { findScopeDecorator } from '../../shared/trace/scope-syntax.js';
 import { callsOf, type LocatedCall } from '../calls.js';
 import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';
@@ -54,10 +54,10 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext)
       `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not behind the answer in the same transaction. Move it there by hand.`,
     );
   const fn = new Code(context).functionAt(subscriber.span);
-  if (fn !== null && findDecoratorOptions(fn) !== null && context.idempotent === null)
+  if (fn !== null && findScopeDecorator(fn) !== null && context.idempotent === null)
     refuse(
       'subscriber-shape',
-      `'${name}' (${at}) has '@WithOutbox', and the inbox has to be around that scope. Move the body and that decorator to a method that it calls.`,
+      `'${name}' (${at}) has a decorator of the outbox, and the inbox has to be around that scope. Move the body and that decorator to a method that it calls.`,
     );
   const { root } = context.service;
   if (root !== '.' && !file.startsWith(`${root}/`))

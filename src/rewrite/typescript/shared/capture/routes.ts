@@ -203,14 +203,18 @@ const toClientKey = oncePerObject(({ client, findClient, heldClient, connection 
 
 /** Returns the options `stage` and `events`, and `send` if some event's mode is not the default, `awaited`. */
 export function renderEvents(events: readonly ScopeEvent[], style: TextStyle, isDecorator: boolean): readonly string[] {
+  const list = `[${events.map(({ route }) => route.name).join(', ')}]`;
+  const value = isDecorator ? `() => ${list}` : list;
+  return [`stage: ${quoted(style, 'dual-publish')}`, `events: ${value}`, ...renderSendOption(events, style)];
+}
+
+/** Returns the option `send`, unless the code awaits every send. */
+export function renderSendOption(events: readonly ScopeEvent[], style: TextStyle): readonly string[] {
   const notAwaited = events.filter(({ mode }) => mode !== 'awaited');
   const [first] = notAwaited;
   const byType = notAwaited.map(({ route, mode }) => `${quoted(style, route.type)}: ${quoted(style, mode)}`);
   const isUniform = events.every(({ mode }) => mode === first?.mode);
-  const list = `[${events.map(({ route }) => route.name).join(', ')}]`;
-  const value = isDecorator ? `() => ${list}` : list;
-  const options = [`stage: ${quoted(style, 'dual-publish')}`, `events: ${value}`];
-  if (first === undefined) return options;
+  if (first === undefined) return [];
   const send = isUniform ? quoted(style, first.mode) : `{ ${byType.join(', ')} }`;
-  return [...options, `send: ${send}`];
+  return [`send: ${send}`];
 }

@@ -1,5 +1,5 @@
 /**
- * Writes a scope as the decorator `@WithOutbox(…)` on a Nest method, if it would hold the method's whole body anyway.
+ * Writes a scope as a decorator, such as `@DualPublish(…)`, on a Nest method, if it would hold the method's whole body anyway.
  *
  * That keeps the patch small, since the body is not indented. It is done only where both forms are certain to behave
  * alike. The span is the statements that the scope has to hold.
@@ -20,8 +20,8 @@ import { fileOf, rangeOf } from '../trace/trace.js';
 import { findTrailingReturn } from './trailing-return.js';
 import { hasHarmlessMetadata } from './type-metadata.js';
 
-/** Whether `@WithOutbox` on the span's function is certain to do what `withOutbox` around the span does. */
-export function canDecorate(code: Code, span: StatementSpan): boolean {
+/** Whether the decorator `name` on the span's function is certain to do what a call around the span does. */
+export function canDecorate(code: Code, span: StatementSpan, name: string): boolean {
   const { workspace, service } = code.context;
   const { fn } = span;
   return (
@@ -31,17 +31,17 @@ export function canDecorate(code: Code, span: StatementSpan): boolean {
     isNestMethod(code, fn) &&
     outboxLanguage(workspace, service) === 'ts' &&
     hasRoomAbove(fn) &&
-    isNameFree(code, fn.getSourceFile()) &&
+    isNameFree(code, fn.getSourceFile(), name) &&
     !mayGetInbox(code, fn) &&
     hasHarmlessMetadata(code.project, fn)
   );
 }
 
 /** Adds the decorator below all others: it is then applied first, and wraps nothing but the body. */
-export function decorate(edits: EditSet, method: ts.Node, options: string): void {
+export function decorate(edits: EditSet, method: ts.Node, call: string): void {
   const { file, text, style } = edits.open(fileOf(method));
   const start = signatureOf(method).getStart();
-  edits.insert(file, start, `@WithOutbox(${options})${style.eol}${indentAt(text, start)}`);
+  edits.insert(file, start, `@${call}${style.eol}${indentAt(text, start)}`);
 }
 
 /**
@@ -95,9 +95,9 @@ function signatureOf(method: ts.Node): ts.Node {
   return method.modifiers?.[decoratorsOf(method).length] ?? method;
 }
 
-function isNameFree(code: Code, source: ts.SourceFile): boolean {
-  if (!moduleNames(source).has('WithOutbox')) return true;
-  const found = importOf(code, source, 'WithOutbox');
+function isNameFree(code: Code, source: ts.SourceFile, name: string): boolean {
+  if (!moduleNames(source).has(name)) return true;
+  const found = importOf(code, source, name);
   return found !== null && 'file' in found && code.isGenerated(found.file);
 }
 

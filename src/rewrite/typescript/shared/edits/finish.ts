@@ -1,8 +1,8 @@
 /**
  * The last step of a handler's rewrite. Returns the refusals and questions if there are any, and otherwise writes the
- * `withOutbox` calls, their imports and the route files. Also has the notes about an id in a message's body.
+ * scopes, their imports and the route files. Also has the notes about an id in a message's body.
  *
- * A scope is a call of `withOutbox`, and its span is the code that it wraps: statements (`'list' in span`), or the body
+ * A scope's span is the code that it wraps: statements (`'list' in span`), or the body
  * of an arrow function without braces.
  */
 import type { Finding } from '../../../../core/finding.js';
@@ -28,13 +28,16 @@ import { renderSnippet } from './snippet.js';
 import { withTrailingReturn } from './trailing-return.js';
 import { wrapSpan } from './wrap.js';
 
+const DECORATORS = { dualPublish: 'DualPublish', withOutbox: 'WithOutbox' } as const;
+
 export interface FinishedScope {
   readonly state: ScopeState;
   readonly span: StatementSpan | ExpressionSpan;
   readonly events: readonly ScopeEvent[];
   /** The callback that gets an error of the scope. */
   readonly onError: string | null;
-  /** Returns the first argument of `withOutbox`, or of its decorator. */
+  readonly callee: keyof typeof DECORATORS;
+  /** Returns the arguments before the work, or those of the decorator. */
   readonly renderOptions: (isDecorator: boolean) => string;
 }
 
@@ -56,9 +59,10 @@ export function finishScopes(
 ): CodemodResult {
   const { context } = code;
   const placed = scopes.map((scope) => {
-    const { state, span, events, onError } = scope;
-    const isDecorated = state.kind === 'handler' && onError === null && 'list' in span && canDecorate(code, span);
-    edits.needFunction(span.fn, isDecorated ? 'WithOutbox' : 'withOutbox');
+    const { state, span, events, onError, callee } = scope;
+    const isDecorated =
+      state.kind === 'handler' && onError === null && 'list' in span && canDecorate(code, span, DECORATORS[callee]);
+    edits.needFunction(span.fn, isDecorated ? DECORATORS[callee] : callee);
     edits.loadForLibraries(span.fn, state.steps);
     for (const event of events) edits.needRoute(span.fn, event);
     return { ...scope, isDecorated, bluebird: keepBluebird(state, span) };
@@ -73,14 +77,14 @@ export function finishScopes(
   if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
-  for (const { span, renderOptions, onError, isDecorated, bluebird } of placed) {
+  for (const { span, callee, renderOptions, onError, isDecorated, bluebird } of placed) {
     const options = renderOptions(isDecorated);
     const toCall = (work: string): string => {
-      const call = `withOutbox(${options}, ${work})`;
+      const call = `${callee}(${options}, ${work})`;
       const scope = onError === null ? call : `${call}.catch(${onError})`;
       return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
     };
-    if (isDecorated) decorate(edits.set, span.fn, options);
+    if (isDecorated) decorate(edits.set, span.fn, `${DECORATORS[callee]}(${options})`);
     else {
       const wrapped = 'list' in span && onError === null ? withTrailingReturn(span) : span;
       wrapSpan(edits.set, wrapped, toCall, edits.isQuiet);

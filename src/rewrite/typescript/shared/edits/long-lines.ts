@@ -11,8 +11,9 @@ import { indentAt, printWidth, styleOf, type TextStyle } from '../../../../editi
 import type { Change } from '../../../../workspace/sink.js';
 import type { Workspace } from '../../../../workspace/workspace.js';
 
-const TAKES_OPTIONS = /^(?:[wW]ithOutbox|withInbox|captureCall)$/;
-const GENERATED_CALL = /\b(?:[wW]ithOutbox|withInbox|capture|captureCall|afterCommit|waitFor|sendAs|enlist)[(<]/;
+const TAKES_OPTIONS = /^(?:[dD]ualPublish|[wW]ithOutbox|withInbox|captureCall)$/;
+const GENERATED_CALL =
+  /\b(?:[dD]ualPublish|[wW]ithOutbox|withInbox|capture|captureCall|afterCommit|waitFor|sendAs|enlist)[(<]/;
 const OUTBOX_IMPORT = /^(?:import|const) \{ \w+(?:, \w+)+ \} (?:from |= require\()\S*outbox/;
 /** Such a comment applies to one line. */
 const LINE_DIRECTIVE = /@ts-|disable-(?:next-)?line|-ignore\b/;

@@ -2,8 +2,8 @@
  * Adds a comment above each generated option whose name does not explain it, since a reviewer reads a patch without the
  * manual:
  *
- *   // Recovery sends the event if the broker is down.
- *   recover: true,
+ *   // Only the last write commits together with the event.
+ *   protection: 'last-write',
  *
  * It works on the text after the rewrite, and leaves alone the calls that the file had before.
  */
@@ -80,7 +80,7 @@ interface Option {
 
 function findOptions(file: string, text: string): readonly Option[] {
   const found: Option[] = [];
-  if (!/[wW]ithOutbox\(|captureCall\(|sendAs\(/.test(text)) return found;
+  if (!/[dD]ualPublish\(|[wW]ithOutbox\(|captureCall\(|sendAs\(/.test(text)) return found;
   walk(parse(file, text), (node) => {
     if (ts.isCallExpression(node)) found.push(...listOptions(node));
   });
@@ -95,11 +95,14 @@ function listOptions(call: ts.CallExpression): readonly Option[] {
     return [{ option, call, meaning }];
   };
   if (call.expression.text === 'sendAs') return explain(call, 'sendAs', call.arguments[0]);
-  if (!/^(?:[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
-  return call.arguments
+  if (!/^(?:[dD]ualPublish|[wW]ithOutbox|captureCall)$/.test(call.expression.text)) return [];
+  const [first] = call.arguments;
+  const routes = first !== undefined && ts.isArrowFunction(first) ? first.body : first;
+  const options = call.arguments
     .filter(ts.isObjectLiteralExpression)
     .flatMap(({ properties }) => properties.filter(ts.isPropertyAssignment))
     .flatMap((option) => explain(option, option.name.getText(), option.initializer));
+  return [...explain(call, 'events', routes), ...options];
 }
 
 /** Tells a call from the others of its file, whatever its layout, its stage and the captures that are added inside it. */
@@ -107,7 +110,9 @@ function keyOf(call: ts.CallExpression): string {
   const fnText = ts.findAncestor(call, (node) => ts.isFunctionDeclaration(node) || ts.isClassElement(node))?.getText();
   // The enclosing function's text up to its parameters, without decorators.
   const head = /^[^(]*/.exec(fnText?.replace(/^(?:\s*@[^]*?\)\s*\n)+/, '') ?? '')?.[0] ?? '';
-  const options = (call.arguments.find(ts.isObjectLiteralExpression) ?? call).getText();
+  const isLiteral = (node: ts.Node): boolean => ts.isObjectLiteralExpression(node) || ts.isArrayLiteralExpression(node);
+  const last = call.arguments.findLast(isLiteral) ?? call;
+  const options = call.getText().slice(0, last.end - call.getStart());
   return `${head} ${options.replace(/\/\/.*|[\s,'"]|dual-publish|outbox-only/g, '')}`;
 }
 

@@ -13,6 +13,7 @@ import type { Edit } from '../../../../core/edit.js';
 import { getOrMake } from '../../../../core/memo.js';
 import { note } from '../../../../core/note.js';
 import type { NewFile } from '../../../../core/outcome.js';
+import { SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, statementOf, unwrap } from '../../../../editing/ast.js';
 import { EditSet } from '../../../../editing/edits.js';
@@ -54,6 +55,10 @@ import { toBlock, trackBody } from './wrap.js';
 
 /** The generated file that exports each function. */
 const EXPORTED_BY = {
+  dualPublish: 'scope',
+  DualPublish: 'decorator',
+  storeOnly: 'scope',
+  StoreOnly: 'decorator',
   withOutbox: 'scope',
   WithOutbox: 'decorator',
   waitFor: 'scope',
@@ -279,7 +284,7 @@ export class ScopeEdits implements SpanEdits {
     if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     // A library's folder can provide all names but the scopes, `sendAs` and the routes.
-    const isForwarded = !/^(?:[wW]ith(?:Out|In)box|sendAs)$/.test(name) && !stem.startsWith('routes/');
+    const isForwarded = ![...SCOPE_NAMES, 'sendAs'].includes(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);

@@ -1,27 +1,32 @@
-/** Finds the option `stage: 'dual-publish'` of a handler's scopes, and changes it to `outbox-only`. */
+/** Finds where a handler's scopes state their stage, and changes it to outbox-only. */
+import { groupBy } from '../../../../core/group.js';
 import type { CodemodResult } from '../../../../core/outcome.js';
 import { isWithin } from '../../../../core/place.js';
+import { findImpliedStage, OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
+import { Verdict } from '../../../engine/verdict.js';
 import { findTransactionCallers } from '../trace/callers.js';
 import { Code } from '../trace/code.js';
 import { propertyOf } from '../trace/constants.js';
-import { findDecoratorOptions } from '../trace/scope-decorator.js';
-import { rangeOf } from '../trace/trace.js';
+import { findScopeDecorator } from '../trace/scope-syntax.js';
+import { fileOf, rangeOf } from '../trace/trace.js';
+import { replaceImport } from './replace-import.js';
+import { ScopeEdits } from './scope-edits.js';
 
-/** Returns the `stage` of each `withOutbox` through which a publish of a handler runs: its own, or else its callers'. */
-export function findStages(findings: HandlerFindings, context: CodemodContext): readonly ts.StringLiteralLike[] {
+/** The value of the option `stage`, or a callee such as `dualPublish`. */
+type StageNode = ts.Node;
+
+/** Returns the stage of each scope through which a publish of a handler runs: its own, or else its callers'. */
+export function findStages(findings: HandlerFindings, context: CodemodContext): readonly StageNode[] {
   const code = new Code(context);
   const handler = code.functionAt(findings[0].handler.span);
   const sites = findings.flatMap(({ publish }) => [...publish.path, publish]);
-  const stages: ts.StringLiteralLike[] = [];
+  const stages: StageNode[] = [];
   const add = (node: ts.Node): void => {
-    const isScopeCall = ts.isCallExpression(node) && code.generatedName(node) === 'withOutbox';
-    const options = isScopeCall ? node.arguments[0] : findDecoratorOptions(node);
-    if (options === undefined || options === null) return;
-    const stage = propertyOf(code, { node: options, frame: null }, 'stage')?.node;
-    if (stage !== undefined && ts.isStringLiteralLike(stage) && !stages.includes(stage)) stages.push(stage);
+    const stage = findStage(code, node);
+    if (stage !== null && !stages.includes(stage)) stages.push(stage);
   };
   if (handler !== null) {
     add(handler);
@@ -34,10 +39,33 @@ export function findStages(findings: HandlerFindings, context: CodemodContext): 
   return stages;
 }
 
-/** Changes only the stages. A wrapper around the client keeps its legacy send, which its other callers still use. */
-export function toOutboxOnly(stages: readonly ts.StringLiteralLike[]): CodemodResult {
-  const edits = stages
-    .map(rangeOf)
-    .map(({ file, start, end }) => ({ file, start: start + 1, end: end - 1, text: 'outbox-only' }));
-  return { kind: 'edits', edits, followUps: [] };
+function findStage(code: Code, node: ts.Node): StageNode | null {
+  const call = ts.isCallExpression(node) ? node : findScopeDecorator(node);
+  if (call?.arguments[0] === undefined) return null;
+  const name = call === node ? (code.generatedName(call) ?? '') : call.expression.getText();
+  if (!OUTBOX_SCOPE_NAMES.includes(name)) return null;
+  if (findImpliedStage(name) !== null) return call.expression;
+  const stage = propertyOf(code, { node: call.arguments[0], frame: null }, 'stage')?.node;
+  return stage !== undefined && ts.isStringLiteralLike(stage) ? stage : null;
+}
+
+/** Changes only the stages. A wrapper around the client keeps its direct publish, which its other callers still use. */
+export function toOutboxOnly(stages: readonly StageNode[], context: CodemodContext): CodemodResult {
+  const verdict = new Verdict(context.answers);
+  const edits = new ScopeEdits(new Code(context), verdict);
+  for (const { file, start, end } of stages.filter(ts.isStringLiteralLike).map(rangeOf))
+    edits.set.replace(file, { start: start + 1, end: end - 1 }, 'outbox-only');
+  const callees = stages.filter(
+    (each) => !ts.isStringLiteralLike(each) && findImpliedStage(each.getText()) !== 'outbox-only',
+  );
+  for (const uses of groupBy(callees, (each) => `${fileOf(each)} ${each.getText()}`).values()) {
+    const name = uses.some(({ parent }) => ts.isDecorator(parent.parent)) ? 'StoreOnly' : 'storeOnly';
+    for (const callee of uses) {
+      edits.set.replace(fileOf(callee), rangeOf(callee), name);
+      edits.needFunction(callee, name);
+    }
+    replaceImport(edits.set, uses, name);
+  }
+  if (verdict.reasons.length > 0) return { kind: 'blocked', reasons: verdict.reasons, questions: [], snippet: null };
+  return { kind: 'edits', edits: edits.finish(), followUps: [] };
 }

@@ -4,9 +4,11 @@
  * An id in the body changes what subscribers receive. An id beside it is lost to an inbox that is given only the body.
  */
 import type { Finding, Publish } from '../../../../core/finding.js';
+import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, findCall } from '../../../../editing/ast.js';
 import { isTestFile, type Project } from '../../../../editing/project.js';
+import { isQuietScope } from '../trace/scope-syntax.js';
 
 /** Buses that have headers, attributes or job options in every message. */
 const WITH_HEADERS =
@@ -44,23 +46,24 @@ export function mayHaveIdOnlyInHeader(project: Project, finding: Finding): boole
   return publish.bus === 'nest-clientproxy' || !hasIdInBody(project, publish);
 }
 
-/** True if the innermost scope around the publish has `quiet: true`. */
+/** True if the innermost scope around the publish is quiet. */
 function isInQuietScope(project: Project, { publish }: Finding): boolean {
-  const options = [...publish.path, publish].flatMap(({ span }) => {
+  const scopes = [...publish.path, publish].flatMap(({ span }) => {
     const source = project.source(span.file);
     if (source === null) return [];
     const call = findCall(source, span);
     if (call === null) return [];
-    const scope = ts.findAncestor(call, (node) => scopeOptionsOf(node) !== undefined);
+    const scope = ts.findAncestor(call, (node) => findScopeCall(node) !== undefined);
     if (scope === undefined) return [];
-    return scopeOptionsOf(scope) ?? [];
+    return findScopeCall(scope) ?? [];
   });
-  return /\bquiet\s*:\s*true\b/.test(options.at(-1)?.getText() ?? '');
+  return scopes.slice(-1).some(isQuietScope);
 }
 
-/** Returns the options of a `withOutbox(options, …)` call, or of a method's `@WithOutbox(options)` decorator. */
-function scopeOptionsOf(node: ts.Node): ts.Expression | undefined {
+/** Returns the node if it is a call that opens a scope, or such a call among a method's decorators. */
+function findScopeCall(node: ts.Node): ts.CallExpression | undefined {
   const calls = ts.isMethodDeclaration(node) ? decoratorsOf(node).map(({ expression }) => expression) : [node];
-  return calls.filter(ts.isCallExpression).find(({ expression }) => /\b[wW]ithOutbox$/.test(expression.getText()))
-    ?.arguments[0];
+  return calls
+    .filter(ts.isCallExpression)
+    .find(({ expression }) => OUTBOX_SCOPE_NAMES.includes(expression.getText().replace(/^.*\./, '')));
 }

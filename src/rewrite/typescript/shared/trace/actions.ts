@@ -30,7 +30,7 @@ import {
 } from './external-calls.js';
 import { effectOfCall, findPackage } from './outside-effects.js';
 import { findChain, isInvocation } from './queries.js';
-import { otherDecoratorsOf } from './scope-decorator.js';
+import { otherDecoratorsOf } from './scope-syntax.js';
 import { isRejection } from './uses.js';
 
 /**

@@ -7,7 +7,7 @@ import { ts } from '../../../../core/typescript.js';
 import { isAsync, isInside, type FunctionNode } from '../../../../editing/ast.js';
 import type { Code } from './code.js';
 import { methodOf } from './external-calls.js';
-import { otherDecoratorsOf } from './scope-decorator.js';
+import { otherDecoratorsOf } from './scope-syntax.js';
 import { levelsOf, type TraceFrame, type FrameKind, type Level } from './trace.js';
 import { useOf } from './uses.js';
 

@@ -2,25 +2,21 @@
  * Finds the scopes that earlier rewrites have put into a service, and the calls that lead to a node. With both, a rule
  * can tell whether a new scope would run inside or around an existing one.
  */
+import { SCOPE_CALL } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction } from '../../../../editing/ast.js';
 import { serviceOf } from '../../../../workspace/services.js';
 import type { Code } from './code.js';
-import { findDecoratorOptions } from './scope-decorator.js';
+import { findScopeDecorator, isScopeCall } from './scope-syntax.js';
 import { findInSources } from './sources.js';
 import { fileOf } from './trace.js';
 
-/**
- * Returns the scopes (transaction blocks) already in a service's code: calls of `withOutbox` and `withInbox`, and
- * bodies under `@WithOutbox`.
- */
+/** Returns the scopes already in a service's code: the calls that open one, and the bodies of decorated methods. */
 export function findScopes(code: Code): readonly ts.Node[] {
   const { service, services } = code.context;
-  const calls = findInSources(code, /\bwith(?:Out|In)box\(/, ts.isCallExpression).filter((call) =>
-    /^with(?:Out|In)box$/.test(call.expression.getText()),
-  );
-  const bodies = findInSources(code, /@WithOutbox\(/, ts.isBlock).filter(
-    ({ parent }) => findDecoratorOptions(parent) !== null,
+  const calls = findInSources(code, SCOPE_CALL, ts.isCallExpression).filter(isScopeCall);
+  const bodies = findInSources(code, SCOPE_CALL, ts.isBlock).filter(
+    ({ parent }) => findScopeDecorator(parent) !== null,
   );
   return [...calls, ...bodies].filter((node) => (serviceOf(services, fileOf(node)) ?? service).root === service.root);
 }

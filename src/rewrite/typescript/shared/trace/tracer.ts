@@ -11,6 +11,7 @@
  */
 import type { Finding, FunctionRef, ResolvedCall, Write } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
+import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
@@ -395,7 +396,7 @@ export class Tracer {
     const callback = node.arguments.find(isCallback);
     if (name === 'afterCommit' || name === 'commitSoFar') return;
     for (const argument of node.arguments) this.visit(argument, frame);
-    if (name === 'withOutbox' && callback !== undefined) this.enter(callback, node, frame, 'scope');
+    if (OUTBOX_SCOPE_NAMES.includes(name) && callback !== undefined) this.enter(callback, node, frame, 'scope');
     if (name === 'sendAs' && callback !== undefined) this.enter(callback, node, frame, 'call');
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));

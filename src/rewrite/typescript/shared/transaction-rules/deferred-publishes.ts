@@ -21,7 +21,7 @@ import { type SendMode, followsWrite } from '../rules/plan-state.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import { flowOf, type Flow } from '../trace/flow.js';
 import { isPlainFunction } from '../trace/package-publish.js';
-import { findDecoratorOptions } from '../trace/scope-decorator.js';
+import { findScopeDecorator } from '../trace/scope-syntax.js';
 import { indexOf } from '../trace/step-index.js';
 import {
   type PublishStep,
@@ -79,7 +79,7 @@ export function capturePublishes(state: ScopeState): Captured {
     if (step.bus.isAsync || block !== null || callbackOf(step) !== undefined) askForLaterWrite(state, step, flow, uses);
     // A publish inside a nested `withOutbox` or `@WithOutbox` is named by that scope.
     const isScoped = levelsOf(step).some(
-      ({ frame }) => frame.kind === 'scope' || findDecoratorOptions(frame.fn) !== null,
+      ({ frame }) => frame.kind === 'scope' || findScopeDecorator(frame.fn) !== null,
     );
     const isCaught = uses?.swallowsError === true && !flow.isUnawaited;
     if (!isScoped && isStoredByHandler(state, step)) stored.push(step);

@@ -1,0 +1,23 @@
+// The names of the runtime's functions that open a scope. A decorator has its function's name with a capital letter.
+
+/** These take a route or a list, then optional options, then the work. Their scope is quiet, at this stage. */
+const STAGES: ReadonlyMap<string, 'dual-publish' | 'outbox-only'> = new Map([
+  ['dualPublish', 'dual-publish'],
+  ['DualPublish', 'dual-publish'],
+  ['storeOnly', 'outbox-only'],
+  ['StoreOnly', 'outbox-only'],
+]);
+
+export const OUTBOX_SCOPE_NAMES: readonly string[] = ['withOutbox', 'WithOutbox', ...STAGES.keys()];
+
+export const SCOPE_NAMES: readonly string[] = [...OUTBOX_SCOPE_NAMES, 'withInbox'];
+
+/** Matches the start of a call of any of them in source text, but not that of a method with such a name. */
+export const SCOPE_CALL = new RegExp(
+  String.raw`(?:\b[wW]ith(?:Out|In)box|(?<![\w$.])(?:${[...STAGES.keys()].join('|')}))\(`,
+);
+
+/** Returns the stage that a name implies. Null for `withOutbox`, which takes it as an option, and for any other name. */
+export function findImpliedStage(name: string): 'dual-publish' | 'outbox-only' | null {
+  return STAGES.get(name) ?? null;
+}

@@ -1,0 +1,43 @@
+/**
+ * Recognises the scopes that rewrites have written, as calls and as decorators, in both spellings:
+ *
+ *     dualPublish(route, work)               @DualPublish(() => route)
+ *     withOutbox({ stage, events }, work)    @WithOutbox({ stage, events })
+ */
+import { findImpliedStage, SCOPE_NAMES } from '../../../../core/scope-names.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, isFunctionNode } from '../../../../editing/ast.js';
+
+/** True for a call that opens a scope. A project may have a `dualPublish` of its own, which takes no callback. */
+export function isScopeCall(node: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || ts.isDecorator(node.parent) || !ts.isIdentifier(node.expression)) return false;
+  const name = node.expression.text;
+  return findImpliedStage(name) === null ? SCOPE_NAMES.includes(name) : node.arguments.slice(1).some(isFunctionNode);
+}
+
+/** Returns the call in a method's decorator that runs its body in a scope. Null if it has none. */
+export function findScopeDecorator(node: ts.Node): ts.CallExpression | null {
+  return decoratorsOf(node).flatMap((each) => readDecorator(each) ?? [])[0] ?? null;
+}
+
+/** Returns the decorators of a function that open no scope. */
+export function otherDecoratorsOf(node: ts.Node): readonly ts.Decorator[] {
+  return decoratorsOf(node).filter((each) => readDecorator(each) === null);
+}
+
+/** True if a scope's call or decorator opens a quiet scope. */
+export function isQuietScope({ expression, arguments: [options] }: ts.CallExpression): boolean {
+  const name = ts.isPropertyAccessExpression(expression) ? expression.name : expression;
+  return findImpliedStage(name.getText()) !== null || /\bquiet\b(?!\s*:\s*false)/.test(options?.getText() ?? '');
+}
+
+/** A decorator with such a name and other arguments is the project's own, and gives null. */
+function readDecorator({ expression: call }: ts.Decorator): ts.CallExpression | null {
+  if (!ts.isCallExpression(call)) return null;
+  const name = call.expression.getText();
+  const [first] = call.arguments;
+  if (first === undefined) return null;
+  if (findImpliedStage(name) !== null) return isFunctionNode(first) ? call : null;
+  if (name !== 'WithOutbox' || !ts.isObjectLiteralExpression(first)) return null;
+  return first.properties.some((each) => each.name?.getText() === 'stage') ? call : null;
+}
