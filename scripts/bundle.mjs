@@ -8,7 +8,12 @@ import { build } from 'rolldown';
 export async function bundle() {
   rmSync('dist/cli', { recursive: true, force: true });
   await build({
-    input: { main: 'dist/src/cli/main.js', 'parse-worker': 'dist/src/frontends/parse-worker.js' },
+    input: {
+      main: 'dist/src/cli/main.js',
+      // These are started by their file names.
+      'parse-worker': 'dist/src/frontends/parse-worker.js',
+      'eslint-process': 'dist/src/workspace/eslint-process.js',
+    },
     platform: 'node',
     // The bundler adds helpers from a package of its own, which users do not have.
     external: (id, importer) => importer !== undefined && !/^(?:\.|@oxc-project\/)/.test(id) && !path.isAbsolute(id),
