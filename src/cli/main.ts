@@ -1,4 +1,6 @@
+import { RejectedCommit } from '../core/errors.js';
 import { exitCode, type ExitCode } from '../core/exit-code.js';
+import { getEmbedding } from './embedding.js';
 import { reportError } from './errors.js';
 import { createProgram } from './program.js';
 import { createUi } from './ui.js';
@@ -36,6 +38,8 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
     }).parseAsync([...argv]);
     return code;
   } catch (error) {
+    // It ends the wizard too, which reports it.
+    if (error instanceof RejectedCommit && getEmbedding().hasMenu === true) throw error;
     const flags = argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;
     const out = createUi({ color: flags.includes('--no-color') ? false : undefined });
     return reportError(error, { out, asJson: wantsJson(flags) });

@@ -35,3 +35,6 @@ export class ConfigError extends ToolError {}
 
 /** The user pressed Ctrl-C or answered "no" to go on. Exit code 130. */
 export class CancelledError extends Error {}
+
+/** A commit has failed, and its change is still in the work tree. No caller may switch the branch or begin another change. */
+export class RejectedCommit extends ToolError {}

@@ -2,6 +2,13 @@
 export interface Note {
   readonly kind: NoteKind;
   readonly text: string;
+  /** For the kind `answer`: the question and the choice in words, without ids. `meaning` says what follows from a yes or a no. */
+  readonly answer?: {
+    readonly id: string;
+    readonly question: string;
+    readonly choice: string;
+    readonly meaning?: string;
+  };
 }
 
 export type NoteKind =

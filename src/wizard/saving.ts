@@ -1,4 +1,4 @@
-import type { ToolError } from '../core/errors.js';
+import { RejectedCommit, type ToolError } from '../core/errors.js';
 import { commandLine, type Choice } from './question.js';
 import type { Saving, Session } from './session.js';
 
@@ -58,12 +58,16 @@ export async function runAndSave(
 ): Promise<boolean> {
   const { git, done } = session;
   const start = (await git?.branch()) ?? null;
+  let isUnfinished = false;
   try {
     const isDone = await runShown(session, await withSaving(session, args, saving), url);
     if (isDone) done.push(`${title}: ${await placeOf(session, saving)}`);
     return isDone;
+  } catch (error) {
+    isUnfinished = error instanceof RejectedCommit;
+    throw error;
   } finally {
-    if (start !== null && (await git?.branch()) !== start) {
+    if (!isUnfinished && start !== null && (await git?.branch()) !== start) {
       await git?.switchTo(start);
       session.print(`Back on ${start}.`);
     }

@@ -1,4 +1,6 @@
 import { execFile, spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { promisify } from 'node:util';
 import { ToolError, UsageError } from '../core/errors.js';
 import { decode } from './decode.js';
@@ -108,6 +110,20 @@ export async function commit(cwd: string, files: readonly string[], message: str
   await git(cwd, ['--literal-pathspecs', 'commit', '--quiet', `--message=${message}`, '--only', '--', ...files]);
   await matchIndexToCommit(cwd, files);
   return git(cwd, ['rev-parse', 'HEAD']);
+}
+
+/** Saves a commit's message and its list of files in git's own folder. Returns the arguments by which `git commit` reads them. */
+export async function saveForCommit(
+  cwd: string,
+  files: readonly string[],
+  message: string,
+): Promise<readonly string[]> {
+  const prefix = await git(cwd, ['rev-parse', '--show-prefix']);
+  const folder = await git(cwd, ['rev-parse', '--absolute-git-dir']);
+  const [messageFile, listFile] = [path.join(folder, 'OUTBOXIFY_MESSAGE'), path.join(folder, 'OUTBOXIFY_FILES')];
+  writeFileSync(messageFile, `${message}\n`);
+  writeFileSync(listFile, files.map((file) => `:(top,literal)${path.posix.join(prefix, file)}\n`).join(''));
+  return ['--file', messageFile, '--pathspec-from-file', listFile];
 }
 
 /** With `--only`, a hook stages into a temporary index. The real one would keep the text from before the hook. */

@@ -31,7 +31,7 @@ class Store {
 module.exports = { Store };
 `;
 
-test('the pull request explains each answer once, and the commit only records it', async () => {
+test('the commit and the pull request say each answer in words, once', async () => {
   const dependencies = { sequelize: '6', pg: '8', bullmq: '5' };
   const cwd = temporaryProject({ 'package.json': JSON.stringify({ dependencies }), 'src/store.js': source });
   await outboxify(['migration', 'outbox', '--write'], { cwd });
@@ -47,7 +47,8 @@ test('the pull request explains each answer once, and the commit only records it
 
   git('switch', git('branch', '--list', 'outboxify/*', '--format=%(refname:short)'));
   const message = git('log', '-1', '--format=%b');
-  for (const answer of answers) expect(message).toContain(`Answer: ${answer}`);
+  for (const answer of answers) expect(message).not.toContain(answer);
+  expect(message.replace(/\s+/g, ' ')).toMatch(/^Why:.*stock\.example.*It runs before the commit.*bank\.example/);
   expect(message.split('\n').length).toBeLessThan(60);
   const description = valueOf(calls().at(-1), '--body');
   expect(description.match(/It runs before the commit/g)).toHaveLength(1);

@@ -47,9 +47,7 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect(JSON.parse(stdout)).toMatchObject({ outcome: 'written' });
     expect(calls()[0]?.slice(0, 7)).toEqual(['gh', 'pr', 'create', '--head', placeBranch, '--base', 'main']);
     for (const text of [valueOf(calls()[0], '--body'), git('log', '-1', '--format=%b', `origin/${placeBranch}`)])
-      expect(text).toMatch(
-        /could be lost[^]*order\.service\.ts:11[^]*What changes[^]*create-outbox[^]*--undo --commit/,
-      );
+      expect(text).toMatch(/^(?:## )?Why[^]*order\.service\.ts:11[^]*What changes[^]*create-outbox[^]*--undo --commit/);
     expect(git('log', '-1', '--format=%B', `origin/${placeBranch}`).split('\n').length).toBeLessThan(36);
     expect(git('branch', '--show-current')).toBe('main');
     expect((await run(...place, '--pr')).stderr).toContain(`'${placeBranch}' already has this change`);
@@ -157,16 +155,32 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect(git('status', '--porcelain')).toBe('');
   });
 
-  test('a failed check or hook leaves no branch and no file', async () => {
-    const { run, git, cwd, hook, state } = await withOutbox();
+  test('a commit that a hook rejects keeps its branch, change and message, and the printed command finishes it', async () => {
+    const { run, git, cwd, env, hook } = await withOutbox();
+    hook(
+      'for check in 1 2 3 4; do echo passed >&2; done; grep -q approved src/order.service.ts || { echo rejected >&2; exit 1; }',
+    );
+    writeFileSync(path.join(cwd, 'mine.txt'), '');
+    git('add', 'mine.txt');
+
+    const { code, stderr } = await run('rewrite', '--all', '--branch', '--allow-dirty');
+
+    expect([code, stderr]).toEqual([2, expect.stringContaining('rejected')]);
+    appendFileSync(path.join(cwd, 'src/order.service.ts'), '// approved\n');
+    expect(spawnSync('sh', ['-c', /run: (.*)/.exec(stderr)[1]], { cwd: path.join(cwd, 'src'), env }).status).toBe(0);
+    expect(git('log', '-1', '--format=%B', payBranch)).toMatch(/^outbox: dual-publish .*\n\nWhy:/);
+    expect(git('status', '--porcelain')).toContain('A  mine.txt');
+    expect(git('status', '--porcelain', 'src/outbox', '.outboxify')).toBe('');
+  });
+
+  test('a failed check leaves no branch and no file', async () => {
+    const { run, git, cwd, state } = await withOutbox();
     const before = state();
     expect((await run(...place, '--branch', 'a..b')).stderr).toContain('not a valid branch name');
     git('push', 'origin', 'main:colleague');
     for (const name of ['colleague', 'develop'])
       expect((await run(...place, '--pr', '--branch', name)).stderr).toContain('is a shared branch');
     expect((await run('status', '--commit')).stderr).toContain("only with '--record'");
-    hook('for check in 1 2 3 4; do echo passed >&2; done; echo rejected >&2; exit 1');
-    expect((await run('rewrite', '--all', '--branch')).stderr).toContain('rejected');
     expect(state()).toEqual(before);
     appendFileSync(path.join(cwd, 'src/outbox/routes.ts'), '// mine\n');
     const { stdout } = await run(...place, '--branch', '--allow-dirty', '--format', 'json');

@@ -112,7 +112,7 @@ test.each([
   ['quiet: true, sendFirst: true', /after it has begun to send\.[^]*If that fails, recovery sends/],
   [
     'quiet: true, withdraw: true',
-    /If that fails, the event is withdrawn[^]*If the process dies before the send, recovery/,
+    /If that fails, the stored event is deleted[^]*If the process dies before the send, recovery/,
   ],
 ])('the pull request of a scope with %s says what a failed publish leads to', (options, expected) => {
   const changes = [{ file: 'orders.ts', before: '', after: `withOutbox({ ${options} }, work);` }];

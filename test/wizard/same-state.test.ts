@@ -66,10 +66,10 @@ test('back from a new branch, scripts are neither analysed nor planned again', a
   expect(stderr.slice(stderr.indexOf('the change of'))).not.toMatch(/Planning|Checking|Parsing/);
 });
 
-test('a set-up whose commit a hook rejects leaves nothing behind', async () => {
+test('a set-up whose commit a hook rejects ends the wizard, and can be finished', async () => {
   const cwd = temporaryProject(orderProject);
   const { env, git, bin } = createRepository(cwd);
-  // A real install would fetch all of the project's packages. This one only leaves a lock file, which has to go again.
+  // A real install would fetch all of the project's packages. This one only leaves a lock file.
   writeFileSync(path.join(bin, 'npm'), "#!/bin/sh\necho '{}' > package-lock.json\n", { mode: 0o755 });
   writeFileSync(path.join(cwd, '.git/hooks/commit-msg'), '#!/bin/sh\necho rejected >&2; exit 1\n', { mode: 0o755 });
   const wanted = ['set-up'];
@@ -78,7 +78,10 @@ test('a set-up whose commit a hook rejects leaves nothing behind', async () => {
     return Promise.resolve((choices.find(({ value }) => value === 'commit') ?? choices[0]).value);
   });
   pretendSlowTerminal();
-  expect((await outboxify(['--no-color'], { cwd, env })).stderr).toContain('rejected');
+  const { code, stderr } = await outboxify(['--no-color'], { cwd, env });
+  expect([code, stderr]).toEqual([2, expect.stringContaining('rejected')]);
+  git(.../run: git (.*)/.exec(stderr)[1].split(' '), '--no-verify');
+  expect(git('log', '-1', '--format=%s')).toMatch(/^outbox: /);
   expect(git('status', '--porcelain')).toBe('');
 });
 

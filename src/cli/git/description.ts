@@ -95,7 +95,7 @@ function backticksFor(text: string, least: number): string {
 }
 
 /** Scripts search the log for these lines, so they stay whole. */
-const record = /^(?:Answer|Gate passed by hand): /;
+const record = /^Gate passed by hand: /;
 
 function wrapItem(text: string): string {
   if (record.test(text)) return text;

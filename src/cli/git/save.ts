@@ -19,6 +19,7 @@ import { commitMessage, type Description } from './description.js';
 import { wantsCommit } from './flags.js';
 import { publishBranch } from './pull-request.js';
 import { getEmbedding } from '../embedding.js';
+import { keepRejected } from './rejected-commit.js';
 
 export interface SaveOptions extends GitOptions {
   readonly write?: boolean;
@@ -26,8 +27,6 @@ export interface SaveOptions extends GitOptions {
   readonly stackedOn?: string;
   /** Files that are written already and belong in the commit. */
   readonly attached?: readonly string[];
-  /** A commit that fails leaves no file behind, even on the current branch. */
-  readonly takesBack?: boolean;
 }
 
 export interface Saved {
@@ -92,7 +91,7 @@ export async function applyChanges(
     tracked,
     attached: options.attached ?? [],
     message: await fitToRepository(cwd, commitMessage(description)),
-    takesBack: branch !== null || options.takesBack === true,
+    wantsPullRequest: options.pr === true,
   });
   notes.push(
     note('saved', `Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`),
@@ -137,14 +136,14 @@ interface Commit {
   readonly tracked: readonly string[];
   readonly attached: readonly string[];
   readonly message: string;
-  readonly takesBack: boolean;
+  readonly wantsPullRequest: boolean;
 }
 
-/** A change whose commit fails, as when a hook rejects it, is taken back so that the command can be run again, or else stays staged. */
+/** A change whose commit git rejects stays staged. After Ctrl-C or a failed write, a new branch is taken back. */
 async function writeAndCommit(
   cwd: string,
   branch: string | null,
-  { changes, tracked, attached, message, takesBack }: Commit,
+  { changes, tracked, attached, message, wantsPullRequest }: Commit,
 ): Promise<{ readonly outcome: ChangeOutcome; readonly hash: string }> {
   const [goBack, start] = [await rememberCheckout(cwd), await head(cwd)];
   if (branch !== null) await createBranch(cwd, branch);
@@ -152,23 +151,20 @@ async function writeAndCommit(
     return { outcome: diskSink(cwd).apply(changes), hash: await commit(cwd, [...tracked, ...attached], message) };
   } catch (error) {
     if (start === null || (await head(cwd)) !== start) throw error;
-    if (!takesBack) throw withHint(error, 'The change is written. Fix what git reports, and commit it yourself.');
+    if (isRejection(error))
+      throw await keepRejected(cwd, error, { branch, files: [...tracked, ...attached], message, wantsPullRequest });
+    if (branch === null) throw error;
     await discard(cwd, tracked);
-    if (branch !== null) {
-      await goBack();
-      await git(cwd, ['branch', '--delete', '--force', branch]);
-    }
-    const taken = branch === null ? 'The change was' : 'The change and its branch were';
-    throw withHint(
-      error,
-      `${taken} taken back. Fix what git reports and run the command again, or use '--write' to look at the files.`,
-    );
+    await goBack();
+    await git(cwd, ['branch', '--delete', '--force', branch]);
+    throw error;
   }
 }
 
-function withHint(error: unknown, hint: string): unknown {
-  if (!(error instanceof ToolError) || error.code !== 'git-failed') return error;
-  return new ToolError(error.message, { code: error.code, hint });
+/** False if a signal has ended git. */
+function isRejection(error: unknown): error is ToolError {
+  if (!(error instanceof ToolError) || error.code !== 'git-failed') return false;
+  return !(error.cause instanceof Error && 'signal' in error.cause && error.cause.signal !== null);
 }
 
 /** These files were clean before they were written, so nothing of the user's is lost. */

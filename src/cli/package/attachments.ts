@@ -1,5 +1,6 @@
 // A change is text. Tarballs, and Yarn's cache, are written ahead of it and join its commit.
 import path from 'node:path';
+import { RejectedCommit } from '../../core/errors.js';
 import type { ChangeOutcome } from '../../core/outcome.js';
 import { git, ignoredFiles } from '../../workspace/git.js';
 import type { Change } from '../../workspace/sink.js';
@@ -34,7 +35,8 @@ export async function saveWithAttachments(
     getEmbedding().onAttach?.(attachments);
     return outcome;
   } catch (error) {
-    // They are written if a push fails, or a commit on the current branch.
+    if (error instanceof RejectedCommit) throw error;
+    // They are written if a push fails.
     if (changes.every(({ file, after }) => readFromDisk(cwd, file) === after)) throw error;
     takeBackAttachments(attachments);
     if (attached.length > 0) await git(cwd, ['--literal-pathspecs', 'reset', '-q', '--', ...attached]).catch(() => '');

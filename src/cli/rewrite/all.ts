@@ -7,6 +7,7 @@ import { isPushed, rememberCheckout } from '../../workspace/branches.js';
 import { resolveServices } from '../../workspace/services.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
+import { thenGoBack } from '../git/rejected-commit.js';
 import { assertCanSave } from '../git/save.js';
 import type { ChangeOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
@@ -117,9 +118,5 @@ async function rowOf({ context, options, open, signal }: Run, job: Job): Promise
   }
   // The analysis holds for every job because each starts from the same files.
   const goBack = await rememberCheckout(context.cwd);
-  try {
-    return toRow(job.name, await branchOff(context, { ...options, branch: true }, job, signal));
-  } finally {
-    await goBack();
-  }
+  return toRow(job.name, await thenGoBack(() => branchOff(context, { ...options, branch: true }, job, signal), goBack));
 }

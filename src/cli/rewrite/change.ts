@@ -9,6 +9,7 @@ import { rememberCheckout } from '../../workspace/branches.js';
 import { currentBranch, isRepository } from '../../workspace/git.js';
 import type { CommandContext } from '../context.js';
 import { wantsCommit } from '../git/flags.js';
+import { thenGoBack } from '../git/rejected-commit.js';
 import { applyChanges, startsBranch } from '../git/save.js';
 import { undoSummary } from '../git/summaries.js';
 import type { ChangeOptions } from '../options.js';
@@ -35,12 +36,13 @@ export async function runJob(context: CommandContext, options: ChangeOptions, jo
       hint: `Look at it with 'git switch ${shellWord(inFlight.name)}'. To start again, delete it here and on the remote, or give a name with '--branch <name>'.`,
     });
   const [goBack, start] = [await rememberCheckout(cwd), await currentBranch(cwd)];
-  try {
-    return report(context, options, await withInterrupt((signal) => branchOff(context, options, job, signal)));
-  } finally {
-    // Otherwise the next pull request would be built on this one, also after a failed push or `gh`.
-    if (options.branch === undefined && (await currentBranch(cwd)) !== start) await goBack();
-  }
+  return thenGoBack(
+    async () => report(context, options, await withInterrupt((signal) => branchOff(context, options, job, signal))),
+    async () => {
+      // Otherwise the next pull request would be built on this one, also after a failed push or `gh`.
+      if (options.branch === undefined && (await currentBranch(cwd)) !== start) await goBack();
+    },
+  );
 }
 
 /** The name on the command line. `--branch` takes the word after it, which is the name if no other is given. */

@@ -63,7 +63,7 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
   const description: Description = {
     subject: job.subject,
     branch: branchWords(job),
-    sections: (quote) => [beforeMerge(prepared, quote), ...job.sections(prepared, quote)],
+    sections: (quote) => job.sections(prepared, quote).toSpliced(-1, 0, beforeMerge(prepared, quote)),
   };
   if (prepared.reasons.length > 0)
     return {

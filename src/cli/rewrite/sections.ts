@@ -2,6 +2,7 @@ import { listSubjects, textsOf, type NoteKind } from '../../core/note.js';
 import { bearsCopies, busLabel, findEventName, type Finding, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { invocation, shellWord } from '../../core/invocation.js';
+import { weakestOf } from '../../core/protection.js';
 import { SCOPE_CALL } from '../../core/scope-names.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand } from '../../plan/recovery.js';
@@ -9,6 +10,7 @@ import type { Prepared } from '../../rewrite/execute.js';
 import { needsOnlyTransaction } from '../../rewrite/php/shared/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
 import type { RewriteStage } from '../../rewrite/engine/codemod.js';
+import { describeAnswers } from './answer-words.js';
 
 // What a reviewer needs to know about a rewrite, for its commit and its pull request.
 
@@ -45,8 +47,9 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     : to === 'dual-publish'
       ? {
           changes: [
-            `${handler} stores ${events} in the outbox${describeMoment(prepared)}.`,
+            `${handler} stores ${events} in the outbox table${describeMoment(prepared)}.`,
             `It still publishes directly. ${describeDelivery(change, prepared, quote)}`,
+            ...describeRecovery(change, prepared),
             ...describeSharedEdits(change, prepared, quote),
           ],
           first: [
@@ -66,20 +69,40 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
           ],
           back: `The handler then publishes directly again, ${describeDuplicates(change, quote)}`,
         };
-  const changes = followUps(prepared, quote, ...CHANGES);
+  const isFirstStage = to === 'dual-publish';
+  const losses = [
+    ...followUps(prepared, quote, 'protection', 'unrecovered'),
+    ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
+    ...(isFirstStage ? [] : describeRemainingLoss(findings)),
+  ];
   return [
-    { title: 'In an outage', lines: followUps(prepared, quote, 'outage') },
     {
-      title: 'What could be lost',
-      lines: describeRisks(findings, quote),
-      block: to === 'dual-publish' ? listSteps(findings) : [],
+      title: 'Why',
+      lines: isFirstStage
+        ? describeRisks(findings, quote)
+        : [`Today ${handler} sends ${events}, and the relay sends the stored copy too. One path is enough.`],
+      block: isFirstStage ? listSteps(findings) : [],
     },
-    { title: 'What changes', lines: [...texts.changes, ...changes] },
+    {
+      title: 'What changes',
+      lines: [...texts.changes, ...followUps(prepared, quote, 'outage', 'change', 'body-id', 'task')],
+    },
+    { title: 'What can still be lost', lines: losses },
     defaults(prepared, quote),
     ...decisions(prepared, quote, force),
     { title: 'Deploy first', lines: [...texts.first, ...followUps(prepared, quote, 'deploy')] },
     rollBack(`rewrite ${shellWord(name)}`, texts.back, quote),
   ];
+}
+
+/** Outbox-only does not change what commits with the event. */
+function describeRemainingLoss(findings: readonly Finding[]): readonly string[] {
+  const protection = weakestOf(findings.map((each) => each.protection));
+  if (protection === 'gap')
+    return ['As before, a crash between the commit of the write and the publish loses the event.'];
+  return protection === 'last-write'
+    ? ['As before, a crash before the last write leaves the earlier writes without an event.']
+    : [];
 }
 
 /** Returns the last write and the publish of the first message, as they are without the scope. */
@@ -120,7 +143,9 @@ function describeDelivery(
   if (hasConnector === true)
     return "Debezium's connector sends every stored row too, even if that publish fails, so subscribers get each event twice from the first deployment on.";
   const withdraws = addsOption(prepared, 'withdraw');
-  const withdrawn = withdraws ? 'If that fails, the event is withdrawn and never sent, as today. ' : '';
+  const withdrawn = withdraws
+    ? 'If that fails, the stored event is deleted, and the code gets the error, as today. '
+    : '';
   if (hasRelay)
     return `${withdrawn}The service has a relay, so subscribers get each event twice once the relay has its route.`;
   const byRelay = `${withdrawn}A stored event is delivered only once the relay runs.`;
@@ -133,6 +158,11 @@ function describeDelivery(
   const death = prepared.protection === 'gap' ? 'the process dies after the event is stored' : 'the process dies';
   const explainsOutage = textsOf(prepared.followUps, 'outage').length > 0;
   return `If ${explainsOutage ? '' : 'that fails or '}${death}, recovery sends the stored event${limit}.`;
+}
+
+function describeRecovery({ hasRelay, hasConnector, recovery }: HandlerChange, prepared: Prepared): readonly string[] {
+  const isUsed = recovery != null && !hasRelay && hasConnector !== true && isQuiet(prepared);
+  return isUsed ? ['Recovery runs in this service, and polls the table for unsent events.'] : [];
 }
 
 /** Names the team's files, other than the handler's own, in which the patch wraps a call. */
@@ -197,11 +227,11 @@ function describeRisks(findings: readonly Finding[], quote: Quote): readonly str
 function risk(finding: Finding, events: string, quote: Quote): string {
   const handler = quote(finding.handler.name);
   if (finding.kind === 'phantom-event')
-    return `Without this change, ${handler} publishes ${events} before its write is committed. If the write fails, subscribers act on something that never happened.`;
+    return `Today ${handler} publishes ${events} before its write is committed. If the write fails, subscribers act on something that never happened.`;
   if (finding.protection === 'gap')
     return `${handler} commits its write before it stores ${events}. A crash in between loses the event, before and after this change.`;
   return finding.stage === 'legacy'
-    ? `Without this change, ${handler} commits its write and then publishes ${events}. A crash or a broker failure in between loses the event.`
+    ? `Today ${handler} commits its write and then publishes ${events}. A crash or a broker failure in between loses the event.`
     : `A crash after the commit loses the direct publish of ${events} in ${handler}. The outbox already holds the event.`;
 }
 
@@ -236,7 +266,7 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
     ];
   return [
     {
-      title: 'What could go wrong',
+      title: 'Why',
       lines: [`If ${message} is delivered twice, ${name} (${quote(`${file}:${line}`)}) does its work twice.`],
     },
     {
@@ -289,16 +319,16 @@ function defaults(prepared: Prepared, quote: Quote): Section {
 export const MEANINGS_TITLE = 'What the answers mean';
 export const BEFORE_MERGE_TITLE = 'Before you merge';
 
-/** A commit records the answers in a line each. Only its pull request has room for what they mean. */
+/** A commit says the answers in words. Its pull request adds what follows from a yes or a no. */
 function decisions(prepared: Prepared, quote: Quote, force: string | undefined): readonly Section[] {
-  const { answers = {} } = prepared;
   const lines = [
     ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
-    ...Object.entries(answers).map(([id, value]) => `Answer: ${quote(`${id}=${value}`)}`),
+    ...describeAnswers(prepared).map((text) => quoteMarkup(text, quote)),
   ];
+  const meanings = new Set(prepared.followUps.flatMap(({ answer }) => answer?.meaning ?? []));
   return [
-    { title: 'Answers given', lines },
-    { title: MEANINGS_TITLE, lines: followUps(prepared, quote, 'answer'), isForReview: true },
+    { title: 'What the author has decided', lines },
+    { title: MEANINGS_TITLE, lines: [...meanings].map((text) => quoteMarkup(text, quote)), isForReview: true },
   ];
 }
 

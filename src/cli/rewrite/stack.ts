@@ -220,12 +220,10 @@ function withMergeNote(draft: Draft, say: (quote: Quote) => string): Draft {
     ],
     description: {
       ...description,
-      sections(quote) {
-        const sections = description.sections(quote);
-        const others = sections.filter(({ title }) => title !== BEFORE_MERGE_TITLE);
-        const earlier = sections.flatMap(({ title, lines }) => (title === BEFORE_MERGE_TITLE ? lines : []));
-        return [{ title: BEFORE_MERGE_TITLE, lines: [say(quote), ...earlier] }, ...others];
-      },
+      sections: (quote) =>
+        description
+          .sections(quote)
+          .map((each) => (each.title === BEFORE_MERGE_TITLE ? { ...each, lines: [say(quote), ...each.lines] } : each)),
     },
   };
 }

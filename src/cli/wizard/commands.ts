@@ -1,4 +1,4 @@
-import { CancelledError, ToolError } from '../../core/errors.js';
+import { CancelledError, RejectedCommit, ToolError } from '../../core/errors.js';
 import { exitCode } from '../../core/exit-code.js';
 import { commandLine } from '../../wizard/question.js';
 import type { SetUpRequest } from '../../wizard/session.js';
@@ -120,13 +120,12 @@ async function runTask(
 async function commitSetUp(context: CommandContext, { saving, branch }: SetUpRequest, setUp: SetUp): Promise<boolean> {
   const start = await currentBranch(context.cwd);
   const base = saving !== 'commit' && start?.startsWith(branchPrefix) === true ? start : null;
-  const flags =
-    saving === 'commit' ? { commit: true, takesBack: true } : { branch: true as const, pr: saving === 'pr' };
+  const flags = saving === 'commit' ? { commit: true } : { branch: true as const, pr: saving === 'pr' };
   try {
     await saveWithAttachments(context, flags, { ...setUp, description: describeSetUp(setUp, branch, base) });
     return true;
   } catch (error) {
-    if (!(error instanceof ToolError)) throw error;
+    if (!(error instanceof ToolError) || error instanceof RejectedCommit) throw error;
     reportError(error, { out: context.out, asJson: false });
     return false;
   }

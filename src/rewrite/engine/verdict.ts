@@ -136,7 +136,13 @@ export class Verdict {
   private noteAnswer({ id, text }: Question, given: Choice): void {
     const first = getOrMake(this.explained, given.text, () => ({ id, text }));
     const meaning = first.id === id && first.text === text ? given.text : 'As above.';
-    this.notes.add(note('answer', `Answer ${id}=${given.value}: ${meaning} (The question was: ${text})`));
+    const words = /^(?:yes|no)$/.test(given.value)
+      ? { choice: `Answer: ${given.value}.`, meaning: given.text }
+      : { choice: given.text };
+    this.notes.add({
+      ...note('answer', `Answer ${id}=${given.value}: ${meaning} (The question was: ${text})`),
+      answer: { id, question: text, ...words },
+    });
   }
 
   /**

@@ -115,7 +115,8 @@ function describeMove({ publishes, targets, passesCacheChange }: PublishMove): s
 
 /** Returns the first half of a rewrite with `publish-first`. `planRewrite` plans the scope on its result. */
 export function toMoveResult(id: string, move: PublishMove): CodemodResult {
-  const followUps = [note('answer', `Answer ${id}=${PUBLISH_FIRST}: ${describeMove(move)}`)];
+  const answer = { id, question: '', choice: describeMove(move) };
+  const followUps = [{ ...note('answer', `Answer ${id}=${PUBLISH_FIRST}: ${answer.choice}`), answer }];
   return { kind: 'edits', edits: move.edits, followUps, answers: { [id]: PUBLISH_FIRST }, isMoveOnly: true };
 }
 
