@@ -89,6 +89,8 @@ export interface PublishMatcher {
   readonly destination: readonly ArgumentPath[];
   /** Names that begin so, where the type has no such member: commands that the project adds to a client, `redis.enqueueOrder(…)`. */
   readonly prefixes?: readonly string[];
+  /** The arguments name jobs as those of Bull's `add` and `addBulk` do. */
+  readonly namesJobs?: boolean;
   /** Only who is connected at that moment gets it. */
   readonly isFleeting?: boolean;
   /** Where the arguments name no destination, what the receiver was made for does: a queue, a topic. `first`: it does so also where they do. */
@@ -254,6 +256,8 @@ export type SubscriberMatcher =
       readonly bus: string;
       readonly destination: readonly ArgumentPath[];
       readonly method?: string;
+      /** It takes only the jobs that its argument names, as Bull's `@Process` does. */
+      readonly namesJobs?: boolean;
       readonly within?: ExternalName;
       readonly completed?: { readonly decorator: ExternalName; readonly event?: string };
     }
@@ -278,6 +282,8 @@ export type SubscriberMatcher =
       readonly gives?: ExternalName;
       readonly method?: string;
       readonly picks?: string;
+      /** It takes only the jobs that its first argument names, as Bull's `process` does. */
+      readonly namesJobs?: boolean;
     }
   /** A loop over a value of these types is the subscriber: `for await (const message of subscription)`. */
   | { readonly by: 'loop'; readonly on: readonly ExternalName[]; readonly bus: string };

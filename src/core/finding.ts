@@ -1,4 +1,5 @@
 import type { HeuristicId } from './heuristic.js';
+import type { JobNames } from './jobs.js';
 import type { Protection } from './outcome.js';
 import { isSameSpan, type CallSite, type Place, type Span } from './place.js';
 
@@ -46,13 +47,15 @@ export interface MessageExpression {
   readonly encoding: 'plain' | 'json-string' | 'json-buffer';
 }
 
-export interface Publish extends Place {
+export interface Publish extends Place, JobNames {
   readonly bus: string;
   /** The name for people where several libraries share the id of a bus: `bull` for `bullmq`. */
   readonly library?: string;
   readonly transport: Transport;
   /** Pattern, exchange, routing key or event class; null when the code does not tell. */
   readonly destination: string | null;
+  /** The job's name in Bull or BullMQ, if the code fixes exactly one. */
+  readonly job?: string;
   readonly awaited: boolean;
   /** Call sites from the handler down to the publish, outermost first; empty when the handler publishes itself. */
   readonly path: readonly CallSite[];
@@ -146,7 +149,7 @@ export interface Finding {
 export type PartialCommit = 'keep' | 'commit-so-far';
 
 /** A publish that was looked at and is no finding. */
-export interface SafePublish extends Place {
+export interface SafePublish extends Place, JobNames {
   readonly bus: string;
   readonly library?: string;
   readonly reason: SafeReason;
@@ -194,10 +197,12 @@ export type SafeReason =
   /** In a test. */
   | 'test';
 
-export interface Subscriber extends Place {
+export interface Subscriber extends Place, JobNames {
   readonly name: string;
   readonly bus: string;
   readonly destination: string | null;
+  /** Of Bull's processor for `*`: the names that other processors of its class take. Internal. */
+  readonly exceptJobs?: readonly string[];
   /** Whether all of its writes are behind the inbox, in the transaction that asks it. */
   readonly inbox: boolean;
   /** Whether its inbox can read an id that is not in the body. Set in a scan's output, and for a subscriber of another project. */
@@ -227,8 +232,8 @@ export function bearsCopies({ inbox, idempotent }: Subscriber): boolean {
   return inbox || idempotent !== undefined;
 }
 
-/** A call of the generated `store`. */
-export interface StoredEvent extends Place {
+/** A call of the generated `store`. Its `jobs` are all that the project stores under its type. */
+export interface StoredEvent extends Place, JobNames {
   /** Message type; null if it is computed. */
   readonly type: string | null;
   /** The functions from the entry point down to the call. */

@@ -15,7 +15,8 @@ export function audienceOf(
 ): { readonly all: readonly Subscriber[]; readonly named: readonly Subscriber[] } {
   const findings = facts.handlers.flatMap((handler) => handler.findings).filter((each) => eventOf(each) === event);
   const names = [event, ...findings.map(({ publish }) => publish.destination)];
-  const known = [...facts.subscribers, ...facts.externalSubscribers];
+  const reached = new Set(facts.handlers.flatMap((each) => (each.events.includes(event) ? each.subscribers : [])));
+  const known = [...facts.subscribers, ...facts.externalSubscribers].filter((each) => reached.has(each));
   const all = subscribersOf({ names, goesToExchange: findings.some(goesToExchange) }, known);
   return { all, named: all.filter((subscriber) => isNamed(names, subscriber)) };
 }

@@ -25,7 +25,7 @@ import { toQueuedMails, type QueuedMail } from './mails.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import type { ProofState } from './proofs.js';
-import { readServiceRoutes } from './route-subscribers.js';
+import { readServiceRoutes, withJobNames } from './route-subscribers.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
 import { hasTableCode } from '../scaffold/node/table-code.js';
@@ -126,7 +126,7 @@ export function factsOf({
       migrationFlags: migrationFlags?.(service) ?? '',
       hasRelay: hasRelay(workspace, service),
       recovery: readServiceRecovery(workspace, service),
-      routes: readServiceRoutes(workspace, service),
+      routes: withJobNames(readServiceRoutes(workspace, service), result),
       ...toConnectorFields(readConnector(workspace, service, services)),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),

@@ -124,7 +124,16 @@ function toState({ handler, findings, stores }: Group, { result, services, named
   const { file, line, name, entry } = handler;
   const stored = stores.flatMap(({ destination }) => (destination === null ? [] : [destination]));
   const events = [...new Set([...findings.map(eventOf), ...stored])];
-  const destinations = [...events, ...findings.map(({ publish }) => publish.destination)];
+  const sent = [
+    ...findings.map((finding) => ({
+      names: [eventOf(finding), finding.publish.destination],
+      goesToExchange: goesToExchange(finding),
+      jobs: finding.publish.jobs,
+    })),
+    // The scan may list a job under another type of its scope.
+    ...stores.map(({ jobs }) => ({ names: stored, goesToExchange: false, jobs })),
+  ];
+  const reached = new Set(sent.flatMap((event) => subscribersOf(event, result.subscribers)));
   return {
     file,
     line,
@@ -140,10 +149,7 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     partialCommits: [...new Set([...findings, ...stores].flatMap(({ partialCommits = [] }) => partialCommits))],
     protection: weakestOf([...findings, ...stores].map(({ protection }) => protection)),
     kind: kindOf(findings),
-    subscribers: subscribersOf(
-      { names: destinations, goesToExchange: findings.some(goesToExchange) },
-      result.subscribers,
-    ),
+    subscribers: result.subscribers.filter((subscriber) => reached.has(subscriber)),
     awaited: findings.every(({ publish }) => publish.awaited),
     subject: handlerSubject(handler, findings[0]?.id ?? null, named),
     label: labelOf(handler, named),

@@ -78,7 +78,7 @@ function findInJavaScript(
     // A wrapper that passes on only the body loses a header's id.
     const losesHeader = ({ via }: Subscriber): boolean =>
       via !== undefined && /\.(?:content|value|data)\b|toString|parse|decode/.test(textOf(via));
-    return subscribersOf({ names: [destination], goesToExchange: goesToExchange(finding) }, relying)
+    return subscribersOf({ names: [destination], jobs: publish.jobs, goesToExchange: goesToExchange(finding) }, relying)
       .filter((subscriber) =>
         hasOnlyBody(publish)
           ? subscriber.destination !== null || subscriber.bus === publish.bus

@@ -1,6 +1,8 @@
 // Who may get the relay's copy of a message. The gates of `status`, the cut-over and `relay` all go by this rule.
 import type { ServiceConfig } from '../core/config.js';
 import type { Subscriber } from '../core/finding.js';
+import { mergeJobs, takesJobs } from '../core/jobs.js';
+import type { ScanResult } from '../core/report.js';
 import { shortName } from '../ir/php.js';
 import { readRouteFiles, toRouteEntry } from '../scaffold/node/captured-routes.js';
 import { readCodeFile } from '../scaffold/common/language.js';
@@ -21,8 +23,17 @@ export function readServiceRoutes(workspace: Workspace, service: ServiceConfig):
   ];
 }
 
+/** Adds to each route the names of the jobs that the code stores under it. */
+export function withJobNames(routes: readonly RouteEntry[], { stored = [] }: ScanResult): readonly RouteEntry[] {
+  return routes.map((route) => ({
+    ...route,
+    ...mergeJobs(stored.filter(({ type }) => type === null || type === route.type)),
+  }));
+}
+
 /** A subscriber that does not tell its destination may be one of the event's. */
 export function isSubscribed(subscriber: Subscriber, route: RouteEntry): boolean {
+  if (!takesJobs(subscriber, route)) return false;
   if (subscriber.destination === null) return true;
   if (route.address === 'routing-key' && queueBuses.includes(subscriber.bus)) return true;
   const { destination } = subscriber;

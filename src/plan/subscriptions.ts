@@ -1,9 +1,10 @@
 import type { Subscriber } from '../core/finding.js';
+import { takesJobs, type JobNames } from '../core/jobs.js';
 
 /** Buses whose subscribers name a queue. Which messages a queue gets is said by its bindings, which the code may not show. */
 export const queueBuses: readonly string[] = ['amqplib', 'amqp-connection-manager'];
 
-export interface EventNames {
+export interface EventNames extends JobNames {
   /** Pattern, routing key, queue or message type; null: the code does not tell. */
   readonly names: readonly (string | null)[];
   /** Whether it is published to an exchange: then every subscriber that names a queue may get it. */
@@ -12,15 +13,17 @@ export interface EventNames {
 
 /** The subscribers of an event, and those of which the code does not tell: they may be. */
 export function subscribersOf(
-  { names, goesToExchange }: EventNames,
+  { names, goesToExchange, jobs }: EventNames,
   subscribers: readonly Subscriber[],
 ): readonly Subscriber[] {
-  return subscribers.filter(
-    (subscriber) =>
-      subscriber.destination === null ||
-      (goesToExchange && queueBuses.includes(subscriber.bus)) ||
-      isNamed(names, subscriber),
-  );
+  return subscribers
+    .filter((subscriber) => takesJobs(subscriber, { jobs }))
+    .filter(
+      (subscriber) =>
+        subscriber.destination === null ||
+        (goesToExchange && queueBuses.includes(subscriber.bus)) ||
+        isNamed(names, subscriber),
+    );
 }
 
 /** Whether the code says that a subscriber gets an event. */

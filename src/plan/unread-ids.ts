@@ -43,10 +43,10 @@ export function findUnreadIds(
       (finding) => isForOutbox(finding) && !isPhp(finding.handler.file) && mayHaveIdOnlyInHeader(project, finding),
     )
     .flatMap((finding) => {
-      const { destination, path } = finding.publish;
+      const { destination, path, jobs } = finding.publish;
       const { file, line } = path[0] ?? finding.publish;
       const names = [destination, eventOf(finding)];
-      return subscribersOf({ names, goesToExchange: goesToExchange(finding) }, guarded).flatMap((subscriber) => {
+      return subscribersOf({ names, jobs, goesToExchange: goesToExchange(finding) }, guarded).flatMap((subscriber) => {
         const cause = findCause(checkout, subscriber);
         return cause === null ? [] : [{ subscriber, file, line, destination, cause }];
       });

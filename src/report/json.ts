@@ -87,6 +87,7 @@ export function toJsonFinding(finding: Finding, rewrite: RewriteVerdict): object
       bus: publish.bus,
       transport: publish.transport,
       destination: publish.destination,
+      ...(publish.job === undefined ? {} : { job: publish.job }),
       awaited: publish.awaited,
       path: toJsonPath(publish.path),
     },
@@ -135,6 +136,7 @@ export function toJsonSubscriber({
   writes,
   idempotent,
   readsHeaders,
+  jobs,
 }: Subscriber): object {
   return {
     file,
@@ -142,6 +144,7 @@ export function toJsonSubscriber({
     name,
     bus,
     destination,
+    ...(jobs === undefined ? {} : { jobs }),
     inbox,
     writes,
     ...(idempotent === undefined ? {} : { idempotent }),

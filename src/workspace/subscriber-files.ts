@@ -42,12 +42,16 @@ function parse(text: string, file: string): unknown {
   }
 }
 
+function isNameList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.length > 0 && value.every((each) => typeof each === 'string');
+}
+
 /** A malformed entry is an error: skipping it would open a gate. */
 function toSubscriber(entry: unknown, index: number, scanFile: string): Subscriber {
   const wrong = (field: string, expected: string): UsageError =>
     badFile(scanFile, `is damaged: 'subscribers[${index}]${field}' must be ${expected}`);
   if (!isObject(entry)) throw wrong('', 'an object');
-  const { file, line, name, bus, destination, inbox, writes, idempotent, readsHeaders } = entry;
+  const { file, line, name, bus, destination, inbox, writes, idempotent, readsHeaders, jobs } = entry;
   if (typeof file !== 'string') throw wrong('.file', 'a string');
   if (typeof line !== 'number') throw wrong('.line', 'a number');
   if (typeof name !== 'string') throw wrong('.name', 'a string');
@@ -56,12 +60,14 @@ function toSubscriber(entry: unknown, index: number, scanFile: string): Subscrib
   if (typeof inbox !== 'boolean') throw wrong('.inbox', 'true or false');
   if (typeof writes !== 'boolean') throw wrong('.writes', 'true or false');
   if (typeof idempotent !== 'string' && idempotent !== undefined) throw wrong('.idempotent', 'a string');
+  if (jobs !== undefined && !isNameList(jobs)) throw wrong('.jobs', 'a list of one or more strings');
   return {
     file,
     line,
     name,
     bus,
     destination,
+    ...(jobs === undefined ? {} : { jobs }),
     inbox,
     writes,
     ...(idempotent === undefined ? {} : { idempotent }),

@@ -6,7 +6,7 @@ const WORKER = {
 } as const;
 
 /**
- * BullMQ, Bull, Bee-Queue, Kue and node-resque, which Actionhero runs its tasks by: jobs in Redis, which no transaction of the database covers. A worker takes every job of its queue, whatever the name of the job.
+ * BullMQ, Bull, Bee-Queue, Kue and node-resque, which Actionhero runs its tasks by: jobs in Redis, which no transaction of the database covers. Only Bull chooses a processor by the name of the job.
  * @see https://docs.bullmq.io/guide/queues
  */
 const bullmq = {
@@ -54,6 +54,7 @@ const bullmq = {
       isForOne: 'first',
       repeats: { by: [0, { argument: 2, property: 'jobId' }], when: { argument: 2, property: 'repeat' } },
       answeredBy: ['waitUntilFinished', 'finished'],
+      namesJobs: true,
       message: 1,
     },
     {
@@ -145,7 +146,15 @@ const bullmq = {
   ],
   subscribers: [
     { by: 'call', on: ['bullmq:Worker'], call: [''], bus: 'bullmq', destination: [], callback: [1] },
-    { by: 'call', on: ['bull:Queue'], call: ['process'], bus: 'bullmq', destination: [], callback: [0, 1, 2] },
+    {
+      by: 'call',
+      on: ['bull:Queue'],
+      call: ['process'],
+      bus: 'bullmq',
+      destination: [],
+      callback: [0, 1, 2],
+      namesJobs: true,
+    },
     {
       by: 'call',
       on: ['bee-queue:Queue'],
@@ -168,6 +177,7 @@ const bullmq = {
       by: 'decorator',
       decorator: '@nestjs/bull:Process',
       within: '@nestjs/bull:Processor',
+      namesJobs: true,
       completed: { decorator: '@nestjs/bull:OnQueueCompleted' },
       bus: 'bullmq',
       destination: [0, { argument: 0, property: 'name' }],

@@ -91,6 +91,8 @@ export interface PublishEffect extends At {
   readonly bus: string;
   readonly transport: Transport;
   readonly destination: string | null;
+  /** Every name that its jobs can have, if the code tells. */
+  readonly jobs?: readonly string[] | undefined;
   /** Of an in-process bus, which one of its kind. */
   readonly emitter?: Emitter;
   /** Of a queue in a database: which one, and the transaction that the job is stored in; undefined: none of the code's own. */

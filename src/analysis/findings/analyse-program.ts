@@ -33,7 +33,7 @@ import { isCompoundWrite } from './compound-writes.js';
 import { applyScopes, withOwnPartialCommits } from './scoped.js';
 import { isShortcutIn } from './shortcuts.js';
 import { specialFunctions } from './special-functions.js';
-import { findStoredEvents } from './stored-events.js';
+import { findStoredEvents, withStoredJobs } from './stored-events.js';
 import { subscribersOf } from './subscribers.js';
 import { listRest } from './unlisted.js';
 import { unresolvedOf } from './unresolved.js';
@@ -137,7 +137,7 @@ export function analyseProgram({
     ),
     safe: [...safe.map((each) => withOwnPartialCommits(each, scopeCallsOf(state))), ...staged.safe, ...rest.safe],
     subscribers,
-    stored: [...findStoredEvents(entries), ...staged.stored],
+    stored: [...findStoredEvents(entries), ...withStoredJobs(staged.stored, entries, scopeCallsOf(state))],
     unresolved: [...unresolved, ...rest.unresolved, ...cutShort(state, entries)].sort((a, b) =>
       a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line,
     ),

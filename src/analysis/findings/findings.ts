@@ -11,6 +11,7 @@ import type {
   Write,
 } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
+import { mergeJobs, UNNAMED_JOB } from '../../core/jobs.js';
 import { isWithin, type CallSite, type Span } from '../../core/place.js';
 import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, PublishEffect, WriteEffect } from '../domain/effects.js';
@@ -110,17 +111,31 @@ export function findingGroups(isAboutWrite: IsAboutWrite, isShortcut: IsShortcut
           .some(({ home }) => !isWithin(own, home.span) && settled.has(settledKey(publish.effect, home)));
       };
       const wayOf = ({ publish, depth }: Group): Way => ({ calls: publish.stack.slice(depth), effect: publish.effect });
-      return oneOfEach(
-        [...new Set(groups.values())].filter(
-          (group) => isOpen(group) && (callers.has(group) || !isSettledBelow(group)),
-        ),
-        wayOf,
-        ({ effects }) => same([...effects], ({ destination }) => destination),
-      )
-        .map((group) => toFinding(group, source, ordinals))
+      const open = [...new Set(groups.values())].filter(
+        (group) => isOpen(group) && (callers.has(group) || !isSettledBelow(group)),
+      );
+      const kept = new Set(
+        oneOfEach(open, wayOf, ({ effects }) => same([...effects], ({ destination }) => destination)),
+      );
+      const toCallKey = ({ publish: { stack, effect }, depth }: Group): string =>
+        `${spanKey((stack[depth] ?? effect).span)}#${effect.bus}`;
+      const dropped = groupBy(
+        open.filter((group) => !kept.has(group)),
+        toCallKey,
+      );
+      return [...kept]
+        .map((group) => withJobs(toFinding(group, source, ordinals), [group, ...(dropped.get(toCallKey(group)) ?? [])]))
         .sort(byPlace);
     },
   };
+}
+
+/** Adds the job names of all the ways to publish that a finding stands for. */
+function withJobs(finding: Finding, groups: readonly Group[]): Finding {
+  const { jobs } = mergeJobs(groups.flatMap(({ effects }) => [...effects]));
+  if (jobs === undefined) return finding;
+  const [job = UNNAMED_JOB] = jobs.length === 1 ? jobs : [];
+  return { ...finding, publish: { ...finding.publish, jobs, ...(job === UNNAMED_JOB ? {} : { job }) } };
 }
 
 /** Whether a handler has written only by what another class gave it to do, `breaker.run(() => orders.save(order))`: then what it tells of itself is nothing about the data. */

@@ -1,5 +1,6 @@
 import { OUTBOX, type Finding, type SafePublish, type SafeReason } from '../../core/finding.js';
 import type { DisabledHeuristics, HeuristicId } from '../../core/heuristic.js';
+import { mergeJobs, type JobNames } from '../../core/jobs.js';
 import { withSeparateWrites } from '../../core/protection.js';
 import type { CallNode, DoubtEffect, Gap, PublishEffect } from '../domain/effects.js';
 import type { Occurrence } from '../domain/occurrences.js';
@@ -60,12 +61,14 @@ export function classifyPublishes(
   const undecided = new Map<string, Undecided>();
   // By place: one entry may have no write at all, and another only one that a rule dismisses.
   const rules = new Map<string, HeuristicId>();
+  const jobs = new Map<string, JobNames>();
   for (const entry of entries) {
     for (const publish of entry.walk.publishes) {
       if (publish.effect.isRequest && publish.effect.transport === 'in-process') continue; // a call, whatever it goes through
       const place = placeOf(publish, joined);
       if (place === null) continue;
       const key = spanKey(place.span);
+      jobs.set(key, mergeJobs([jobs.get(key) ?? publish.effect, publish.effect]));
       const rule = rules.get(key) ?? findHidingRule(entry, publish, asked);
       if (rule !== undefined) rules.set(key, rule);
       if ((safe.get(key)?.reason ?? 'no-write') !== 'no-write') continue;
@@ -84,7 +87,9 @@ export function classifyPublishes(
     if (listed !== undefined) safe.set(key, { ...listed, heuristic });
   }
   return {
-    safe: [...safe.values()].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line)),
+    safe: [...safe]
+      .map(([key, each]) => ({ ...each, ...jobs.get(key) }))
+      .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line)),
     undecided: [...undecided].flatMap(([key, each]) => (safe.has(key) ? [] : each)),
   };
 }

@@ -60,6 +60,7 @@ export function applyScopes(
         bus: OUTBOX,
         reason: 'outbox-store',
         destination: own?.type ?? null,
+        ...(publish.jobs === undefined ? {} : { jobs: publish.jobs }),
         ...partial,
       });
       continue;

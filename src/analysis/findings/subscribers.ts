@@ -1,6 +1,7 @@
 import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { Subscriber } from '../../core/finding.js';
 import { hasIgnoreComment } from '../../core/ignore-comment.js';
+import { ANY_JOB, type JobNames } from '../../core/jobs.js';
 import type { Span } from '../../core/place.js';
 import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
 import type { AnswerUse, Frontend, Signal } from '../../ir/frontend.js';
@@ -15,6 +16,7 @@ import { functionRef, homeOf, lineAt, type InterpreterState, type Summary } from
 import { summarizeFunction } from '../interpreter/summaries.js';
 import { classNamesIn } from '../models/bus/event-classes.js';
 import { forwardedBy } from '../models/bus/forwarded.js';
+import { findDecoratedJobs } from '../models/bus/job-names.js';
 import { busState } from '../models/bus/state.js';
 import { scopeCallsOf } from '../models/libraries/scope-calls.js';
 import { noteDecoratedCompletions } from '../models/middleware/completed-jobs.js';
@@ -27,7 +29,7 @@ import { findScopedWrites } from './inbox-scopes.js';
 import { visitSteps } from '../../ir/visit.js';
 
 /** A function that a bus calls with a message. */
-export interface Listener {
+export interface Listener extends JobNames {
   readonly value: FunctionValue;
   readonly fact: FunctionFact;
   readonly name: string;
@@ -50,9 +52,9 @@ export function listenersOf(state: InterpreterState): Listener[] {
     ),
   ]);
   const callbacks = [...busState(state).subscribers.values()].map(
-    ({ value, bus, destination: named, source, emitter, isLoop = false }): Listener => {
+    ({ value, bus, destination: named, source, emitter, jobs, isLoop = false }): Listener => {
       const destination = named ?? (source === undefined ? null : busState(state).sources.get(source)) ?? null;
-      return { ...namedFunction(state, value), bus, destination, emitter, isLoop };
+      return { ...namedFunction(state, value), bus, destination, emitter, jobs, isLoop };
     },
   );
   return [...decorated, ...callbacks];
@@ -79,9 +81,11 @@ export function subscribersOf(state: InterpreterState, surroundings: Surrounding
   );
   return listeners
     .flatMap((listener) => {
-      const own = toSubscriber(state, listener, surroundings);
+      const taken = findTakenJobs(listener, listeners);
+      const own = { ...toSubscriber(state, listener, surroundings), ...taken };
       const workers = forwardedBy(state, listener.value).map(({ value, call }) => ({
         ...toSubscriber(state, { ...listener, ...namedFunction(state, value), isLoop: false }, surroundings),
+        ...taken,
         via: call,
       }));
       const writes = workers.some((each) => each.writes);
@@ -92,6 +96,20 @@ export function subscribersOf(state: InterpreterState, surroundings: Surrounding
       return !wrappers.has(listener.fact) || asksItself || (own.writes && !writes) ? own : workers;
     })
     .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+}
+
+/** The processor for `*` gets the jobs that no other takes. Only those of its own class are sure to run in its process. */
+function findTakenJobs(
+  { jobs, fact, value, destination }: Listener,
+  all: readonly Listener[],
+): Pick<Subscriber, 'jobs' | 'exceptJobs'> {
+  if (jobs === undefined) return {};
+  if (!jobs.includes(ANY_JOB)) return { jobs };
+  const exceptJobs = all
+    .filter((other) => other.value.file === value.file && other.fact.classId === fact.classId)
+    .filter((other) => other.fact !== fact && other.destination === destination && other.fact.decorators.length > 0)
+    .flatMap((other) => (other.jobs?.length === 1 ? other.jobs : []));
+  return exceptJobs.length === 0 ? {} : { exceptJobs };
 }
 
 /** What a listener does with a message. */
@@ -129,6 +147,9 @@ function byDecorator(
     bus: matcher.bus,
     emitter: [],
     name: functionRef(state, file, fact).name,
+    ...(matcher.namesJobs === true
+      ? findDecoratedJobs(decorator.args[0], (arg) => evaluate(state, moduleFrame(state, file), arg))
+      : {}),
   };
   if (matcher.completed !== undefined) noteDecoratedCompletions(state, listener.value, matcher.completed);
   return (destinations.length > 0 ? destinations : [null]).map((destination) => ({ ...listener, destination }));

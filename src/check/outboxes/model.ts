@@ -27,7 +27,7 @@ export interface OutboxModel {
   readonly subscribers: readonly Subscriber[];
   readonly findings: readonly Finding[];
   /** What the project publishes, over which bus. */
-  readonly publishes: readonly Pick<SafePublish, 'bus' | 'destination' | 'span'>[];
+  readonly publishes: readonly Pick<SafePublish, 'bus' | 'destination' | 'span' | 'jobs'>[];
   /** Names of classes that an ORM maps. */
   readonly entityNames: ReadonlySet<string>;
   readonly databases: ReadonlySet<string>;

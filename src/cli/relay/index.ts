@@ -32,6 +32,7 @@ import { nameOne, serviceNamed } from '../service.js';
 import { externalSubscribers } from '../subscribers.js';
 import { runConnector, type Delivery } from './cdc.js';
 import { findMissingIds } from '../../plan/missing-ids.js';
+import { withJobNames } from '../../plan/route-subscribers.js';
 import { withHeaderReading } from '../../plan/unread-ids.js';
 import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from '../../generate/relay/generate.js';
@@ -179,7 +180,7 @@ async function gate(
   const subscribers = [...result.subscribers, ...(await subscribersBeside(context)), ...externalSubscribers(context)];
   const handlers = handlersOf({ ...result, subscribers }, resolveServices(context.workspace, context.config));
   const missingIds = findMissingIds(context, result, subscribers);
-  return relayGate(routes, subscribers, missingIds, subscribersOfStored(handlers, service.name));
+  return relayGate(withJobNames(routes, result), subscribers, missingIds, subscribersOfStored(handlers, service.name));
 }
 
 /** The relay of one member of a workspace delivers to the others, too. */

@@ -12,6 +12,8 @@ export interface RouteEntry {
   readonly address: 'pattern' | 'routing-key' | 'queue' | 'topic' | null;
   /** What it has of `key`, `partition` and `headers`; missing: nothing. */
   readonly settings?: readonly string[];
+  /** The names of the jobs that are stored under it, if a scan has told. */
+  readonly jobs?: readonly string[] | undefined;
   /** Set for a file in `routes/`: the destinations that its rows may choose, where `*` stands for any text. */
   readonly captured?: { readonly file: string; readonly destinations: readonly string[] };
 }

@@ -22,6 +22,7 @@ import { holdsHandle } from '../../interpreter/transaction-handles.js';
 import { spanOf } from '../../symbols/keys.js';
 import { isConfirmed } from './confirmations.js';
 import { emitterOf } from './emitters.js';
+import { findAddedJobs } from './job-names.js';
 import { jobTransaction } from './jobs.js';
 import { mayRecordEvents, takeRecordedEvents } from './recorded-events.js';
 import { noteRelayed } from './relays.js';
@@ -115,6 +116,7 @@ export function pushPublish(
     bus: matcher.bus,
     transport: matcher.transport,
     destination: destinations[0] ?? null,
+    ...(matcher.namesJobs === true ? findAddedJobs(call) : {}),
     ...(emitter === undefined ? {} : { emitter }),
     route,
     ...(isConfirmed(state.program.facts(frame.file), matcher, call) ? { isConfirmed: true } : {}),

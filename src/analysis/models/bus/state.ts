@@ -17,6 +17,8 @@ export interface CallbackSubscriber {
   readonly value: FunctionValue;
   readonly bus: string;
   readonly destination: string | null;
+  /** The job names for which it is registered, if it takes only those and the code tells. */
+  readonly jobs?: readonly string[] | undefined;
   /** The subscriber's key in `BusState.sources`, if another call names the queue or topic. */
   readonly source?: string;
   /** The function consumes messages in a loop: `for await (const message of subscription)`. */

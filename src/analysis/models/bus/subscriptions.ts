@@ -1,5 +1,6 @@
 import type { ArgumentPath } from '../../../adapters/adapter.js';
 import type { CallSubscriber } from '../../../adapters/catalog.js';
+import { mergeJobs } from '../../../core/jobs.js';
 import type { CallFact, Expression } from '../../../ir/facts.js';
 import type { Emitter } from '../../domain/effects.js';
 import { alternatives, type ExternalValue, type FunctionValue, type Value } from '../../domain/values.js';
@@ -19,6 +20,7 @@ import { symbolKey, type ClassRef } from '../../symbols/program.js';
 import { emitterOf, mayBeSameEmitter } from './emitters.js';
 import { classNamesIn } from './event-classes.js';
 import { forwardedBy } from './forwarded.js';
+import { findProcessedJobs } from './job-names.js';
 import { addListener, RESOLVER, UNKNOWN_LISTENER } from './listeners.js';
 import { busState, type CallbackSubscriber } from './state.js';
 import { setSubscriber } from './subscribed.js';
@@ -27,7 +29,7 @@ import { setSubscriber } from './subscribed.js';
 export function noteSubscribers(
   state: InterpreterState,
   frame: Frame,
-  { callback, bus, destination, events, isAround, gives, method, picks }: CallSubscriber,
+  { callback, bus, destination, events, isAround, gives, method, picks, namesJobs }: CallSubscriber,
   receiver: ExternalValue,
   call: Call,
 ): boolean {
@@ -55,6 +57,7 @@ export function noteSubscribers(
       value,
       bus,
       destination: to,
+      ...(namesJobs === true ? findProcessedJobs(call) : {}),
       ...(to === null ? { source: sourceKey(frame, call) } : {}),
       emitter,
       span: spanOf(frame.file, call.fact),
@@ -313,13 +316,13 @@ function recordSubscriber(state: InterpreterState, subscriber: CallbackSubscribe
     (first.destination === destination && mayBeSameEmitter(first.emitter, emitter));
   const key = isSame || !state.catalog.isInProcess(bus) ? baseKey : `${baseKey}#${destination}@${emitter[0] ?? ''}`;
   const known = busState(state).subscribers.get(key);
-  if (
+  const keepsKnown =
     known !== undefined &&
     known.destination !== null &&
     (destination === null ||
       (emitter.length === 0 && known.emitter.length > 0) ||
-      countKnownVariables(known.value) > countKnownVariables(subscriber.value))
-  )
-    return;
-  setSubscriber(state, key, subscriber);
+      countKnownVariables(known.value) > countKnownVariables(subscriber.value));
+  // One function may be registered for several job names.
+  const { jobs } = mergeJobs([known ?? subscriber, subscriber]);
+  setSubscriber(state, key, { ...(keepsKnown ? known : subscriber), jobs });
 }

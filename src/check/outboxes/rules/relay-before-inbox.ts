@@ -1,4 +1,5 @@
 import type { Subscriber } from '../../../core/finding.js';
+import { takesJobs } from '../../../core/jobs.js';
 import type { OutboxModel, OutboxRule, Poll } from '../model.js';
 import type { Unit } from '../units.js';
 
@@ -27,8 +28,9 @@ export const relayBeforeInbox: OutboxRule = {
 const ONE_NAME = /kafka|bull|redis|nats|mqtt|nest-clientproxy|pg-boss|graphile/;
 
 /** Whether what the relay publishes can reach the subscriber: over the same bus, and to the same destination where both are told. */
-function feeds({ relay }: Poll, { bus, destination }: Subscriber, { publishes, units }: OutboxModel): boolean {
+function feeds({ relay }: Poll, subscriber: Subscriber, { publishes, units }: OutboxModel): boolean {
   if (relay === null) return false;
+  const { bus, destination } = subscriber;
   const within = units.within(relay);
   const own = publishes.filter(({ span }) =>
     within.some(({ file, fact }) => file === span.file && fact.start <= span.start && fact.end >= span.end),
@@ -36,6 +38,7 @@ function feeds({ relay }: Poll, { bus, destination }: Subscriber, { publishes, u
   return own.some(
     (publish) =>
       publish.bus === bus &&
+      takesJobs(subscriber, publish) &&
       (!ONE_NAME.test(bus) ||
         publish.destination === null ||
         destination === null ||

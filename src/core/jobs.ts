@@ -1,0 +1,24 @@
+// Bull gives a job to the processor of its name, or else to that of `*`. Other queues give every job to every worker.
+
+/** Bull's name for a job, or a processor, that was given none. */
+export const UNNAMED_JOB = '__default__';
+export const ANY_JOB = '*';
+
+export interface JobNames {
+  /** Every name that its jobs can have. Absent if they can have any, or the code does not tell. */
+  readonly jobs?: readonly string[] | undefined;
+}
+
+/** Returns the names of all parts, which are known only if those of each part are. */
+export function mergeJobs(parts: readonly JobNames[]): JobNames {
+  if (parts.length === 0 || parts.some(({ jobs }) => jobs === undefined)) return {};
+  return { jobs: [...new Set(parts.flatMap(({ jobs = [] }) => jobs))] };
+}
+
+/** Whether a subscriber can get one of these jobs, if they are added to its queue. */
+export function takesJobs(
+  { jobs: taken, exceptJobs = [] }: JobNames & { readonly exceptJobs?: readonly string[] },
+  { jobs }: JobNames,
+): boolean {
+  return jobs === undefined || jobs.some((name) => taken?.includes(name) ?? !exceptJobs.includes(name));
+}
