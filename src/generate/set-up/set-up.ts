@@ -25,6 +25,7 @@ import { withExistingCode } from './existing-code.js';
 import { inImportedLayout } from '../update/legacy/flat-imports.js';
 import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
 import { withJoin } from './join.js';
+import { withListedMigrations } from './migration-lists.js';
 import { withRecovery } from './recovery.js';
 import { planMigration, type MigrationPlan, type MigrationRequest } from './plan.js';
 import { findPlatformRefusals, takePackage, takePackageIfNeeded, type TakenPackage } from './runtime-form.js';
@@ -151,7 +152,8 @@ async function planFor(
   const findings = (): Promise<readonly Finding[]> => findingsOfService(analyser, project, service);
   const planned = wishes.hasTests ? withTests(request, planMigration(request)) : planMigration(request);
   const joined = withoutUnusedRoutes(request, withRecovery(request, await withJoin(analyser, request, planned)));
-  const plan = withOrmDependency(request, await withEntry(findings, request, joined));
+  const listing = await withListedMigrations(request, await withEntry(findings, request, joined));
+  const plan = withOrmDependency(request, listing);
   const symfony = checkSymfonyCode(request, plan);
   const code = await withExistingCode(
     request,
