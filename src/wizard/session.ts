@@ -1,3 +1,4 @@
+import type { RuntimeChoice } from '../generate/set-up/runtime-form.js';
 import type { Question as RewriteQuestion, Reason } from '../core/outcome.js';
 import type { ProjectFacts } from '../plan/facts.js';
 import type { NextStep, Target } from '../plan/next.js';
@@ -59,8 +60,8 @@ export interface ProjectView {
   readonly refused: readonly Rewrite[];
   /** `ask`: the project shows no CI provider, or both. `cannot-run`: a runner could not install outboxify. */
   readonly ci: 'present' | 'cannot-run' | 'github' | 'gitlab' | 'ask';
-  /** Whether a service can have the run time as a package. */
-  canTakePackage(): boolean;
+  /** Null without a Node service. */
+  chooseRuntime(): RuntimeChoice | null;
   /** Why the CI job that is present would fail. */
   readonly ciWarnings: readonly string[];
   /** Branches that hold a rewrite and are not merged yet. */

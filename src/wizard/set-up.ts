@@ -18,9 +18,9 @@ export function isSetUp({ id }: NextStep): boolean {
   return SET_UP.includes(id);
 }
 
-function tasksOf(view: ProjectView): readonly Task[] {
+function tasksOf(view: ProjectView, takesPackage: boolean): readonly Task[] {
   return SET_UP.flatMap((id) => view.steps.filter((step) => step.id === id)).flatMap(({ id, title, targets }) => {
-    const flags = id === 'init' && view.canTakePackage() ? ['--runtime', 'package'] : [];
+    const flags = id === 'init' && takesPackage ? ['--runtime', 'package'] : [];
     return targets.map(({ name, args }) =>
       name === '' ? { id, title, args: [...args, ...flags] } : { id, service: name, title: `${title} (${name})`, args },
     );
@@ -32,12 +32,12 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   const { print, style, git, done, flags } = session;
   const pending = (await git?.pendingSetUp()) ?? null;
   if (pending !== null && (await resumeOnBranch(session, pending))) return;
-  const all = [...tasksOf(view), ...(await ciTask(session, view))];
+  const runtime = view.steps.some(({ id }) => id === 'init') ? view.chooseRuntime() : null;
+  const takesPackage = runtime?.form === 'package';
+  const all = [...tasksOf(view, takesPackage), ...(await ciTask(session, view))];
   print(['The set-up changes no handler and no database:', ...all.map(({ title }) => `  - ${title}`)].join('\n'));
-  if (all.some(({ args }) => args.includes('--runtime')))
-    print(
-      'The run time comes as a package. If there is a lock file, your package manager installs it, and runs no scripts.',
-    );
+  if (runtime !== null) print(runtime.explanation);
+  if (takesPackage) print('If there is a lock file, your package manager installs it, and runs no scripts.');
   const saving = await chooseSaving(session, { message: 'Set it up?', offered: ['commit', 'pr', 'branch', 'write'] });
   if (saving === null) return;
   const complete: Task[] = [];

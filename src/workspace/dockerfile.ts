@@ -4,7 +4,7 @@ import type { Workspace } from './workspace.js';
 export interface Instruction {
   /** In upper case, such as `COPY`. */
   readonly keyword: string;
-  /** On one line, with the defaults of `ARG` filled in. */
+  /** Without line continuations, and with the values of `ARG` and `ENV` filled in. */
   readonly rest: string;
   /** The offset of its first line. */
   readonly start: number;
@@ -26,16 +26,21 @@ export function findDockerfile(workspace: Pick<Workspace, 'read'>, root: string)
   return null;
 }
 
+/** Continued lines may have comments and empty lines between them, and the last may open a here-document. */
+const INSTRUCTION =
+  /^[ \t\uFEFF]*([a-z]+)[ \t]+((?:.*\\[ \t]*\r?\n(?:[ \t]*(?:#.*)?\r?\n)*)*(?:.*<<-?["']?(\w+)\b[^]*?^\t*\3$|.*))/gim;
+
 export function parseStages(text: string): Dockerfile['stages'] {
   const stages: Instruction[][] = [];
   const defaults = new Map<string, string>();
-  for (const match of text.matchAll(/^[ \t\uFEFF]*([a-z]+)[ \t]+((?:.*\\[ \t]*\r?\n)*.*)/gim)) {
+  for (const match of text.matchAll(INSTRUCTION)) {
     const keyword = (match[1] ?? '').toUpperCase();
     const rest = (match[2] ?? '')
+      .replace(/(?<=\n)[ \t]*(?:#.*)?\r?\n/g, '')
       .replace(/\\[ \t]*\r?\n/g, ' ')
       .replace(/\$\{?(\w+)\}?/g, (variable, name: string) => defaults.get(name) ?? variable)
       .trim();
-    const [, name, value] = (keyword === 'ARG' ? /^(\w+)=["']?([^"'\s]*)/.exec(rest) : null) ?? [];
+    const [, name, value] = (['ARG', 'ENV'].includes(keyword) ? /^(\w+)[= ]["']?([^"'\s]*)/.exec(rest) : null) ?? [];
     if (name !== undefined && value !== undefined) defaults.set(name, value);
     if (keyword === 'FROM') stages.push([]);
     stages.at(-1)?.push({ keyword, rest, start: match.index });

@@ -19,7 +19,7 @@ export async function git(cwd: string, args: readonly string[]): Promise<string>
 
 /** Runs a short git query synchronously. Returns its trimmed output, or an empty string if it fails. */
 export function queryGit(cwd: string, args: readonly string[]): string {
-  const { status, stdout } = spawnSync('git', args, { cwd, encoding: 'utf8' });
+  const { status, stdout } = spawnSync('git', args, { cwd, encoding: 'utf8', maxBuffer: Infinity });
   return status === 0 ? stdout.trim() : '';
 }
 

@@ -23,6 +23,8 @@ const managers: readonly PackageManager[] = [
   npm,
 ];
 
+export const lockFileNames = managers.map(({ lockfile }) => lockfile);
+
 /** Returns the package manager that a folder declares or has a lock file of, or else npm. */
 export function findPackageManager(read: (file: string) => string | null): PackageManager {
   const manifest = toObject(parseLooseJson(read('package.json') ?? '{}'));

@@ -1,5 +1,6 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { ESLint } from 'eslint';
 import { globSync } from 'tinyglobby';
 import { afterEach, expect, test, vi } from 'vitest';
 import { terminalAsker } from '../../dist/src/wizard/ask.js';
@@ -42,13 +43,15 @@ function open(cwd: string) {
   };
 }
 
-async function setUpInWizard({ cwd, env }: ReturnType<typeof open>): Promise<void> {
+async function setUpInWizard({ cwd, env }: ReturnType<typeof open>): Promise<string> {
   const menu = ['set-up', 'finish'];
   vi.spyOn(terminalAsker, 'choose').mockImplementation(({ message }) =>
     Promise.resolve({ 'What next?': () => menu.shift(), 'Set it up?': () => 'commit' }[message]?.() ?? 'none'),
   );
   pretendSlowTerminal();
-  expect(await outboxify(['--no-color'], { cwd, env })).toMatchObject({ code: 0 });
+  const result = await outboxify(['--no-color'], { cwd, env });
+  expect(result).toMatchObject({ code: 0 });
+  return result.stdout + result.stderr;
 }
 
 const tickets = Object.fromEntries(
@@ -227,4 +230,56 @@ test('a member of a workspace uses the tarball of a package around it', async ()
   for (const name of ['back', 'jobs']) await run(`${migrate} --service ${name}`);
   expect(git('ls-files', '*.tgz')).toBe(`back/${tarball}`);
   expect(JSON.parse(read('back/jobs/package.json')).dependencies['@outboxify/runtime']).toBe(`file:../${tarball}`);
+});
+
+const deploy = { 'deploy.sh': 'cp -r src package.json release/\n' };
+const withFields = (fields: object): Files => ({
+  ...service('a'),
+  './package.json': JSON.stringify({ name: 'a', dependencies: { pg: '*', bull: '*' }, ...fields }),
+});
+
+test('the wizard takes a copy if an install may lack the tarball, and says why', async () => {
+  const project = open(temporaryProject({ ...nest, ...deploy }));
+  expect(await setUpInWizard(project)).toContain("comes as a copy, because 'deploy.sh'");
+  expect(project.git('ls-files')).toContain('outbox/runtime/');
+  expect(project.read('package.json') + project.read('Dockerfile')).not.toContain(tarball);
+});
+
+test("the to-dos name what is not mended, then a skipped postinstall, and git keeps the tarball's bytes", async () => {
+  const files = { ...withFields({ scripts: { postinstall: 'patch-package' } }), ...deploy, ...unusedTarball };
+  const { cwd, git, run, standIn } = open(
+    temporaryProject({ ...files, 'yarn.lock': '', '.gitattributes': '* text eol=lf' }),
+  );
+  standIn('yarn', 'echo "# locked" >> yarn.lock');
+  await run('init --runtime package');
+  await run(migrate);
+  expect(git('log', '-1', '--format=%b').replace(/\s+/g, ' ')).toMatch(
+    /^Before you merge: - Make .*'deploy.sh'.* - Run 'yarn run postinstall'/,
+  );
+  writeFileSync(path.join(cwd, tarball), 'a\r\nb');
+  expect(git('hash-object', tarball)).toBe(git('hash-object', '--no-filters', tarball));
+});
+
+test.each([
+  [{ main: 'src/index.js' }, false],
+  [{ files: ['src'], scripts: { start: 'node src' } }, false],
+  [{ main: 'src/index.js', scripts: { start: 'node src' } }, true],
+  [{ main: 'src/index.js', private: true }, true],
+])('a manifest with %j may depend on the tarball: %s', async (fields, isTaken) => {
+  const { run, read } = open(temporaryProject(withFields(fields)));
+  expect((await run('init --runtime package')).includes('may be published')).toBe(!isTaken);
+  expect(read('outboxify.json').includes('@outboxify/runtime')).toBe(isTaken);
+});
+
+test('a copy passes a hook that allows no warning of ESLint', async () => {
+  const { cwd, run, committed } = open(
+    temporaryProject({
+      ...withFields({ 'lint-staged': { '*.js': 'eslint --max-warnings=0' } }),
+      'eslint.config.js': "module.exports = [{ rules: { 'no-ternary': 'warn' } }];\n",
+    }),
+  );
+  await run(migrate);
+  const staged = committed().filter((file) => file.endsWith('.js'));
+  expect(staged.join()).toContain('/runtime/');
+  expect((await new ESLint({ cwd }).lintFiles(staged)).flatMap(({ messages }) => messages)).toEqual([]);
 });

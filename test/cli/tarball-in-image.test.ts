@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admitTarball } from '../../src/generate/sharing/tarball.js';
+import { admitTarball, findUnmended } from '../../src/generate/sharing/tarball.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { temporaryProject } from '../project.js';
 
@@ -85,11 +85,86 @@ COPY package.json ./
 COPY back/package.json back/
 RUN npm ci`,
   ],
+  [
+    'turbo prune, for another member',
+    '.',
+    'front/Containerfile',
+    `FROM node:20 AS base
+WORKDIR /app
+FROM base AS pruner
+COPY . .
+RUN npx turbo prune front --docker
+FROM base
++COPY --from=pruner /app/run.tgz ./
+COPY --from=pruner /app/out/json/ .
+COPY package-lock.json .
+RUN yarn workspaces focus front`,
+  ],
+  [
+    'a lock file alone, in a parent stage',
+    '.',
+    '.docker/api.prod.Dockerfile',
+    `FROM node:20 AS base
++COPY run.tgz /app/
+COPY pnpm-lock.yaml /app/
+FROM base
+RUN <<EOF
+cd /app
+pnpm fetch
+EOF`,
+  ],
+  [
+    'a stage that only collects manifests',
+    '.',
+    'build/Dockerfile',
+    `FROM scratch AS manifests
++COPY run.tgz /m/
+COPY package.json /m/
+FROM node:20
++COPY --from=manifests /m/run.tgz ./
+COPY --from=manifests /m/package.json .
+RUN true \\
+  # dependencies
+  && npm ci`,
+  ],
 ])('the tarball is copied only from where it lies: %s', (_, home, dockerfile, marked) => {
   const root = temporaryProject({
     ...Object.fromEntries(['.', 'front', 'back', 'back/jobs'].map((folder) => [`${folder}/package.json`, '{}'])),
+    'package-lock.json': '{}',
     [dockerfile]: marked.replace(/^\+.*\n/gm, ''),
   });
   const changes = admitTarball(openWorkspace(root, { exclude: [] }), home === '.' ? 'run.tgz' : `${home}/run.tgz`);
   expect(changes).toMatchObject([{ file: dockerfile, after: marked.replace(/^\+/gm, '') }]);
+});
+
+function admit(files: Readonly<Record<string, string>>) {
+  const workspace = openWorkspace(temporaryProject({ 'package.json': '{}', ...files }), { exclude: [] });
+  const changes = admitTarball(workspace, 'run.tgz');
+  return { changes, unmended: findUnmended(workspace, 'run.tgz', '.', changes) };
+}
+
+test('an install from bind mounts gets one more', () => {
+  const install = '--mount=type=bind,source=package.json,target=package.json npm ci\r\n';
+  expect(admit({ Dockerfile: `FROM node\r\nRUN ${install}` })).toMatchObject({
+    changes: [{ after: `FROM node\r\nRUN --mount=type=bind,source=run.tgz,target=run.tgz \\\r\n    ${install}` }],
+    unmended: [],
+  });
+});
+
+test.each([
+  ['Dockerfile', 'FROM node\nCOPY dist/api api\nRUN npm --prefix api install', true],
+  ['Dockerfile', 'FROM node\nARG APP\nCOPY $APP/package.json .\nRUN yarn', true],
+  ['Dockerfile', 'FROM node\nCOPY . .\nRUN find . -type f ! -name package.json -delete\nRUN npm i', true],
+  ['Dockerfile', 'FROM node\nCOPY . .\nRUN turbo prune api\nRUN cd out && npm ci', true],
+  ['docker/web.Dockerfile', 'FROM node\nCOPY package.json .\nRUN npm i', true],
+  ['deploy.sh', 'scp -r dist \\\n  package*.json "$TARGET"', true],
+  ['buildspec.yml', 'artifacts:\n  files:\n    - package.json\n', true],
+  ['.github/workflows/cd.yml', 'jobs:\n  - run: zip -r app.zip dist package.json\n', true],
+  ['project.json', '{ "generatePackageJson": true }', true],
+  ['.slugignore', '*.tgz', true],
+  ['.github/workflows/ci.yml', 'on:\n  push:\n    paths:\n      - package.json\njobs:\n  - run: npm ci\n', false],
+  ['web/Dockerfile', 'FROM node\nCOPY package.json .\nRUN npm i', false],
+  ['Dockerfile', 'FROM node\nRUN apk add yarn && npm i -g pnpm\nCOPY . .\nRUN pnpm i', false],
+])('%s with %j stays as it is, and is named: %s', (file, text, isNamed) => {
+  expect(admit({ 'web/package.json': '{}', [file]: text })).toEqual({ changes: [], unmended: isNamed ? [file] : [] });
 });

@@ -3,6 +3,8 @@ import path from 'node:path';
 import type { Reason } from '../../core/outcome.js';
 import { decode } from '../../workspace/decode.js';
 import { readBytes } from '../../workspace/folder.js';
+import { manifestIn, toObject } from '../../workspace/json.js';
+import { findManifests } from '../../workspace/manifests.js';
 import {
   findInstallFolder,
   findPackageManager,
@@ -13,6 +15,7 @@ import {
 } from '../../workspace/package-manager.js';
 import { joinPath } from '../../workspace/paths.js';
 import { diskSink, type Change } from '../../workspace/sink.js';
+import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 
 export interface Lock {
@@ -50,7 +53,7 @@ export interface LockUpdate {
 
 /** Installs with the changed manifests. Afterwards they and the lock file are as before, also after a failure or Ctrl-C. */
 export async function updateLock(
-  { cwd, out }: Pick<CommandContext, 'cwd' | 'out'>,
+  { cwd, out, workspace }: Pick<CommandContext, 'cwd' | 'out' | 'workspace'>,
   lock: Lock,
   manifests: readonly Change[],
 ): Promise<LockUpdate> {
@@ -63,11 +66,18 @@ export async function updateLock(
   try {
     const failure = await runInstall(path.resolve(cwd, folder), install);
     if (failure !== null && failure.output !== '') out.error(failure.output);
-    if (failure !== null) return leaveToUser(lock, failure.cause);
+    if (failure !== null)
+      return leaveToUser(
+        lock,
+        `${failure.cause}. Until then, '${file}' lacks the runtime, and node_modules may be incomplete`,
+      );
     const after = readFromDisk(cwd, file) ?? '';
     if (readLockFormat(after) !== readLockFormat(before))
       return leaveToUser(lock, `this version of '${manager.name}' writes another format of '${file}'`);
-    return { changes: after === before ? [] : [{ file, before, after }], toDo: [] };
+    return {
+      changes: after === before ? [] : [{ file, before, after }],
+      toDo: describeSkippedScripts(workspace, lock),
+    };
   } finally {
     out.progress(null);
     // Yarn also formats package.json.
@@ -76,6 +86,20 @@ export async function updateLock(
       originals.map((each) => ({ file: each.file, before: readFromDisk(cwd, each.file), after: each.before })),
     );
   }
+}
+
+/** An install may replace what such a script has patched or generated in node_modules. Git's hooks lie elsewhere. */
+function describeSkippedScripts(workspace: Workspace, { manager, folder }: Lock): Reason[] {
+  const commands = findManifests(workspace).flatMap(({ root }) => {
+    const scripts = toObject(manifestIn(workspace, root)['scripts']);
+    return ['install', 'postinstall', 'prepare']
+      .filter((name) => name in scripts && !/^husky(?: install)?$/.test(String(scripts[name])))
+      .filter(() => findInstallFolder(workspace.root, root) === folder)
+      .map((name) => `'${manager.name} run ${name}'${root === '.' ? '' : ` in '${root}'`}`);
+  });
+  if (commands.length === 0) return [];
+  const message = `Run ${commands.join(', ')} in this checkout. The install ran no scripts, and may have undone their changes to node_modules.`;
+  return [{ code: 'dependency-added', message }];
 }
 
 function leaveToUser({ manager, folder }: Lock, cause: string): LockUpdate {

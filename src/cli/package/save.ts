@@ -30,8 +30,13 @@ export async function saveWithPackage(
   { changes, description, packings, earlier = [] }: Request,
 ): Promise<ChangeOutcome> {
   const { cwd } = context;
-  if (packings.length === 0 || options.write !== true)
-    return withoutOnDisk(cwd, { earlier, changes }, (all) => saveChanges(context, options, all, description));
+  const unmended = packings.flatMap(describeUnmended);
+  if (packings.length === 0 || options.write !== true) {
+    const saved = await withoutOnDisk(cwd, { earlier, changes }, (all) =>
+      saveChanges(context, options, all, description),
+    );
+    return { ...saved, reasons: [...unmended, ...saved.reasons] };
+  }
   const locks = findLocks(
     cwd,
     packings.flatMap(({ homes }) => homes),
@@ -51,7 +56,7 @@ export async function saveWithPackage(
     throw error;
   }
   const locked = updates.flatMap((update) => update.changes);
-  const toDo = updates.flatMap((update) => update.toDo);
+  const toDo = [...unmended, ...updates.flatMap((update) => update.toDo)];
   const outcome = await withoutOnDisk(cwd, { earlier, changes: [...changes, ...locked] }, (all) =>
     saveWithAttachments(context, options, {
       changes: all,
@@ -60,6 +65,13 @@ export async function saveWithPackage(
     }),
   );
   return { ...outcome, reasons: toDo };
+}
+
+function describeUnmended({ tarball, unmended = [] }: Packing): Reason[] {
+  if (tarball === null || unmended.length === 0) return [];
+  const places = unmended.map((file) => `'${file}'`).join(', ');
+  const message = `Make '${tarball}' available to each install in ${places}. outboxify could not, and an install without it fails.`;
+  return [{ code: 'dependency-added', message }];
 }
 
 async function pack(

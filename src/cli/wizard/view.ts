@@ -1,7 +1,7 @@
 import { toSentence } from '../../core/note.js';
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { onePerFunction, subscriberSubject } from '../../core/subject.js';
-import { findPackageObstacle } from '../../generate/sharing/runtime-dependency.js';
+import { chooseRuntime } from '../../generate/set-up/runtime-form.js';
 import type { ProjectFacts } from '../../plan/facts.js';
 import { findProtection, OUTAGE_ONLY } from '../../plan/gaps.js';
 import type { HandlerState } from '../../plan/handlers.js';
@@ -18,7 +18,6 @@ import { renderWitnesses } from '../../report/pretty.js';
 import { printable } from '../../report/text.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
-import { hasCodeFor } from '../../scaffold/node/variants.js';
 import type { ProjectView, Proposal, Rewrite } from '../../wizard/session.js';
 import { findDatabaseSettings } from '../../workspace/database-settings.js';
 import { toPatch } from '../../workspace/patch.js';
@@ -62,10 +61,11 @@ export async function readView(context: CommandContext): Promise<ProjectView> {
       return findRefused(progress);
     },
     ci: ciOf(context),
-    canTakePackage() {
-      const all = facts.services.map(({ config }) => config);
-      return all.some((service) => hasCodeFor(service) && findPackageObstacle(workspace, service, all) === null);
-    },
+    chooseRuntime: () =>
+      chooseRuntime(
+        workspace,
+        facts.services.map(({ config }) => config),
+      ),
     ciWarnings: jobWarnings(context.cwd, context.workspace.read(workflowFile) ?? context.workspace.read(templateFile)),
     inFlight: branches.map(({ name }) => name),
     describe: (step, target) => describe(context, subjectOf(facts, step, target)),

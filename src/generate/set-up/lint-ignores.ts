@@ -9,6 +9,7 @@ import { findTsconfig } from '../../scaffold/node/compiler-settings.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { editJson, manifestIn, readObject, toObject, toStrings } from '../../workspace/json.js';
 import { isSettingsFile } from '../../workspace/layout.js';
+import { rejectsIgnoredFiles } from '../../workspace/lint-hooks.js';
 import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
 import { packageName } from '../../workspace/runtime-package.js';
 import { findRuntimeAround } from '../../workspace/shipped.js';
@@ -35,7 +36,9 @@ export function planLintIgnores(project: Workspace, given: readonly Change[]): r
     .filter((file) => ![...outboxes, ...runtimes].some((folder) => isInFolder(file, folder)))
     .filter((file) => isOutsideTypedLint(project, file))
     .map((file) => joinPath(file, '..'));
-  for (const folder of [...runtimes, ...unparsable]) changes = chain(changes, ignoreInEslint(current(), folder));
+  // Each file of a runtime also turns the rules off by a comment.
+  const ignorable = runtimes.filter((runtime) => !rejectsIgnoredFiles(project, runtime));
+  for (const folder of [...ignorable, ...unparsable]) changes = chain(changes, ignoreInEslint(current(), folder));
   for (const folder of [...outboxes, ...apart]) {
     const home = findKnipFolder(planned, folder);
     if (home === null) continue;

@@ -12,7 +12,9 @@ import { recordedRuntime } from '../../workspace/shared-runtimes.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { isLoadedByOthers, withPlace, type Sharing } from './shared-runtime.js';
-import { admitTarball, isBuiltAlone } from './tarball.js';
+import { listImages } from './build-context.js';
+import { mayBePublished } from './published.js';
+import { admitTarball, findUnmended } from './tarball.js';
 import { hasGeneratedCode } from '../../workspace/generated.js';
 
 /** `init --runtime package`. The dependency itself comes with the code that imports it. */
@@ -22,7 +24,7 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
   );
   const users = given.filter((each) => obstacles.get(each) === null);
   const reasons = [...obstacles.values()].filter((each) => each !== null);
-  if (users.length === 0)
+  if (users.length === 0 && !given.some((each) => wouldPublishTarball(workspace, each)))
     throw new UsageError(reasons.join(' ') || 'No Node service with a supported ORM or driver was found.', {
       code: 'option-not-possible',
       hint: "Leave out '--runtime package' to have a copy of the run time.",
@@ -45,6 +47,8 @@ export interface Packing {
   readonly tarball: string | null;
   /** The tarball of an earlier release. */
   readonly replaced?: string;
+  /** The files with an install that cannot be shown to find the tarball. */
+  readonly unmended?: readonly string[];
 }
 
 export interface Dependency extends Packing {
@@ -54,8 +58,13 @@ export interface Dependency extends Packing {
 }
 
 /** The dependency is what a package.json of the project has for it, or else a tarball of this release. */
-export function planDependency(workspace: Workspace, { root }: ServiceConfig): Dependency {
-  const home = findHome(workspace, root);
+export function planDependency(workspace: Workspace, service: ServiceConfig): Dependency {
+  if (wouldPublishTarball(workspace, service))
+    throw new UsageError(describePublished(service), {
+      code: 'option-not-possible',
+      hint: `Run 'outboxify init --force --runtime copy', or set "private": true in its package.json.`,
+    });
+  const home = findHome(workspace, service.root);
   const isPackedHere = (folder: string): boolean =>
     path.posix.basename(findOwnTarball(workspace, folder) ?? '') === tarballName();
   const [declared] = [home, ...findManifests(workspace).map((each) => each.root)]
@@ -68,15 +77,16 @@ export function planDependency(workspace: Workspace, { root }: ServiceConfig): D
   const tarball = findOwnTarball(workspace, home) ?? joinPath(findTarballFolder(workspace, home), tarballName());
   const changes = [
     ...addDependency(workspace, home, rebase(`file:${tarball}`, '.', home)),
-    ...(tarball.startsWith('../') ? [] : admitTarball(workspace, tarball)),
+    ...(tarball.startsWith('../') ? [] : admitTarball(workspace, tarball, home)),
   ];
-  return { changes, homes: [home], tarball };
+  return { changes, homes: [home], tarball, unmended: findUnmended(workspace, tarball, home, changes) };
 }
 
 /** The members of a workspace share one tarball if their images can reach it: that of a package around them, or in the root. */
 function findTarballFolder(workspace: Workspace, home: string): string {
   const root = findInstallFolder(workspace.root, home);
-  if (root === home || root.startsWith('..') || isBuiltAlone(workspace, home)) return home;
+  if (root === home || root.startsWith('..')) return home;
+  if (listImages(workspace, home).some(({ context }) => context === home)) return home;
   const hasTarball = (folder: string): boolean => findOwnTarball(workspace, folder) === joinPath(folder, tarballName());
   return foldersUp(home).find((folder) => isInFolder(folder, root) && hasTarball(folder)) ?? root;
 }
@@ -114,7 +124,18 @@ export function findPackageObstacle(
     return `'${service.name}' has generated code already, which cannot be moved to the package.`;
   if (all.length > 1 && service.root !== '.' && isLoadedByOthers(workspace, service))
     return `'${service.name}' can be loaded by another service, and the package serves one service in a process.`;
-  return null;
+  return wouldPublishTarball(workspace, service) ? describePublished(service) : null;
+}
+
+/** A library may depend on the runtime from the team's own registry. */
+function wouldPublishTarball(workspace: Workspace, { root }: ServiceConfig): boolean {
+  const home = findHome(workspace, root);
+  const isFile = readDeclared(workspace, home)?.startsWith('file:') ?? true;
+  return isFile && mayBePublished(workspace, home);
+}
+
+function describePublished({ name }: ServiceConfig): string {
+  return `'${name}' is not private and may be published, and nobody could install it with a 'file:' dependency.`;
 }
 
 /** The path of a tarball is relative to the package.json that names it. */

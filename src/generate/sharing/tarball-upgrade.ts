@@ -3,11 +3,14 @@ import type { ServiceConfig } from '../../core/config.js';
 import { chain, withChanges } from '../../workspace/changes.js';
 import { readBytes } from '../../workspace/folder.js';
 import { findManifests } from '../../workspace/manifests.js';
-import { foldersUp, joinPath } from '../../workspace/paths.js';
+import { foldersUp, isInFolder, joinPath } from '../../workspace/paths.js';
+import { listRepositoryFiles } from '../../workspace/repository-files.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { findHome, findOwnTarball, tarballName, type Dependency } from './runtime-dependency.js';
-import { admitTarball, listDockerfiles } from './tarball.js';
+import { listImages } from './build-context.js';
+import { isDeployScript } from './deploy-scripts.js';
+import { admitTarball, ignoreFileNames } from './tarball.js';
 
 /** Replaces the tarball of an earlier release, for all packages that depend on it. Null if the project has no such file. */
 export function planTarballUpgrade(workspace: Workspace, service: ServiceConfig): Dependency | null {
@@ -20,10 +23,15 @@ export function planTarballUpgrade(workspace: Workspace, service: ServiceConfig)
   const homes = findManifests(workspace)
     .map(({ root }) => root)
     .filter((home) => findOwnTarball(workspace, home) === replaced);
+  const images = listImages(workspace, folder).filter(
+    ({ file, context }) =>
+      isInFolder(replaced, context) &&
+      (isInFolder(file, folder) || workspace.read(file)?.includes(path.posix.relative(context, replaced)) === true),
+  );
   const files = [
     ...homes.map((home) => joinPath(home, 'package.json')),
-    ...new Set([folder, ...homes].flatMap((each) => listDockerfiles(workspace, each))),
-    ...foldersUp(folder).flatMap((each) => ['.gitignore', '.dockerignore'].map((name) => joinPath(each, name))),
+    ...images.flatMap(({ file }) => [file, `${file}.dockerignore`]),
+    ...foldersUp(folder).flatMap((each) => ignoreFileNames.map((name) => joinPath(each, name))),
   ];
   const renamed = files.flatMap((file) => {
     const before = workspace.read(file);
@@ -31,5 +39,9 @@ export function planTarballUpgrade(workspace: Workspace, service: ServiceConfig)
   });
   const tarball = joinPath(folder, tarballName());
   const changes = chain(renamed, admitTarball(withChanges(workspace, renamed), tarball));
-  return { changes, homes, tarball, replaced };
+  const unmended = listRepositoryFiles(workspace).filter(
+    (file) =>
+      !file.endsWith('package.json') && isDeployScript(file) && workspace.read(file)?.includes(oldName) === true,
+  );
+  return { changes, homes, tarball, replaced, unmended };
 }
