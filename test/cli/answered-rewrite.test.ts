@@ -48,7 +48,9 @@ test('the commit and the pull request say each answer in words, once', async () 
   git('switch', git('branch', '--list', 'outboxify/*', '--format=%(refname:short)'));
   const message = git('log', '-1', '--format=%b');
   for (const answer of answers) expect(message).not.toContain(answer);
-  expect(message.replace(/\s+/g, ' ')).toMatch(/^Why:.*stock\.example.*It runs before the commit.*bank\.example/);
+  expect(message.replace(/\s+/g, ' ')).toMatch(
+    /^Why:.*stores the job placed \(queue mail\).*stock\.example.*It runs before the commit.*bank\.example/,
+  );
   expect(message.split('\n').length).toBeLessThan(60);
   const description = valueOf(calls().at(-1), '--body');
   expect(description.match(/It runs before the commit/g)).toHaveLength(1);

@@ -133,7 +133,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
     label: name === id ? handler.name : name,
     service,
     about: { name: handler.name, file: handler.file, destination: null, stage: to, id: name === id ? id : null },
-    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${findings.map(eventLabel).join(', ')})`,
+    subject: `outbox: ${findings.every(needsOnlyTransaction) ? 'one transaction in' : to} ${handler.name} (${[...new Set(findings.map(eventLabel))].join(', ')})`,
     async prepare(onProgress, verifyJointly) {
       // Without a codemod the gate does not matter: the rewrite is refused, with what to do by hand.
       const isGated = options.force === undefined && findings.every(hasCodemod);

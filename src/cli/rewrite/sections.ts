@@ -30,7 +30,19 @@ export interface HandlerChange {
 
 /** Names a message by its bus where only the run time knows its name. */
 export function eventLabel({ publish }: Finding): string {
-  return findEventName(publish) ?? `its ${busLabel(publish)} message`;
+  return publish.job ?? findEventName(publish) ?? `its ${busLabel(publish)} message`;
+}
+
+/** Says what each name is, since a queue called `file` does not read as a message. */
+function listEvents(findings: readonly Finding[], quote: Quote): string {
+  const describe = ({ publish }: Finding): string => {
+    const name = findEventName(publish);
+    if (publish.bus !== 'bullmq')
+      return name === null ? `its ${busLabel(publish)} message` : `the event ${quote(name)}`;
+    const job = publish.job === undefined ? 'a job' : `the job ${quote(publish.job)}`;
+    return name === null || name === publish.job ? job : `${job} (queue ${quote(name)})`;
+  };
+  return listSubjects([...new Set(findings.map(describe))]);
 }
 
 const NEEDS_QUEUE =
@@ -38,7 +50,7 @@ const NEEDS_QUEUE =
 
 export function handlerSections(change: HandlerChange, prepared: Prepared, quote: Quote): readonly Section[] {
   const { name, findings, to, service, subscribers, force } = change;
-  const events = listSubjects([...new Set(findings.map(eventLabel))].map(quote));
+  const events = listEvents(findings, quote);
   const handler = quote(findings[0]?.handler.name ?? name);
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
   const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
@@ -219,7 +231,7 @@ export function integrationSections(
 function describeRisks(findings: readonly Finding[], quote: Quote): readonly string[] {
   const alike = groupBy(findings, (finding) => risk(finding, '', quote));
   return [...alike.values()].flatMap((group) => {
-    const events = listSubjects([...new Set(group.map(eventLabel))].map(quote));
+    const events = listEvents(group, quote);
     return group.slice(0, 1).map((finding) => risk(finding, events, quote));
   });
 }
