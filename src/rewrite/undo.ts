@@ -20,7 +20,7 @@ import { checkTypes, syntaxErrors } from '../editing/types-check.js';
 import { planUndo } from './typescript/undo/plan-undo.js';
 import {
   findRecord,
-  hash,
+  isLeftAs,
   keptStage,
   outcomeStage,
   undoRecords,
@@ -93,12 +93,12 @@ export function prepareUndo(
     return (isPhp(record.file) ? planPhpUndo : planUndo)(workspace, config, record);
   } catch (error) {
     if (!(error instanceof ToolError) || error.code !== 'changed-since' || error.file === undefined) throw error;
-    const now = hash(workspace.read(error.file) ?? '');
+    const now = workspace.read(error.file) ?? '';
     const last = undoRecords(workspace).find(
       (other) =>
         other.path !== record.path &&
         other.stage !== keptStage &&
-        other.files.some(({ file, afterHash }) => file === error.file && afterHash === now),
+        other.files.some((each) => each.file === error.file && isLeftAs(each, now)),
     );
     if (last === undefined) throw error;
     throw new ToolError(error.message, {
@@ -137,7 +137,7 @@ function toFailure(
  */
 function findLastRewrites(workspace: Workspace, records: readonly UndoRecord[]): readonly UndoRecord[] {
   const isAsLeft = ({ files }: UndoRecord): boolean =>
-    files.every(({ file, afterHash }) => hash(workspace.read(file) ?? '') === afterHash);
+    files.every((each) => isLeftAs(each, workspace.read(each.file) ?? ''));
   return records.some(isAsLeft) ? records.filter(isAsLeft) : records;
 }
 

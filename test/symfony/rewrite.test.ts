@@ -109,6 +109,18 @@ describe('undo', () => {
     await shop.undo('Direct.run', 'dual-publish');
     expect(shop.read('Direct')).toBe(original.replace('final class', '/** Places orders. */\nfinal class'));
   });
+
+  it('takes back lines that a formatter has wrapped since', async () => {
+    const shop = new Shop(shopFiles(['Direct']));
+    const original = shop.read('Direct');
+    await shop.rewrite('Direct.run', 'dual-publish', { form: 'explicit' });
+    const before = shop.read('Direct');
+    const after = before.replace(/->outbox->/g, '->outbox\n            ->');
+    expect(after).not.toBe(before);
+    shop.write([{ file: 'src/Service/Direct.php', before, after }]);
+    await shop.undo('Direct.run', 'dual-publish');
+    expect(shop.read('Direct')).toBe(original);
+  });
 });
 
 describe('options and gates', () => {

@@ -1,7 +1,7 @@
 // An undo knows a rewrite by its texts. So what `update` does to a file, it also does to the texts of the undo records.
 import { formatChanges } from '../../editing/format.js';
 import {
-  hash,
+  isLeftAs,
   recordText,
   textAfter,
   toUndoFile,
@@ -31,7 +31,7 @@ export function editUndoRecords(workspace: Workspace, edit: (file: string, text:
 export function followCreatedFiles(workspace: Workspace, changes: readonly Change[]): Promise<Change[]> {
   return mapFiles(workspace, async (each) => {
     const { before, after } = changes.find(({ file }) => file === each.file) ?? {};
-    const isUpdated = each.before === null && before != null && after != null && hash(before) === each.afterHash;
+    const isUpdated = each.before === null && before != null && after != null && isLeftAs(each, before);
     return [isUpdated ? toUndoFile({ file: each.file, before: null, after }) : each];
   });
 }

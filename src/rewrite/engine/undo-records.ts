@@ -1,7 +1,7 @@
 /**
  * Writes, reads and looks up the records in `.outboxify/undo`, from which `--undo` takes a rewrite back. Each rewrite
- * leaves one JSON file. For every file that it changed, the record has the old text, a hash of the new one, and a patch
- * between them.
+ * leaves one JSON file. It has a hash of each file that the rewrite made, and an excerpt of each that it edited. Records
+ * of schema version 1 have the whole old text and a patch instead.
  */
 import { createHash } from 'node:crypto';
 import { createTwoFilesPatch, applyPatch, parsePatch, reversePatch } from 'diff';
@@ -11,16 +11,27 @@ import { listFolder } from '../../workspace/folder.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { parseJson, property } from '../../editing/style.js';
 import { lookUp, didYouMean } from '../../core/look-up.js';
+import { isObject } from '../../workspace/json.js';
+import { fromExcerpt, toExcerpt } from './excerpt.js';
+import { withoutLayout } from './layout.js';
 
 /** What is needed to restore one file. */
 export interface UndoFile {
   readonly file: string;
-  /** The file before the rewrite; null: it did not exist. */
+  /** The file before the rewrite, or an excerpt of that if the file has changed since; null: it did not exist. */
   readonly before: string | null;
-  /** SHA-256 of the file after the rewrite. */
+  /** Hash of the same text after the rewrite; see `isLeftAs`. */
   readonly afterHash: string;
   /** Patch from the rewritten file back, for a file that has changed elsewhere since. */
   readonly patch: string;
+  /** What the record has. It is written back as it is, since the file may yet return to the text that it describes. */
+  readonly stored?: StoredEdit;
+}
+
+interface StoredEdit {
+  /** Of the whole file after the rewrite. */
+  readonly hash: string;
+  readonly diff: string;
 }
 
 const folder = '.outboxify/undo';
@@ -72,14 +83,58 @@ export function recordUndo(workspace: Workspace, subject: UndoSubject, changes: 
 }
 
 export function toUndoFile({ file, before, after }: Change): UndoFile {
-  // A new script is deleted by its hash; a patch would only repeat its text.
-  if (before === null && /\.[jt]s$/.test(file)) return { file, before, afterHash: hash(after ?? ''), patch: '' };
+  if (before === null) return { file, before, afterHash: hashCode(after ?? ''), patch: '' };
   const patch = createTwoFilesPatch(file, file, after ?? '', before ?? '', undefined, undefined, { context: 3 });
   return { file, before, afterHash: hash(after ?? ''), patch };
 }
 
 export function recordText({ name, file, destination, stage, id }: UndoSubject, files: readonly UndoFile[]): string {
-  return `${JSON.stringify({ schemaVersion: 1, name, file, destination, stage, id, files }, null, 2)}\n`;
+  // An object, because formatters leave it as it is and would put a short array on one line.
+  const stored = Object.fromEntries(files.map((each) => [each.file, toStored(each)]));
+  return `${JSON.stringify({ schemaVersion: 2, name, file, destination, stage, id, files: stored }, null, 2)}\n`;
+}
+
+function toStored({ file, before, afterHash, patch, stored }: UndoFile): StoredEdit | string {
+  if (before === null) return afterHash;
+  if (stored !== undefined) return stored;
+  const after = textAfter(before, patch);
+  if (after === null) throw changedSince(file, 'its undo record does not fit it');
+  return { hash: shortHash(after), diff: toExcerpt(file, before, after) };
+}
+
+/** Returns null for a damaged entry. */
+function fromStored(workspace: Workspace, file: string, value: unknown): UndoFile | null {
+  if (typeof value === 'string') return { file, before: null, afterHash: value, patch: '' };
+  const [sum, diff] = [property(value, 'hash'), property(value, 'diff')];
+  if (typeof sum !== 'string' || typeof diff !== 'string') return null;
+  if (!diff.split('\n').every((line) => /^(?:[-+ ]|@\d+$)/.test(line))) return null;
+  const now = workspace.read(file) ?? '';
+  // Git or a formatter may have converted the line ends.
+  const left = [now, withLineEnds(now, '\n'), withLineEnds(now, '\r\n')].find((text) => shortHash(text) === sum);
+  const { before, after } = fromExcerpt(diff, left);
+  if (left !== undefined && after !== left) return null;
+  const [end, otherEnd] = new Set(now.match(/\r?\n/g));
+  const convert = (text: string): string =>
+    left === now || end === undefined || otherEnd !== undefined ? text : withLineEnds(text, end);
+  return { ...toUndoFile({ file, before: convert(before), after: convert(after) }), stored: { hash: sum, diff } };
+}
+
+function withLineEnds(text: string, end: string): string {
+  return text.replace(/\r?\n/g, end);
+}
+
+/** Whether a text is what the rewrite left. A file that it made may have been formatted since. */
+export function isLeftAs({ before, afterHash }: UndoFile, text: string): boolean {
+  if (hash(text) === afterHash) return true;
+  return before === null && [hashCode(text), hash(withLineEnds(text, '\n'))].includes(afterHash);
+}
+
+function hashCode(text: string): string {
+  return shortHash(withoutLayout(text));
+}
+
+function shortHash(text: string): string {
+  return hash(text).slice(0, 16);
 }
 
 /**
@@ -125,14 +180,17 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
 export function undoRecords(workspace: Workspace): readonly UndoRecord[] {
   return listFolder(workspace.root, folder)
     .filter((file) => file.endsWith('.json') && workspace.read(file) !== null)
-    .map((path) => readRecord(workspace.read(path), path));
+    .map((path) => readRecord(workspace, path));
 }
 
-function readRecord(text: string | null, path: string): UndoRecord {
-  const record = parseJson(text);
-  const [name, file, destination, stage, id, files] = ['name', 'file', 'destination', 'stage', 'id', 'files'].map(
+function readRecord(workspace: Workspace, path: string): UndoRecord {
+  const record = parseJson(workspace.read(path));
+  const [name, file, destination, stage, id, listed] = ['name', 'file', 'destination', 'stage', 'id', 'files'].map(
     (key) => property(record, key),
   );
+  const files = isObject(listed)
+    ? Object.entries(listed).map(([each, value]) => fromStored(workspace, each, value))
+    : listed;
   const isRecord =
     typeof name === 'string' &&
     typeof file === 'string' &&

@@ -7,8 +7,9 @@ import { applyEdits } from '../../../core/edit.js';
 import { withLineEndsOf } from '../../../core/line-ends.js';
 import { lineOf } from '../../../frontends/php/syntax.js';
 import type { Range } from '../../../ir/facts.js';
-import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../engine/hunks.js';
+import { applyHunks, findHunks, toBody, type Body, type Hunk } from '../../engine/hunks.js';
 import { isPhp } from '../../engine/languages.js';
+import { locateHunks } from '../../engine/reformatted-hunks.js';
 import { changedSince } from '../../engine/undo-records.js';
 import { dropImport, Imports, plainImports } from '../shared/source/imports.js';
 import { nameOf, parametersOf, type PhpFile } from '../shared/source/nodes.js';
@@ -38,12 +39,11 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
   const methods = new Set(methodsOf(old).map(({ name }) => name));
   // The hunks in the bodies of methods that were there before, except the constructor. The others are the injection.
   const methodHunks = hunks.filter((hunk) => isInMethod(body, hunk, methods));
-  const locate = locator(body, bodyOf(parseFile(file, now)));
+  const present = bodyOf(parseFile(file, now));
   // Returns the present text with some hunks reverted, or null if the lines of one cannot be found any more.
   const apply = (chosen: readonly Hunk[]): string | null => {
-    const located = chosen.flatMap((hunk) => locate(hunk) ?? []);
-    if (located.length < chosen.length) return null;
-    return applyHunks(bodyOf(parseFile(file, now)), located);
+    const located = locateHunks(file, body, present, chosen);
+    return located === null ? null : applyHunks(present, located);
   };
   const partly = apply(methodHunks);
   if (partly === null) throw changedSince(file, 'the lines of the rewrite have been edited');
@@ -63,8 +63,8 @@ export function revertFile({ file, before, after }: Versions, now: string): Reve
 export function revertLines({ file, before, after }: Versions, now: string): string | null {
   if (now === after) return before;
   const read = (text: string): Body => (isPhp(file) ? bodyOf(parseFile(file, text)) : toBody(text, new Set(), []));
-  const hunks = findHunks(read(after), read(before)).map(locator(read(after), read(now)));
-  if (!hunks.every((hunk) => hunk !== null)) return null;
+  const hunks = locateHunks(file, read(after), read(now), findHunks(read(after), read(before)));
+  if (hunks === null) return null;
   const text = applyHunks(read(now), hunks);
   return isPhp(file) ? revertImports(parseFile(file, before), parseFile(file, after), text) : text;
 }

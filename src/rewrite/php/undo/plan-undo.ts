@@ -1,5 +1,5 @@
 /**
- * Plans the undo of a PHP rewrite from its record, which has each file's old text and patch.
+ * Plans the undo of a PHP rewrite from its record.
  * Rewrites share code: two methods of a class use one injected `$outbox`. What others still use has to stay, and is
  * called a remainder. It gets a record of its own, with the stage `keptStage`, and each later undo tries to remove it.
  * `texts` collects the new text of each file; null deletes the file.
@@ -15,6 +15,7 @@ import { overlay, type Workspace } from '../../../workspace/workspace.js';
 import { isPhp } from '../../engine/languages.js';
 import {
   hash,
+  isLeftAs,
   keptStage,
   recordText,
   toUndoFile,
@@ -55,11 +56,12 @@ export function planPhpUndo(workspace: Workspace, config: Config, record: UndoRe
       unused.add(file);
   // Deletes the files that a rewrite created (`before` is null) and nothing uses, and records what is left.
   for (const [each, files] of open) {
-    const rest = files.filter(({ file, before, afterHash }) => {
+    const rest = files.filter((made) => {
+      const { file, before } = made;
       if (before !== null) return true;
       const text = workspace.read(file);
       // A route that has been edited is the user's.
-      if (text === null || hash(text.replaceAll('\r\n', '\n')) !== afterHash) return false;
+      if (text === null || !isLeftAs(made, text)) return false;
       if (unused.has(file)) texts.set(file, null);
       return !unused.has(file);
     });

@@ -13,7 +13,8 @@ import { ts } from '../../../core/typescript.js';
 import { isFunctionNode } from '../../../editing/ast.js';
 import { mergeDeletions } from '../../../editing/deletions.js';
 import { linesAround, parse } from '../../../editing/edits.js';
-import { applyHunks, findHunks, locator, toBody, type Body, type Hunk } from '../../engine/hunks.js';
+import { applyHunks, findHunks, toBody, type Body, type Hunk } from '../../engine/hunks.js';
+import { locateHunks } from '../../engine/reformatted-hunks.js';
 import { changedSince } from '../../engine/undo-records.js';
 import { routeEntries } from '../shared/edits/route-table.js';
 import { findScopeDecorator } from '../shared/trace/scope-syntax.js';
@@ -86,15 +87,15 @@ function routesIn(source: ts.SourceFile): ReturnType<typeof routeEntries> {
   return routeEntries(source);
 }
 
-/** Returns the hunks at their places in the present text; null for one whose lines were edited. */
-export function locate({ file, body }: FileUndo, now: string, hunks: readonly Hunk[]): readonly (Hunk | null)[] {
-  return hunks.map(locator(body, bodyOf(file, now)));
+/** Returns the hunks at their places in the present text; null if the code of one was edited. */
+export function locate({ file, body }: FileUndo, now: string, hunks: readonly Hunk[]): readonly Hunk[] | null {
+  return locateHunks(file, body, bodyOf(file, now), hunks);
 }
 
 /** Returns the present text with these hunks, the imports and the routes of the rewrite taken back. */
 export function revert(undo: FileUndo, now: string, hunks: readonly Hunk[], needs: Needs): string {
-  const located = locate(undo, now, hunks).filter((hunk) => hunk !== null);
-  if (located.length < hunks.length) throw changedSince(undo.file, 'the lines of the rewrite have been edited');
+  const located = locate(undo, now, hunks);
+  if (located === null) throw changedSince(undo.file, 'the lines of the rewrite have been edited');
   const code = withoutRoutes(undo, applyHunks(bodyOf(undo.file, now), located), needs);
   const hasScope = SCOPE_CALL.test(code);
   // Some generated files are imported only for their side effect, which a remaining scope still needs.

@@ -22,6 +22,7 @@ import { placeOf } from './places.js';
 import { findStore, leftover } from './undo-leftovers.js';
 import {
   hash,
+  isLeftAs,
   keepsScope,
   keptStage,
   recordText,
@@ -144,7 +145,7 @@ function placesOfWrappers(record: UndoRecord, others: readonly UndoRecord[]): re
 /** Whether a hunk that is to go can no longer be found in its file. */
 function hasLostHunk(workspace: Workspace, undo: FileUndo, choose: PartChoice): boolean {
   const hunks = undo.parts.flatMap((part) => choose(part, undo) ?? []);
-  return locate(undo, workspace.read(undo.file) ?? '', hunks).includes(null);
+  return locate(undo, workspace.read(undo.file) ?? '', hunks) === null;
 }
 
 function toChanges(workspace: Workspace, texts: UndoOutcome['texts']): readonly Change[] {
@@ -249,7 +250,7 @@ function isAsLeft(workspace: Workspace, files: readonly UndoFile[], file: string
   const bytes = readBytes(workspace.root, file)?.toString();
   // Release 0.1.0 hashed the text with its lone CRs.
   const texts = [now, bytes?.replace(/\r(?!\n)/g, '\n') === now ? bytes : now];
-  return files.some((each) => each.file === file && texts.map(hash).includes(each.afterHash));
+  return files.some((each) => each.file === file && texts.some((text) => isLeftAs(each, text)));
 }
 
 /** Takes back the exports that a rewrite added to an entry, except those that something still uses. */
@@ -324,7 +325,7 @@ function restoreDeclarations(
   const now = workspace.read(file);
   if (undo === undefined || now === null) return none;
   const hunks = undo.parts.filter(({ isInFunctionBody }) => !isInFunctionBody).map(({ hunk }) => hunk);
-  if (locate(undo, now, hunks).includes(null)) return none;
+  if (locate(undo, now, hunks) === null) return none;
   const restored = revert(undo, now, hunks, { isStored: () => true, hasLibrary: false });
   const isNeeded = leftover(original, [{ file, before: restored, after: now }]) !== null;
   if (!isNeeded) return none;
