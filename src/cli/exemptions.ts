@@ -1,5 +1,6 @@
 import path from 'node:path';
 import { withLineEndsOf } from '../core/line-ends.js';
+import { toSentence } from '../core/note.js';
 import { findOldestVersion, findVersion } from '../workspace/versions.js';
 import { recordName } from '../workspace/generated.js';
 import { editJson, parseLooseJson, toObject, toStrings } from '../workspace/json.js';
@@ -24,9 +25,21 @@ const readByPrettier = /\.(?:[cm]?[jt]sx?|json|ya?ml|md)$/;
 
 /**
  * Adds the changes to the project's tool settings that keep its format check and linter green after these changes:
- * entries in .prettierignore, an override in biome.json, and an .eslintrc.json beside generated JavaScript.
+ * entries in .prettierignore, an override in biome.json, and an .eslintrc.json beside generated JavaScript. Tells the
+ * user what these tools may still reject.
  */
 export async function withExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
+  const changes = await addExemptions(project, given);
+  const { workspace, out } = project;
+  if (out === undefined || !given.some(({ file }) => /\.(?:[cm]?[jt]sx?|php)$/.test(file))) return changes;
+  const { formatUndoRecords, takeStyleNotes } = await import('../editing/format.js');
+  const formatted = await formatUndoRecords(workspace, changes);
+  const notes = takeStyleNotes(workspace, given).map(toSentence);
+  for (const text of notes) out.note(text);
+  return notes.length === 0 ? formatted : formatted.map((change) => ({ ...change, notes }));
+}
+
+async function addExemptions(project: Project, given: readonly Change[]): Promise<readonly Change[]> {
   const declared = chain(given, declareGeneratedImports(project, given));
   const changes = [
     ...(await withLintIgnores(project.workspace, declared)),

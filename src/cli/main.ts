@@ -1,6 +1,8 @@
 import { RejectedCommit } from '../core/errors.js';
 import { exitCode, type ExitCode } from '../core/exit-code.js';
 import { getEmbedding } from './embedding.js';
+import { toSentence } from '../core/note.js';
+import { takeStyleWarnings } from '../workspace/style-warnings.js';
 import { reportError } from './errors.js';
 import { createProgram } from './program.js';
 import { createUi } from './ui.js';
@@ -46,6 +48,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<ExitCode>
   } finally {
     // A command that ends without output would leave its progress line behind.
     createUi().progress(null);
+    for (const warning of takeStyleWarnings()) createUi().note(toSentence(warning));
   }
 }
 

@@ -99,6 +99,8 @@ export interface ChangeOutcome {
   readonly files: readonly { readonly path: string; readonly change: 'created' | 'modified' | 'deleted' }[];
   /** Unified diff that `git apply` takes. */
   readonly patch: string;
+  /** What the project's formatter or linter may still reject. */
+  readonly notes?: readonly string[];
 }
 
 export function refused(reasons: readonly Reason[]): ChangeOutcome {

@@ -11,8 +11,9 @@ export function wrapComments(
   text: string,
   width: number,
   isKept: (line: string) => boolean = () => false,
+  tabWidth = 4,
 ): string {
-  const isLong = (line: string): boolean => columns(line) > width && COMMENT_LINE.test(line) && !isKept(line);
+  const isLong = (line: string): boolean => columns(line, tabWidth) > width && COMMENT_LINE.test(line) && !isKept(line);
   const lines = text.split('\n');
   if (!/\.[cm]?[jt]sx?$/.test(file) || !lines.some(isLong)) return text;
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
@@ -21,14 +22,14 @@ export function wrapComments(
     .flatMap((line) => {
       const start = end + 1;
       end = start + line.length;
-      return isLong(line) && isInComment(source, start + line.search(/\S/)) ? wrapLine(line, width) : line;
+      return isLong(line) && isInComment(source, start + line.search(/\S/)) ? wrapLine(line, width, tabWidth) : line;
     })
     .join('\n');
 }
 
 /** Returns the width of a line as ESLint counts it. */
-export function columns(line: string): number {
-  return line.replace(/\r$/, '').replaceAll('\t', '    ').length;
+export function columns(line: string, tabWidth = 4): number {
+  return line.replace(/\r$/, '').replaceAll('\t', ' '.repeat(tabWidth)).length;
 }
 
 /** A line of a template literal or of JSX text can look like a comment. A real one lies before a token. */
@@ -41,7 +42,7 @@ function isInComment(source: ts.SourceFile, position: number): boolean {
   return false;
 }
 
-function wrapLine(line: string, width: number): readonly string[] {
+function wrapLine(line: string, width: number, tabWidth: number): readonly string[] {
   const [, margin = '', mark = '', rest = '', cr = ''] = COMMENT_LINE.exec(line) ?? [];
   const isWholeBlock = mark === '/** ';
   const words = isWholeBlock ? rest.replace(/\s*\*\/$/, '') : rest;
@@ -51,7 +52,7 @@ function wrapLine(line: string, width: number): readonly string[] {
   for (const word of words.split(' ')) {
     const last = lines.at(-1);
     // A word that began a line could make it a directive.
-    if (last !== undefined && (columns(`${last} ${word}`) <= width || DIRECTIVE.test(`${word} `)))
+    if (last !== undefined && (columns(`${last} ${word}`, tabWidth) <= width || DIRECTIVE.test(`${word} `)))
       lines[lines.length - 1] = `${last} ${word}`;
     else lines.push(prefix + word);
   }

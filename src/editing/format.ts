@@ -1,9 +1,10 @@
+import type { Note } from '../core/note.js';
 import type { NewFile } from '../core/outcome.js';
 import { biomeFormatter } from '../workspace/biome.js';
 import type { Change } from '../workspace/sink.js';
 import { readingOnce, type Workspace } from '../workspace/workspace.js';
-import { maxLineLength } from '../workspace/style-tools.js';
-import { columns, wrapComments } from './comment-width.js';
+import { takeStyleWarnings, warnOfStyleTool } from '../workspace/style-warnings.js';
+import { fitComments, fitLines, noteLongLines } from './line-length.js';
 import { withLintHeader } from './lint-header.js';
 import { prettierFormatter } from './prettier.js';
 import { directoriesUp } from './style.js';
@@ -12,12 +13,30 @@ import { withLintFixes } from '../workspace/eslint.js';
 
 /**
  * Formats changed files with the project's own Prettier or Biome. A file that was not
- * formatted with it before is left as the codemod wrote it: otherwise lines would change that the rewrite does not touch.
+ * formatted with it before gets only `layOut` and the breaks that its line limit needs:
+ * otherwise lines would change that the rewrite does not touch.
  */
-export async function formatChanges(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+export async function formatChanges(
+  workspace: Workspace,
+  changes: readonly Change[],
+  layOut = (change: Change): Change => change,
+): Promise<readonly Change[]> {
   const formatted: Change[] = [];
-  for (const change of changes) formatted.push(withinMaxLength(workspace, await formatChange(workspace, change)));
+  for (const change of changes) {
+    const after = await formatChange(workspace, change);
+    if (after !== null) formatted.push(fitComments(workspace, { ...change, after }));
+    else formatted.push(change.before === null ? change : fitLines(workspace, layOut(change)));
+  }
   return formatted;
+}
+
+const noted = new WeakSet<Change>();
+
+/** Returns what the user has not yet been told about the style of these changes: failed tools, and long lines. */
+export function takeStyleNotes(workspace: Workspace, changes: readonly Change[]): readonly Note[] {
+  const fresh = changes.filter((change) => !noted.has(change));
+  for (const change of fresh) noted.add(change);
+  return [...takeStyleWarnings(), ...noteLongLines(readingOnce(workspace), fresh)];
 }
 
 /** Applies the project's ESLint fixes to formatted changes, and formats again what they alter. Returns the same list if there are none. */
@@ -29,26 +48,46 @@ export async function lintChanges(workspace: Workspace, changes: readonly Change
   return linted.map((change) => formatted[fixed.indexOf(change)] ?? change);
 }
 
-async function formatChange(workspace: Workspace, change: Change): Promise<Change> {
-  const { file, before, after } = change;
-  if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return change;
+/** Returns the formatted text, or null if no formatter takes care of the file. */
+async function formatChange(workspace: Workspace, { file, before, after }: Change): Promise<string | null> {
+  if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return null;
+  for (const [tool, open] of [
+    ['Prettier', prettierFormatter],
+    ['Biome', biomeFormatter],
+  ] as const) {
+    try {
+      const format = await open(workspace, file);
+      if (format !== null && (await format(before)) === before) return await format(after);
+    } catch (error) {
+      if (FORMATTED_FILE.test(file)) warnOfStyleTool(workspace, tool, file, error);
+    }
+  }
+  return null;
+}
+
+/** A formatter may have no parser for other files, which is no failure. */
+const FORMATTED_FILE = /\.(?:[cm]?[jt]sx?|json)$/;
+
+async function formatNewText(workspace: Workspace, file: string, text: string): Promise<string | null> {
   try {
-    for (const format of [await prettierFormatter(workspace, file), biomeFormatter(workspace, file)])
-      if (format !== null && (await format(before)) === before) return { ...change, after: await format(after) };
-    return change;
-  } catch {
-    return change; // a formatter that fails must not stop a rewrite that is verified without it
+    const format = findRuntimeAround(workspace, file) === null ? await prettierFormatter(workspace, file) : null;
+    // Prettier does not always settle in one pass, and its check would then fail.
+    return format === null ? null : await format(await format(text));
+  } catch (error) {
+    if (FORMATTED_FILE.test(file)) warnOfStyleTool(workspace, 'Prettier', file, error);
+    return null;
   }
 }
 
-/** A comment that moves into a callback is indented further, and may then fail the project's max-len. */
-function withinMaxLength(workspace: Workspace, change: Change): Change {
-  const { file, before, after } = change;
-  if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return change;
-  const width = maxLineLength(workspace, file);
-  if (width === null) return change;
-  const tooLong = new Set(before.split('\n').flatMap((line) => (columns(line) > width ? line.trim() : [])));
-  return { ...change, after: wrapComments(file, after, width, (line) => tooLong.has(line.trim())) };
+/** Gives undo records the project's indentation, for a hook that does not read .prettierignore. */
+export async function formatUndoRecords(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
+  const formatted: Change[] = [];
+  for (const change of changes) {
+    const { file, after } = change;
+    const isRecord = after !== null && file.startsWith('.outboxify/undo/') && (await hasPrettier(workspace, file));
+    formatted.push(isRecord ? { ...change, after: (await formatNewText(workspace, file, after)) ?? after } : change);
+  }
+  return formatted;
 }
 
 /** Formats generated files with the project's Prettier, except those of the run time, and marks them for its ESLint. */
@@ -57,13 +96,13 @@ export async function formatNewFiles(project: Workspace, files: readonly NewFile
   const formatted: NewFile[] = [];
   for (const { file, content: plain } of files) {
     const content = withLintHeader(workspace, file, plain);
-    try {
-      const format = findRuntimeAround(workspace, file) === null ? await prettierFormatter(workspace, file) : null;
-      // Prettier does not always settle in one pass, and its check would then fail.
-      formatted.push({ file, content: format === null ? content : await format(await format(content)) });
-    } catch {
-      formatted.push({ file, content }); // no parser for this kind of file
-    }
+    const text = await formatNewText(workspace, file, content);
+    const { after } = (text === null ? fitLines : fitComments)(workspace, {
+      file,
+      before: null,
+      after: text ?? content,
+    });
+    formatted.push({ file, content: after ?? content });
   }
   return formatted;
 }

@@ -14,17 +14,19 @@ interface Prettier {
 
 export type Formatter = (text: string) => Promise<string> | string;
 
-/** Returns Prettier as the project configures it for a file. Null if it is not installed, or needs plugins or the project's code. */
+/** Returns Prettier as the project configures it for a file. Null if it is not installed. Throws if it needs plugins or the project's code. */
 export async function prettierFormatter(workspace: Workspace, file: string): Promise<Formatter | null> {
+  const prettier = prettierFolders(workspace, file).length === 0 ? null : await loadPrettier(workspace, file);
+  if (prettier === null) return null;
   const source = findOptions(workspace, file);
-  const prettier = source === null ? null : await loadPrettier(workspace, file);
-  if (source === null || prettier === null) return null;
+  if (source === null) throw new Error('its configuration has to be run as code, or lies outside this project');
   const filepath = path.join(workspace.root, file);
   // With an empty file as its configuration, Prettier reads only .editorconfig.
   const empty = { config: path.join(packageRoot(), 'templates/empty-prettierrc.json') };
   const resolved = await prettier.resolveConfig(filepath, { editorconfig: true, ...(source === 'data' ? {} : empty) });
   const options = { ...resolved, ...toObject(source) };
-  if (Array.isArray(options['plugins']) && options['plugins'].length > 0) return null;
+  if (Array.isArray(options['plugins']) && options['plugins'].length > 0)
+    throw new Error('its configuration has plugins, which outboxify does not run');
   return (text) => prettier.format(text, { ...options, filepath, endOfLine: 'auto' });
 }
 

@@ -1,4 +1,4 @@
-import { maxLineLength } from '../workspace/style-tools.js';
+import { findLineLimit } from '../workspace/line-limit.js';
 import type { Workspace } from '../workspace/workspace.js';
 
 /** How the text of one file is written, so that new lines look like the old ones. */
@@ -56,9 +56,9 @@ function indentOf(lines: readonly string[]): string {
   return ' '.repeat(best?.[0] ?? 2);
 }
 
-/** Returns the width of new lines: Prettier's, unless ESLint allows less. */
+/** Returns the width of new lines: Prettier's, unless the project's limit is lower. */
 export function printWidth(workspace: Workspace, file: string): number {
-  return Math.min(prettierWidth(workspace, file), maxLineLength(workspace, file) ?? Infinity);
+  return Math.min(prettierWidth(workspace, file), findLineLimit(workspace, file)?.width ?? Infinity);
 }
 
 /** The `printWidth` of the nearest Prettier configuration that is plain JSON; 80 when Prettier says nothing, 100 without Prettier. */

@@ -12,7 +12,9 @@ import { brokerFindingOf, isMail, type Finding, type Subscriber } from '../core/
 import { note, toNote, type Note } from '../core/note.js';
 import type { CodemodResult, Protection, Protections, Question, Reason } from '../core/outcome.js';
 import { encodingProblems } from '../editing/encoding.js';
-import { formatChanges, formatNewChanges, lintChanges } from '../editing/format.js';
+import { formatChanges, formatNewChanges, lintChanges, takeStyleNotes } from '../editing/format.js';
+import { fitComments, fitLines } from '../editing/line-length.js';
+import { warnOfStyleTool } from '../workspace/style-warnings.js';
 import { toPatch } from '../workspace/patch.js';
 import type { Change } from '../workspace/sink.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -209,6 +211,14 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
   // A fix of ESLint can break what compiled, and must not cost the rewrite.
   const isRetried = first.reasons.length > 0 && linted !== formatted;
   const { changes, reasons, typesChecked } = isRetried ? await checkChanges(input, task, formatted) : first;
+  if (isRetried)
+    warnOfStyleTool(
+      input.workspace,
+      'ESLint',
+      task.subject.file,
+      `its fixes failed the verification. ${first.reasons[0]?.message ?? ''}`,
+    );
+  const styleNotes = takeStyleNotes(input.workspace, changes);
   if (reasons.length > 0) return { changes: [], reasons, codemod, followUps: [], typesChecked };
   return {
     changes,
@@ -217,7 +227,7 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
     answers: result.answers ?? {},
     protection: result.protection,
     protections: result.protections,
-    followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn)],
+    followUps: [...result.followUps.map(toNote), ...noteUnresolvedRoute(result.unresolvedRouteIn), ...styleNotes],
     typesChecked,
   };
 }
@@ -237,12 +247,13 @@ async function checkChanges(
 }
 
 async function format(workspace: Workspace, changes: readonly Change[]): Promise<readonly Change[]> {
-  const formatted = await formatChanges(workspace, changes);
   // Only where no formatter has run: Prettier would keep an object expanded that it can fit in a line.
-  const broken = formatted.map((change) => (changes.includes(change) ? breakLongLines(workspace, change) : change));
+  const broken = await formatChanges(workspace, changes, (change) => breakLongLines(workspace, change));
   return formatNewChanges(
     workspace,
-    broken.map((change) => explainOptions(workspace, change)),
+    broken.map((change) =>
+      change.before === null ? change : fitComments(workspace, explainOptions(workspace, change)),
+    ),
   );
 }
 
@@ -327,7 +338,9 @@ function preview(
   if (result.kind !== 'edits') return { possible: false, reasons: [result.reason], patch: '' };
   try {
     const plain = toChanges(workspace, result.edits, result.newFiles);
-    const changes = plain.map((each) => explainOptions(workspace, breakLongLines(workspace, each)));
+    const changes = plain.map((each) =>
+      explainOptions(workspace, fitLines(workspace, breakLongLines(workspace, each))),
+    );
     return { possible: true, reasons: [], protection: result.protection, patch: toPatch(changes) };
   } catch (error) {
     return { possible: false, reasons: [toRefusal(error, subject)], patch: '' };

@@ -18,8 +18,14 @@ export function biomeFormatter(workspace: Workspace, file: string): ((text: stri
   const name = path.posix.relative(path.posix.dirname(config), file);
   const args = [program, 'check', '--write', '--linter-enabled=false', `--stdin-file-path=${name}`];
   return (input) => {
-    const { status, stdout } = spawnSync(process.execPath, args, { cwd, input, encoding: 'utf8', timeout: 30_000 });
-    if (status !== 0 || stdout === '') throw new Error(`Biome did not format '${file}'`);
+    const { status, stdout, stderr, error } = spawnSync(process.execPath, args, {
+      cwd,
+      input,
+      encoding: 'utf8',
+      timeout: 30_000,
+    });
+    if (status !== 0 || stdout === '')
+      throw error ?? new Error(stderr || `it printed nothing, and ended with ${status}`);
     return stdout;
   };
 }

@@ -11,9 +11,13 @@ export interface LintRequest {
   readonly files: readonly { readonly file: string; readonly before: string; readonly after: string }[];
 }
 
+/** The fixed text of a file, or why there is none. */
+type LintResult = { readonly text: string } | { readonly error: string };
+
 interface Problem {
   readonly ruleId: string | null;
   readonly line: number;
+  readonly message: string;
   readonly fatal?: boolean;
   readonly fix?: { readonly range: readonly [number, number]; readonly text: string };
 }
@@ -89,7 +93,8 @@ async function fixNewLines(file: string, before: string, after: string): Promise
   for (let pass = 0; pass < MAX_PASSES; pass += 1) {
     const linted = text;
     const problems = await findProblems(linted, file);
-    if (problems.some(({ fatal }) => fatal === true)) return after;
+    const unparsed = problems.find(({ fatal }) => fatal === true);
+    if (unparsed !== undefined) throw new Error(unparsed.message);
     // A problem without a rule is an unused directive, which may be that of a rule that is turned off here.
     const fixes = problems
       .filter((problem) => problem.ruleId !== null && !known.has(identify(linted, problem)))
@@ -102,15 +107,20 @@ async function fixNewLines(file: string, before: string, after: string): Promise
     }
     if (text === linted) return text;
   }
-  return after;
+  throw new Error(`its fixes had not settled after ${MAX_PASSES} passes`);
 }
 
-const texts: string[] = [];
+const results: LintResult[] = [];
 for (const { file, before, after } of request.files) {
   // ESLint counts offsets from behind a byte order mark.
   const mark = after.startsWith('\ufeff') ? '\ufeff' : '';
   const fixed = fixNewLines(file, before.replace(/^\ufeff/, ''), after.slice(mark.length));
-  texts.push(await fixed.then((text) => mark + text).catch(() => after));
+  results.push(
+    await fixed.then(
+      (text) => ({ text: mark + text }),
+      (error: unknown) => ({ error: String(error).replace(/^Error: /, '') }),
+    ),
+  );
 }
 // A configuration may print, so the result has a pipe of its own.
-writeFileSync(3, JSON.stringify(texts));
+writeFileSync(3, JSON.stringify(results));

@@ -4,22 +4,27 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { groupBy } from '../core/group.js';
 import type { LintRequest } from './eslint-process.js';
-import { parseLooseJson, toStrings } from './json.js';
+import { parseLooseJson, toObject } from './json.js';
 import { findRuntimeAround } from './shipped.js';
 import type { Change } from './sink.js';
 import { eslintSetup, findEslintFolder } from './style-tools.js';
+import { warnOfStyleTool } from './style-warnings.js';
 import type { Workspace } from './workspace.js';
 
-/** Returns the changes with the fixes of the project's installed ESLint in their new lines. If that fails, a change stays as it is. */
+/** Returns the changes with the fixes of the project's installed ESLint in their new lines. If that fails, a change stays as it is, with a warning. */
 export function withLintFixes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
   const sources = changes.filter(
     ({ file, before, after }) =>
       after !== null && after !== before && /\.[cm]?[jt]sx?$/.test(file) && findRuntimeAround(workspace, file) === null,
   );
-  const fixed = new Map<Change, string | undefined>();
+  const fixed = new Map<Change, string>();
   for (const [folder, group] of groupBy(sources, ({ file }) => findEslintFolder(workspace, file))) {
-    const texts = folder === null ? [] : runEslint(workspace, folder, group);
-    for (const [index, change] of group.entries()) fixed.set(change, texts[index]);
+    const results = folder === null ? [] : runEslint(workspace, folder, group);
+    for (const [index, change] of group.entries()) {
+      const { text, error } = toObject(results[index]);
+      if (typeof text === 'string') fixed.set(change, text);
+      if (error !== undefined) warnOfStyleTool(workspace, 'ESLint', change.file, error);
+    }
   }
   return changes.map((change) => {
     const after = fixed.get(change) ?? change.after;
@@ -27,12 +32,12 @@ export function withLintFixes(workspace: Workspace, changes: readonly Change[]):
   });
 }
 
-function runEslint(workspace: Workspace, folder: string, changes: readonly Change[]): readonly string[] {
+function runEslint(workspace: Workspace, folder: string, changes: readonly Change[]): readonly unknown[] {
   const cwd = path.join(workspace.root, folder);
   try {
     createRequire(path.join(cwd, 'package.json')).resolve('eslint');
   } catch {
-    return [];
+    return changes.map(() => ({ error: 'it is configured, but not installed' }));
   }
   const request: LintRequest = {
     isFlat: changes.some(({ file }) => eslintSetup(workspace, file) === 'flat'),
@@ -43,13 +48,17 @@ function runEslint(workspace: Workspace, folder: string, changes: readonly Chang
     })),
   };
   const program = fileURLToPath(new URL('./eslint-process.js', import.meta.url));
-  const { status, output } = spawnSync(process.execPath, [program], {
+  const { status, signal, output, stderr, error } = spawnSync(process.execPath, [program], {
     cwd,
     input: JSON.stringify(request),
-    stdio: ['pipe', 'ignore', 'ignore', 'pipe'],
+    stdio: ['pipe', 'ignore', 'pipe', 'pipe'],
     encoding: 'utf8',
     timeout: 120_000,
     maxBuffer: 2 ** 26,
   });
-  return status === 0 ? toStrings(parseLooseJson(output[3] ?? '')) : [];
+  const results = status === 0 ? parseLooseJson(output[3] ?? '') : null;
+  if (Array.isArray(results)) return results;
+  const cause =
+    /^\w*Error\b.*/m.exec(stderr)?.[0] ?? error ?? `it ended with ${signal ?? `exit code ${status}`} and no result`;
+  return changes.map(() => ({ error: cause }));
 }

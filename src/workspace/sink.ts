@@ -15,6 +15,8 @@ export interface Change {
   readonly file: string;
   readonly before: string | null;
   readonly after: string | null;
+  /** Sentences for the `notes` of the outcome. */
+  readonly notes?: readonly string[];
 }
 
 /** Where changes go. Both sinks check and answer the same. */
@@ -47,11 +49,13 @@ interface Checked extends Change {
 
 function describe(changes: readonly Checked[], outcome: 'written' | 'dry-run'): ChangeOutcome {
   const byFile = new Map(changes.map(({ file, bytes }) => [file, bytes.absolute]));
+  const notes = [...new Set(changes.flatMap((change) => change.notes ?? []))];
   return {
     outcome: changes.length === 0 ? 'nothing-to-do' : outcome,
     reasons: [],
     files: changes.map(({ file, before, after }) => ({ path: file, change: kindOf(before, after) })),
     patch: toPatch(changes, (file) => isExecutable(byFile.get(file))),
+    ...(notes.length === 0 ? {} : { notes }),
   };
 }
 

@@ -71,22 +71,20 @@ export function eslintSetup(workspace: Reader, file: string): 'flat' | 'eslintrc
 
 /** Returns the text of the ESLint configuration that is nearest to a file. */
 export function readEslintConfig(workspace: Reader, file: string): string | null {
-  for (const folder of foldersUp(joinPath(file, '..'))) {
-    const config = findIn(workspace, folder, [...flatConfigs, ...eslintrcs]);
-    if (config !== null) return workspace.read(config);
-    const inManifest = manifestIn(workspace, folder)['eslintConfig'];
-    if (inManifest != null) return JSON.stringify(inManifest);
-  }
-  return null;
+  return readEslintConfigs(workspace, file)[0] ?? null;
 }
 
-/** Returns the limit of ESLint's max-len for a file, as far as the text of the nearest configuration tells. Null: none. */
-export function maxLineLength(workspace: Reader, file: string): number | null {
-  const text = readEslintConfig(workspace, file);
-  if (text === null) return null;
-  const [, setting] =
-    [...text.matchAll(/^(?![ \t]*(?:\/\/|#)).*?max-len['"]?\s*:\s*(\[[^\]]*|.*(?:\s+- .*)*)/gm)].at(-1) ?? [];
-  if (setting === undefined) return /airbnb/.test(text) && !/prettier/.test(text) ? 100 : null;
-  if (/^[-[\s'"]*(?:off|0)\b/.test(setting)) return null;
-  return Number(/(?:\bcode['"]?\s*:|[,-])\s*(\d{2,})/.exec(setting)?.[1] ?? 80);
+/** Returns the texts of the configurations that apply to a file, and of the local ones that they extend, nearest first. */
+export function readEslintConfigs(workspace: Reader, file: string): readonly string[] {
+  const texts: string[] = [];
+  for (const folder of foldersUp(joinPath(file, '..'))) {
+    const config = findIn(workspace, folder, [...flatConfigs, ...eslintrcs]);
+    const inManifest = manifestIn(workspace, folder)['eslintConfig'];
+    if (config === null && inManifest == null) continue;
+    const text = config === null ? JSON.stringify(inManifest) : (workspace.read(config) ?? '');
+    const extended = [...text.matchAll(/['"](\.\.?\/[\w./-]*eslint[\w./-]*(?:js|json|ts|ya?ml|rc))['"]/g)];
+    texts.push(text, ...extended.flatMap(([, name = '']) => workspace.read(joinPath(folder, name)) ?? []));
+    if (findIn(workspace, folder, flatConfigs) !== null || /\broot['"]?\s*:\s*true/.test(text)) break;
+  }
+  return texts;
 }

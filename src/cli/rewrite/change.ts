@@ -1,4 +1,5 @@
 import { note, toNote, toSentence } from '../../core/note.js';
+import { formatUndoRecords } from '../../editing/format.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { ToolError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
@@ -68,7 +69,10 @@ export async function undoChange(
   if (verification.reasons.length > 0)
     return report(context, options, { outcome: refused(verification.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
-  const changes = [...plan.changes, ...(writes ? recordSupportFiles(context, plan.changes) : [])];
+  const changes = [
+    ...(await formatUndoRecords(context.workspace, plan.changes)),
+    ...(writes ? recordSupportFiles(context, plan.changes) : []),
+  ];
   const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record));
   const notes = typeNotes(verification.typesChecked, changes);
   if (record.stage === 'inbox')
