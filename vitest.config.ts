@@ -8,6 +8,7 @@ import { SlowestFirst } from './test/slowest-first.js';
 import { endToEnd, symfonySuite } from './test/suites.js';
 
 const keeper = 'test/services/setup.ts';
+const installFolder = 'test/pack/setup.ts';
 
 const root = import.meta.dirname;
 
@@ -66,7 +67,7 @@ export default defineConfig({
           hookTimeout: 300_000,
           include: ['test/**/*.test.ts', 'packages/runtime/test/*.test.ts'],
           exclude: ['test/services/**', 'test/long/**', ...endToEnd, '**/node_modules/**'],
-          globalSetup: [keeper],
+          globalSetup: [keeper, installFolder],
           provide: { postgres: 'postgres-embedded' },
         },
       },
@@ -87,7 +88,7 @@ export default defineConfig({
           testTimeout: 360_000,
           hookTimeout: 480_000,
           include: [...include],
-          globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper],
+          globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper, installFolder],
           provide: { postgres: 'postgres' as const, symfony, isLong: name !== 'services' },
         },
       })),

@@ -11,6 +11,7 @@ import { temporaryProject } from '../project.js';
 import { outboxify } from './in-process.js';
 import { orderProject, twoHandlers } from './project.js';
 import { createRepository, valueOf } from './repository.js';
+import { installedBin } from '../pack/installed.js';
 
 /** Both rewrites add an import and a constructor parameter to this class. */
 const place = ['rewrite', 'OrderService.place', '--to', 'dual-publish'];
@@ -259,7 +260,7 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
   test('Ctrl-C ends --all on the starting branch', async () => {
     const { git, cwd, env, hook } = await withOutbox();
     hook('kill -INT "$OUTBOXIFY_PID"');
-    const command = ['-c', 'OUTBOXIFY_PID=$$ exec "$@"', 'sh', process.execPath, path.resolve('bin/outboxify.js')];
+    const command = ['-c', 'OUTBOXIFY_PID=$$ exec "$@"', 'sh', process.execPath, installedBin()];
     const { status } = spawnSync('sh', [...command, 'rewrite', '--all', '--branch'], { cwd, env });
     expect(status).toBe(130);
     expect([git('branch'), git('status', '--porcelain')]).toEqual([`* main\n  ${payBranch}`, '']);

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import path from 'node:path';
+import { installedBin } from '../pack/installed.js';
 
 export interface RunResult {
   readonly code: number | null;
@@ -19,15 +19,13 @@ export interface RunOptions {
 /** Hides this repository's remote from git, so that `ci` writes the same job in every clone. */
 export const withoutOrigin = { GIT_CONFIG_COUNT: '1', GIT_CONFIG_KEY_0: 'remote.origin.url', GIT_CONFIG_VALUE_0: '' };
 
-const bin = path.resolve('bin/outboxify.js');
-
-/** Runs the built command line, standard input closed. */
+/** Runs the packed and installed command line, standard input closed. */
 export function outboxify(
   args: readonly string[],
   { cwd, env = {}, uid, output }: RunOptions = {},
 ): Promise<RunResult> {
   return new Promise((resolve, reject) => {
-    const child = spawn(process.execPath, [bin, ...args], {
+    const child = spawn(process.execPath, [installedBin(), ...args], {
       cwd,
       uid,
       stdio: ['ignore', typeof output === 'number' ? output : 'pipe', 'pipe'],

@@ -129,7 +129,7 @@ describe('a rewrite', () => {
     writeFileSync(file, readFileSync(file, 'utf8').replace('{ joinPool }', '{ joinPool, waitFor }'));
     await runAll(cwd, 'rewrite pack --to dual-publish --write');
     expect(readFileSync(file, 'utf8').match(/\{[^{}]*\} = require\('.\/outbox.*/g)).toEqual([
-      expect.stringMatching(/waitFor,[^]*withOutbox/),
+      expect.stringMatching(/^(?=[^]*waitFor)[^]*dualPublish/),
     ]);
     const recorded = (): string => readFileSync(path.join(cwd, 'app/outbox/.generated.json'), 'utf8');
     expect(recorded()).toContain('"runtime/buses/amqplib.js"');

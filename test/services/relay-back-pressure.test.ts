@@ -13,6 +13,7 @@ import { service as ledger } from '../templates/render.js';
 import { connectWithTables } from './generated-tables.js';
 import { createTestRelay, eventually, fakePublisher, statusCounts, storeEvents } from './relay-kit.js';
 import { freshDatabase } from './service.js';
+import { installedBin } from '../pack/installed.js';
 
 const database = await freshDatabase();
 const route = { transport: 'nest', client: 'ORDERS', pattern: 'any' } as const;
@@ -21,7 +22,7 @@ const routes = { 'order.placed': route, 'page.viewed': route };
 describe.skipIf(!database.available)("Node's relay", () => {
   const root = temporaryProject({
     'package.json': JSON.stringify({ name: ledger.name, dependencies: { pg: '^8', amqplib: '*' } }),
-    'node_modules/.bin/outboxify': `#!/bin/sh\nexec '${process.execPath}' '${path.resolve('bin/outboxify.js')}' "$@"\n`,
+    'node_modules/.bin/outboxify': `#!/bin/sh\nexec '${process.execPath}' '${installedBin()}' "$@"\n`,
     ...Object.fromEntries(
       renderDeploymentFiles(memoryWorkspace({}), ledger).map(({ file, content }) => [file, content]),
     ),

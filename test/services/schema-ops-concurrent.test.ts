@@ -1,7 +1,6 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import path from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { withConnection, type DatabaseConnection } from '../../src/check/schema/connection.js';
 import { purgeInbox, purgeOutbox } from '../../src/ops/purge.js';
@@ -10,6 +9,7 @@ import { defaultTables, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { isLong } from '../repetitions.js';
 import { createTables, operatedDatabases, receive, statuses, store, type Operated } from './operated.js';
+import { installedBin } from '../pack/installed.js';
 
 const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mariadb');
 const day = 86_400;
@@ -97,7 +97,7 @@ describe.each(databases)('a purge on $dialect', (database) => {
       for (let stored = 0; stored < count; stored += 1000)
         await store(database, { status: 'sent', age: 20 * day, count: 1000 });
       const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
-      const child = spawn(process.execPath, [path.resolve('bin/outboxify.js'), ...args], {
+      const child = spawn(process.execPath, [installedBin(), ...args], {
         cwd: temporaryProject({ 'package.json': '{}' }),
         stdio: ['ignore', 'pipe', 'inherit'],
       });

@@ -9,6 +9,7 @@ import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js
 import { repetitions } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 import { isHere, target, type Target } from './target.js';
+import { installedBin } from '../pack/installed.js';
 
 const relay = readFileSync('packages/runtime/src/relay/rows.ts', 'utf8');
 const inbox = readFileSync('packages/runtime/src/rows.ts', 'utf8');
@@ -58,7 +59,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
     const before = await dump();
     const child = spawn(
       process.execPath,
-      ['bin/outboxify.js', 'check', '--cwd', 'schemas', '--db', postgres.url, '--probe'],
+      [installedBin(), 'check', '--cwd', 'schemas', '--db', postgres.url, '--probe'],
       { stdio: 'ignore' },
     );
     const client = new pg.Client({ connectionString: postgres.url });

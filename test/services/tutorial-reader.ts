@@ -7,6 +7,7 @@ import { expect } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import type { RunResult } from '../cli/run.js';
 import { temporaryProject } from '../project.js';
+import { installedBin } from '../pack/installed.js';
 
 type Variables = Record<string, string>;
 
@@ -19,7 +20,7 @@ export class TutorialReader {
 
   constructor(variables: Variables) {
     const home = temporaryProject({});
-    symlinkSync(path.resolve('bin/outboxify.js'), path.join(home, 'outboxify'));
+    symlinkSync(installedBin(), path.join(home, 'outboxify'));
     this.env = { HOME: home, PWD: process.cwd(), PATH: `${home}:${process.env['PATH']}`, ...variables };
   }
 

@@ -11,6 +11,7 @@ import { readGenerated, writeGenerated } from '../../src/workspace/generated.js'
 import { diskSink } from '../../src/workspace/sink.js';
 import { outboxify } from '../cli/in-process.js';
 import { flatLayout, temporaryProject } from '../project.js';
+import { installedBin } from '../pack/installed.js';
 
 const service = { root: '.', outbox: 'src/outbox' };
 const record = 'src/outbox/.generated.json';
@@ -344,13 +345,7 @@ describe('outboxify update', () => {
       syncBuiltinESMExports();`;
     const { signal } = spawnSync(
       process.execPath,
-      [
-        '--import',
-        `data:text/javascript,${encodeURIComponent(killer)}`,
-        path.resolve('bin/outboxify.js'),
-        'update',
-        '--write',
-      ],
+      ['--import', `data:text/javascript,${encodeURIComponent(killer)}`, installedBin(), 'update', '--write'],
       { cwd },
     );
     expect(signal).toBe('SIGKILL');

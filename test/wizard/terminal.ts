@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from 'node:child_process';
-import path from 'node:path';
+import { installedBin } from '../pack/installed.js';
 
 /** Whether this machine can give a program a terminal: `script` of util-linux. */
 export const hasTerminal = ((): boolean => {
@@ -26,7 +26,7 @@ export const keys = { enter: '\r', down: '\u001b[B', up: '\u001b[A', interrupt: 
 
 /** Runs the built command line on a real terminal. */
 export function onTerminal(args: readonly string[], cwd: string, env: Readonly<Record<string, string>> = {}): Terminal {
-  const command = [process.execPath, path.resolve('bin/outboxify.js'), ...args].map((part) => `'${part}'`).join(' ');
+  const command = [process.execPath, installedBin(), ...args].map((part) => `'${part}'`).join(' ');
   const child = spawn('script', ['-qec', `stty cols 200 rows 50; exec ${command}`, '/dev/null'], {
     cwd,
     stdio: ['pipe', 'pipe', 'inherit'],

@@ -1,0 +1,19 @@
+import { chmodSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { TestProject } from 'vitest/node';
+
+declare module 'vitest' {
+  export interface ProvidedContext {
+    /** Where `installedBin` installs: outside the checkout, so that no dev dependency can be found. */
+    readonly installFolder: string;
+  }
+}
+
+export default function setup(project: TestProject): () => void {
+  const folder = mkdtempSync(path.join(tmpdir(), 'outboxify-installed-'));
+  // Some tests run the tool as another user.
+  chmodSync(folder, 0o755);
+  project.provide('installFolder', folder);
+  return () => rmSync(folder, { recursive: true, force: true });
+}
