@@ -110,6 +110,7 @@ async function runTask(
       for (const change of written.filter(({ before, after }) => before !== after))
         changes.set(change.file, { ...(changes.get(change.file) ?? change), after: change.after });
       for (const each of description.toDo ?? []) toDo.add(each);
+      for (const each of written.flatMap(({ notes }) => notes ?? [])) toDo.add(each);
       for (const each of description.notices ?? []) notices.add(each);
     },
   });
