@@ -12,7 +12,10 @@ interface Match {
 
 interface Code {
   readonly lines: readonly CodeLine[];
-  /** Returns the functions that these lines are in. */
+  /**
+   * Returns the functions that these lines are in, each with the number of braces that are open above the lines. Code
+   * that a later rewrite has moved into its callback is more than reformatted.
+   */
   ownersOf(lines: Lines): readonly string[];
   /** Returns the runs of whole lines that have this code, in one of these functions. */
   find(code: string, owners: readonly string[]): readonly Lines[];
@@ -90,14 +93,18 @@ function mergeMatches(matches: readonly Match[]): readonly Match[] | null {
 function readCode(body: Body): Code {
   const lines = readCodeLines(body.lines.join('\n'));
   const [starts, ends] = [new Map<number, number>(), new Map<number, number>()];
-  let text = '';
+  const depths = new Map<number, number>();
+  let [text, depth] = ['', 0];
   for (const { start, end, code } of lines) {
     starts.set(text.length, start);
+    depths.set(start, depth);
+    for (const token of code.split('\0')) depth += Number(token === '{') - Number(token === '}');
     text += code;
     ends.set(text.length, end);
   }
   const names = body.keys.map((key) => key.slice(0, key.lastIndexOf('\n')).replace(/[\s'"]/g, ''));
-  const ownersOf: Code['ownersOf'] = ({ start, end }) => names.slice(start, end);
+  const ownersOf: Code['ownersOf'] = ({ start, end }) =>
+    names.slice(start, end).map((name) => `${name} ${depths.get(start)}`);
   const find: Code['find'] = (code, owners) => {
     const found: Lines[] = [];
     for (let at = text.indexOf(code); at !== -1; at = text.indexOf(code, at + 1)) {
