@@ -299,7 +299,7 @@ function takeRemainder(workspace: Workspace, record: UndoRecord, neededPlaces: R
   const choose: PartChoice = ({ place, hunk }, undo) => {
     if (neededPlaces.has(place)) return null;
     if (keepsCapture && removes(hunk, OFFER)) return null;
-    if (locate(undo, workspace.read(undo.file) ?? '', [hunk])[0] === null) return null;
+    if (locate(undo, workspace.read(undo.file) ?? '', [hunk]) === null) return null;
     return hunk;
   };
   try {
