@@ -32,6 +32,10 @@ it.each([
   ["...[{ name: 'chores' }, { name: 'letters' }]", 1],
   ['...Object.values(Names).map((name) => ({ name }))', 1],
   ['...queues', 1],
+  ['...Object.values(Names).map(toQueue)', 1],
+  ["toQueue('chores'), ...Queues.list().filter(Boolean)", 1],
+  ['...Object.values(byName)', 1],
+  ["toQueue('chores'), onHost('letters', 'other')", 2],
   ["...[{ name: 'chores' }, { name: 'letters', redis: { host: 'other' } }]", 2],
 ])('registerQueue(%s) has %i servers', async (registered, count) => {
   const source = `import { BullModule, InjectQueue } from '@nestjs/bull';
@@ -41,6 +45,10 @@ import knex from 'knex';
 const db = knex({ client: 'pg' });
 enum Names { Chores = 'chores', Letters = 'letters' }
 const queues = Object.values(Names).map((name) => ({ name, defaultJobOptions: { attempts: 2 } }));
+const toQueue = (name: string) => ({ name });
+const onHost = (name: string, host: string) => ({ name, redis: { host } });
+const byName = { chores: { name: 'chores' }, letters: toQueue('letters') };
+class Queues { static list() { return queues; } }
 @Injectable()
 export class Hives {
   constructor(@InjectQueue('chores') private readonly chores: Queue) {}

@@ -35,6 +35,8 @@ export function runProcess(
 
 /** Ends the process after the work, with 1 if it fails. */
 export function runToEnd(work: () => Promise<void>): void {
+  // Importing the application starts its recovery, which has none of the service's clients here.
+  process.env['OUTBOX_RECOVERY'] = 'off';
   logConsole();
   process.on('uncaughtException', (error: unknown) => {
     end(error, { stack: error instanceof Error ? error.stack : undefined });

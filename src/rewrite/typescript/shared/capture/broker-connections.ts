@@ -149,12 +149,55 @@ function connectedBy(
   if (made === null || !maker.module.test(`'${made.module}'`) || !maker.name.test(made.name)) return [];
   const given = (call.arguments ?? [])
     .slice(maker.from ?? 0)
-    .filter((each) => maker.isModule !== true || !ts.isStringLiteralLike(each));
+    .filter((each) => maker.isModule !== true || !(ts.isStringLiteralLike(each) || hasNoAddress(code, each, 0)));
   const addresses = combine(given.map((each) => addressesOf(code, each, 0))).map((parts) =>
     [...new Set(parts)].sort().join(' '),
   );
   // Without an address, a queue of a Nest module takes that of the root module.
   return addresses.filter((address) => address !== '' || maker.isModule !== true);
+}
+
+/** True for options, or a list of them, that are known to name no server, however they are put together. */
+function hasNoAddress(code: Code, given: ts.Node, depth: number): boolean {
+  if (depth > MAX_DEPTH) return false;
+  const node = bare(given);
+  const holds = (each: ts.Node): boolean => hasNoAddress(code, each, depth + 1);
+  if (ts.isArrayLiteralExpression(node)) return node.elements.every(holds);
+  if (ts.isObjectLiteralExpression(node))
+    return node.properties.every((option) => {
+      if (ts.isSpreadAssignment(option)) return holds(option.expression);
+      if (keyOf(option) === 'useFactory') return holds(valueOfOption(option));
+      return !CONTAINERS.test(keyOf(option)) && !PARTS.test(keyOf(option));
+    });
+  const sources = findOptionSources(code, node);
+  return sources.length > 0 && sources.every(holds);
+}
+
+/** Returns the expressions from which a node takes its options. Empty if they are not known. */
+function findOptionSources(code: Code, node: ts.Node): readonly ts.Node[] {
+  if (ts.isSpreadElement(node)) return [node.expression];
+  if (ts.isConditionalExpression(node)) return [node.whenTrue, node.whenFalse];
+  if (isFunctionNode(node)) return listReturned(node);
+  if (!ts.isCallExpression(node)) return findMappedList(node) ?? valuesOf(code, node);
+  const { expression: callee, arguments: args } = node;
+  if (!ts.isPropertyAccessExpression(callee)) return findCallResults(code, node);
+  if (/^(?:map|flatMap)$/.test(callee.name.text)) return args;
+  if (callee.name.text === 'filter') return [callee.expression];
+  if (callee.name.text === 'concat') return [callee.expression, ...args];
+  if (callee.getText() !== 'Object.values') return findCallResults(code, node);
+  const objects = args.flatMap((each) => endsOf(code, each));
+  return objects.every(ts.isObjectLiteralExpression)
+    ? objects.flatMap((each) => each.properties.map(valueOfOption))
+    : [];
+}
+
+/** Returns `queues` for `queue` in `queues.map((queue) => …)`. */
+function findMappedList(node: ts.Node): readonly [ts.Node] | null {
+  const parameter = findDeclaration(node);
+  if (parameter === null || !ts.isParameter(parameter)) return null;
+  const call = parameter.parent.parent;
+  if (!ts.isCallExpression(call) || methodOf(call) !== 'map') return null;
+  return ts.isPropertyAccessExpression(call.expression) ? [call.expression.expression] : null;
 }
 
 /** The parts of an address, as source text. */
@@ -222,8 +265,18 @@ function isOptions(node: ts.Node): boolean {
 
 /** Returns what a call can return. The analysis resolves no call in a decorator, so the callee is followed here, too. */
 function findCallResults(code: Code, call: ts.CallExpression): readonly ts.Node[] {
-  const callees = new Set([...calleeFunctions(code, call), ...endsOf(code, call.expression)]);
+  const callees = new Set([
+    ...calleeFunctions(code, call),
+    ...endsOf(code, call.expression),
+    ...findStaticMembers(code, call.expression),
+  ]);
   return [...callees].filter(isFunctionNode).flatMap(listReturned);
+}
+
+function findStaticMembers(code: Code, node: ts.Node): readonly ts.Node[] {
+  if (!ts.isPropertyAccessExpression(node)) return [];
+  const classes = endsOf(code, node.expression).filter(ts.isClassLike);
+  return classes.flatMap(({ members }) => members.filter(({ name }) => name?.getText() === node.name.text));
 }
 
 function addressesOfOption(code: Code, option: ts.ObjectLiteralElementLike, depth: number): readonly Address[] {
