@@ -27,10 +27,13 @@ ${source}
   const run = async (...args: string[]) => JSON.parse(await text(...args, '--format', 'json'));
   await run('init');
   for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
-  /** Answers each question with its last choice. */
+  /** Answers each question with its last choice other than `harmless`. */
   const write = async (...args: string[]) => {
     const { questions = [], reasons } = await run(...args, '--write');
-    const answers = questions.flatMap(({ id, choices }) => ['--answer', `${id}=${choices.at(-1).value}`]);
+    const answers = questions.flatMap(({ id, choices }) => [
+      '--answer',
+      `${id}=${choices.findLast(({ value }) => value !== 'harmless').value}`,
+    ]);
     expect(answers.length === 0 ? reasons : (await run(...args, ...answers, '--write')).reasons).toEqual([]);
     return {
       asked: questions.map(({ id }) => id.split(':')[0]),

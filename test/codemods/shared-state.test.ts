@@ -203,7 +203,9 @@ test('a record of progress that can wait for the commit has to', () => {
 });
 
 test('progress that a job only reports may stay where it is', () => {
-  expect(plan(job(`${write} await job.updateProgress(50); ${write}`)).choices).toEqual([['inside', 'after']]);
+  expect(plan(job(`${write} await job.updateProgress(50); ${write}`)).choices).toEqual([
+    ['inside', 'after', 'harmless'],
+  ]);
 });
 
 test('a job that tells a retry from its first attempt is asked about, unless it only logs that', () => {

@@ -193,7 +193,11 @@ function plan(input: RewriteInput, program: Program, answers: Readonly<Record<st
   return plan(input, program, {
     ...answers,
     ...Object.fromEntries(
-      open.map(({ id, choices }) => [id, choices[choiceOf(program, id, choices.length)]?.value ?? '']),
+      open.map(({ id, choices }) => {
+        // A subscriber's outside calls are observed, so it would be false to declare one harmless.
+        const honest = choices.filter(({ value }) => value !== 'harmless' || !id.startsWith('external:'));
+        return [id, honest[choiceOf(program, id, honest.length)]?.value ?? ''];
+      }),
     ),
   });
 }

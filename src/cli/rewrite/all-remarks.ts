@@ -90,7 +90,7 @@ function textLines({ noun, number, text, questions }: Remark): readonly string[]
   const [first] = questions;
   const kind = first === undefined ? '' : ` (${kindOf(first.id)})`;
   const flags = questions
-    .filter((each) => !isRisk(each) && kindOf(each.id) !== 'gap')
+    .filter((each) => each.choices.length > 1 && kindOf(each.id) !== 'gap')
     .map(({ id, choices, recommended }) => {
       const advice = recommended === undefined ? '' : `  Recommended: ${recommended.value}. ${recommended.reason}`;
       return `  --answer ${shellWord(id)}=<${choices.map(({ value }) => value).join('|')}>${advice}`;
@@ -104,7 +104,7 @@ function textLines({ noun, number, text, questions }: Remark): readonly string[]
 
 function choiceLines(question: Question): readonly string[] {
   const { id, choices, recommended } = question;
-  if (isRisk(question)) return choices.map(({ text }) => `  If so: ${text}`);
+  if (isRisk(question)) return choices.map(({ value, text }, at) => `  ${at === 0 ? 'If so' : value}: ${text}`);
   if (kindOf(id) !== 'gap') return choices.map(({ value, text }) => `  ${value}: ${text}`);
   return [
     ...choices.map(

@@ -6,9 +6,18 @@
 import { createHash } from 'node:crypto';
 import type { Question, RiskList } from '../../core/outcome.js';
 import { kindOf, questionKinds } from './questions/kinds.js';
+import { isHarmless } from './questions/protection.js';
 
+/** `harmless` does not count as a choice: it declares that there is no risk, and `--accept` never gives it. */
 export function isRisk({ choices }: Question): boolean {
-  return choices.length === 1;
+  return choices.filter(({ value }) => !isHarmless(value)).length === 1;
+}
+
+/** Returns what accepting a risk means, and how to declare its call harmless where that is offered. */
+function describeRisk({ id, choices }: Question): string {
+  return choices
+    .map(({ value, text }) => (isHarmless(value) ? `Or --answer ${id}=${value}: ${text}` : `If so: ${text}`))
+    .join(' ');
 }
 
 /** Returns the risks among some questions, worst first, or undefined if there are none. */
@@ -17,8 +26,8 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
   const items = questions
     .filter(isRisk)
     .toSorted((a, b) => kinds.indexOf(kindOf(a.id)) - kinds.indexOf(kindOf(b.id)))
-    .flatMap(({ id, text, choices }) =>
-      choices.map((choice) => ({ id, value: choice.value, text: `${text} If so: ${choice.text}` })),
+    .flatMap((risk) =>
+      risk.choices.slice(0, 1).map(({ value }) => ({ id: risk.id, value, text: `${risk.text} ${describeRisk(risk)}` })),
     );
   if (items.length === 0) return undefined;
   // The hash leaves out the texts. They quote code, which the rewrite of another handler may edit.
@@ -27,7 +36,15 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
 
 /** Returns the ids that `--accept` takes for a list: its own, and the one that releases up to 0.4 printed for it. */
 export function idsOf({ id: own, items }: RiskList): readonly string[] {
-  return [own, hashOf(items.map(({ id, value, text }) => `${id}=${value} ${text.replace(/(?<=\.\w+):\d+/g, '')}`))];
+  return [
+    own,
+    hashOf(
+      items.map(
+        ({ id, value, text }) =>
+          `${id}=${value} ${text.replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')}`,
+      ),
+    ),
+  ];
 }
 
 function hashOf(lines: readonly string[]): string {

@@ -22,9 +22,9 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
       example: ['await orders.insert(order);', 'await payments.charge(order);', "await queue.add('placed', order);"],
     },
     external: {
-      choices: ['after', 'inside', 'commit-before'],
+      choices: ['after', 'inside', 'commit-before', 'harmless'],
       about:
-        "A call between a write and its publish reaches outside the process, where a rollback cannot undo it. 'after' runs it after the commit. 'inside' leaves it in the transaction, which keeps its rows locked meanwhile. 'commit-before' commits the earlier writes first, as the legacy code does.",
+        "A call between a write and its publish reaches outside the process, where a rollback cannot undo it. 'after' runs it after the commit. 'inside' leaves it in the transaction, which keeps its rows locked meanwhile. 'commit-before' commits the earlier writes first, as the legacy code does. In an inbox on Node, 'harmless' leaves it where it is, and is kept for that function in the whole project.",
       example: [
         'await orders.insert(order);',
         'await payments.charge(order); // A retry after a rollback charges again.',

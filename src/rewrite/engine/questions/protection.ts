@@ -98,12 +98,28 @@ export function gapQuestion(id: string, { calls, other, lines, declarable, move 
 
 const NOT_DECLARABLE = 'What is in the way is no outside call, or it writes or publishes.';
 
+function listNames(calls: readonly DeclarableCall[]): string {
+  const names = calls.map((call) => `'${call.name}' of ${'library' in call ? call.library : call.file}`);
+  return [...new Set(names)].join(', ');
+}
+
+const HARMLESS_IN_INBOX: Choice = {
+  value: 'harmless',
+  text: 'It does not matter that the function runs before the commit, and again when a message is retried after a rollback. It stays where it is, and the written rows stay locked meanwhile. The answer also serves every subscriber and handler rewritten later.',
+};
+
+/** Adds the choice `harmless` to an inbox's question. The text names the functions, since `--all` groups by choices. */
+export function withHarmlessChoice(question: Decision, calls: readonly DeclarableCall[]): Decision {
+  if (calls.length === 0) return question;
+  const text = `${question.text} ('harmless' covers ${listNames(calls)}.)`;
+  return { ...question, text, choices: [...question.choices, HARMLESS_IN_INBOX] };
+}
+
 function offerHarmless(declarable: GapFacts['declarable']): Choice {
-  const names = declarable.flat().map((call) => `'${call.name}' of ${'library' in call ? call.library : call.file}`);
   const remains = declarable.some((calls) => calls.length === 0) ? ', but the gap has another cause too' : '';
   return {
     value: 'harmless',
-    text: `The write stays uncommitted during ${[...new Set(names)].join(', ')}, here and in every handler rewritten later, which is right only if nobody can tell${remains}.`,
+    text: `The write stays uncommitted during ${listNames(declarable.flat())}, here and in every handler and subscriber rewritten later, which is right only if nobody can tell${remains}.`,
   };
 }
 

@@ -18,6 +18,7 @@ import { supports } from '../../../scaffold/api-level.js';
 import { hasTableCode } from '../../../scaffold/node/table-code.js';
 import type { CodemodContext, SubscriberCodemod } from '../../engine/codemod.js';
 import { consumerOf } from '../../engine/consumer.js';
+import { isHarmless } from '../../engine/questions/protection.js';
 import { subscriptionsQuestion } from '../../engine/questions/subscribers.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
@@ -27,6 +28,7 @@ import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapSpan } from
 import { payloadNotes } from '../shared/rules/payload.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { checkOutbox } from '../shared/rules/service-rules.js';
+import { withoutHarmlessSteps } from '../shared/subscriber-rules/harmless-steps.js';
 import { lacksAttributes } from '../shared/subscriber-rules/inbox-headers.js';
 import { checkRetries } from '../shared/subscriber-rules/retries.js';
 import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
@@ -127,7 +129,9 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     ({ publish }) =>
       around === undefined || ![publish, ...publish.path].some((each) => isWithin(each.span, rangeOf(around))),
   );
-  const { steps } = trace(code, span, findings, tools.verdict);
+  const traced = trace(code, span, findings, tools.verdict).steps;
+  const { steps, ids: harmlessIds } = withoutHarmlessSteps(code, span, traced);
+  for (const id of harmlessIds) verdict.answered[id] = verdict.answerTo(id) ?? 'harmless';
   const state: ScopeState = {
     code,
     subject: subscriber,
@@ -142,7 +146,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const database = findDatabase(state);
 
   // 2. Decide whether it gets an inbox at all.
-  const canRecord = delivery !== null && database !== null && steps.some(isWork) && scratch.reasons.length === 0;
+  const canRecord = delivery !== null && database !== null && traced.some(isWork) && scratch.reasons.length === 0;
   // Whether it writes to the inbox's database. `otherWrites` go to another one.
   const writesInboxDatabase = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
   const missingPart = database === null ? NO_DATABASE : NO_WORK;
@@ -191,6 +195,12 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const onDuplicate = checkAcknowledgements(state, subscriber);
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
+  // A function that has just been declared harmless may have other calls, which the rules have already judged.
+  const declared = Object.fromEntries(Object.entries(verdict.answered).filter(([, value]) => isHarmless(value)));
+  if (Object.keys(declared).some((id) => !isHarmless(context.answers[id]))) {
+    const result = plan(subscriber, { ...context, answers: { ...context.answers, ...declared } }, target);
+    return result.kind === 'edits' ? { ...result, answers: { ...declared, ...result.answers } } : result;
+  }
   const needs = planTransaction(state, isKept);
   askAboutProgress(state);
   checkService(state);

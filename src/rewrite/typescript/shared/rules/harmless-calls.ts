@@ -28,11 +28,12 @@ export function findHarmlessId(code: Code, call: ts.Node): string | null {
 export function withoutHarmlessCalls(
   code: Code,
   steps: readonly TraceStep[],
+  mayCover: (step: ExternalStep) => boolean = () => true,
 ): { readonly steps: readonly TraceStep[]; readonly ids: readonly string[] } {
   if (!Object.values(code.context.answers).some(isHarmless)) return { steps, ids: [] };
   const ids = new Set<string>();
   const kept = steps.flatMap((step): readonly TraceStep[] => {
-    if (!isDeclarable(code, steps, step)) return [step];
+    if (!isDeclarable(code, steps, step) || !mayCover(step)) return [step];
     const all = step.parts ?? [step.node];
     const parts = all.filter((part) => {
       const used = findCoveringIds(code, step, part);
@@ -101,7 +102,7 @@ function isDeclarable(code: Code, steps: readonly TraceStep[], step: TraceStep):
 }
 
 /** True for a query, and for a call that writes or publishes where the trace does not show it, as in a listener. */
-function hidesWork(code: Code, node: ts.Node): boolean {
+export function hidesWork(code: Code, node: ts.Node): boolean {
   if (isInvocation(node) && findChain(code, node) !== null) return true;
   const call = code.resolved(node);
   if (call === undefined) return false;
@@ -110,20 +111,27 @@ function hidesWork(code: Code, node: ts.Node): boolean {
   return calls.some(({ effects }) => effects.write || effects.publish);
 }
 
-/** Returns the answers that cover one outside call of a step. Empty if it can be reached past all of them. */
+/** Returns the answers that cover one outside call of a step. */
 function findCoveringIds(code: Code, step: ExternalStep, part: ts.Node): readonly string[] {
-  const isDeclared = (call: ts.Node): boolean => findHarmlessId(code, call) !== null;
+  const calls = findCoveringCalls(code, step, part, (call) => findHarmlessId(code, call) !== null);
+  return calls.flatMap((call) => findHarmlessId(code, call) ?? []);
+}
+
+/** Returns the calls of some kind that lead to one outside call of a step. Empty if it can be reached past all of them. */
+export function findCoveringCalls(
+  code: Code,
+  step: ExternalStep,
+  part: ts.Node,
+  isDeclared: (call: ts.Node) => boolean,
+): readonly ts.Node[] {
   const covers = (call: ts.Node): boolean => isDeclared(call) && isPartOf(code, call, part);
   const outer = [part, ...levelsOf(step).map(({ node }) => node)].find(covers);
-  if (outer !== undefined) return [findHarmlessId(code, outer) ?? []].flat();
+  if (outer !== undefined) return [outer];
   if (step.parts === undefined) return [];
   const undeclared = findReached(code, step.node, isDeclared);
   if (isInside(part, step.node) && part.getSourceFile() === step.node.getSourceFile()) return [];
   if (liesIn(part, undeclared)) return [];
-  return [...undeclared]
-    .flatMap((fn) => callsIn(fn))
-    .filter(covers)
-    .flatMap((call) => findHarmlessId(code, call) ?? []);
+  return [...undeclared].flatMap((fn) => callsIn(fn)).filter(covers);
 }
 
 /** True if `part` is the call itself, or stands in a function that the call runs. */

@@ -13,6 +13,7 @@ import { findChangesAfterWrite, findMemoizedWrites } from '../rules/cache-change
 import { seesOtherValues } from '../rules/changed-values.js';
 import { readsChangingVariable } from '../rules/deferral.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { isHarmlessChange } from '../subscriber-rules/harmless-steps.js';
 import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
 import { calleeFunctions } from '../trace/origins.js';
 import { describe, levelsOf, type Level } from '../trace/trace.js';
@@ -20,7 +21,7 @@ import { describe, levelsOf, type Level } from '../trace/trace.js';
 export function checkEvictions(state: PlanState): void {
   checkMemoizedWrites(state);
   for (const [eviction, calls] of findChangesAfterWrite(state)) {
-    if (clearedObjectOf(eviction) === null) continue;
+    if (clearedObjectOf(eviction) === null || isHarmlessChange(state, calls)) continue;
     // Fillers are the functions that load rows into this cache. Without one, only `looksLikeCache` suggests that it is a cache.
     const fillers = findFillers(state.code, eviction);
     if (fillers.length === 0 && !looksLikeCache(eviction)) continue;

@@ -4,6 +4,7 @@
  * - `inside`: it stays, and the written rows remain locked while it runs.
  * - `after`: it is deferred, as `afterCommit(() => call())`.
  * - `commit-before`: it stays, and `await commitSoFar()` precedes it.
+ * - `harmless`, in an inbox: it stays, and nothing more is asked about its function.
  *
  * For each call, the places that would keep the code working are collected. The user chooses, unless one is a safe
  * default; with none, the rewrite is refused. A block is a call with the reads that decide whether it runs, as in
@@ -12,11 +13,14 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../../engine/questions/calls.js';
+import { harmlessId, withHarmlessChoice } from '../../../engine/questions/protection.js';
 import { COMMIT_BEFORE_RECORD } from '../../../engine/questions/subscribers.js';
 import { defer, findLaterWrite, isDeferrable, modeOf, sharesState } from '../rules/deferral.js';
 import { checkExpectations } from '../rules/expected-messages.js';
+import { listDeclarableCalls } from '../rules/harmless-calls.js';
 import { callQuestionId, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { findSharedChanges, markMessage, releaseMessage } from '../rules/shared-state.js';
+import { canBeHarmless, isLogLine } from '../subscriber-rules/harmless-steps.js';
 import { backgroundCalls } from '../trace/background.js';
 import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
@@ -155,6 +159,8 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
     const canUseDefault = verdict.answerTo(id) === undefined && mark === undefined && !mustDefer;
     const allowed = { canStay, canDeferAlone, guarded: block, canMove };
     const defaultPlace = canUseDefault ? findDefaultPlace(state, step, allowed) : null;
+    const mayDeclare = state.kind === 'subscriber' && canStay && defaultPlace === null && canBeHarmless(step);
+    const declarable = mayDeclare ? listDeclarableCalls(state.code, steps, step) : [];
     const question = {
       id,
       text: externalText({
@@ -171,8 +177,9 @@ export function placeExternalCalls(state: PlanState, deferred: ReadonlySet<Trace
     };
     const answer =
       defaultPlace === null
-        ? verdict.decide(question)
+        ? verdict.decide(withHarmlessChoice(question, declarable))
         : verdict.assume(question, defaultPlace.value, defaultPlace.note);
+    if (answer === 'harmless') for (const call of declarable) verdict.answered[harmlessId(call)] = answer;
     const moved = defaultPlace?.block ?? block;
     for (const call of moved?.calls ?? [step]) placed.add(call);
     if (answer === 'after' && moved !== undefined)
@@ -205,7 +212,7 @@ function unplaceableMessage({ node, role }: ExternalStep): string {
 }
 
 /** Refuses a lock that is released before the commit. Returns the external calls that record progress and so must wait for the commit. */
-function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMap<TraceStep, ts.Node> {
+function checkSharedState({ code, kind, span, steps, verdict }: PlanState): ReadonlyMap<TraceStep, ts.Node> {
   const { releases, marks, markingCalls } = findSharedChanges(
     code,
     span.statements,
@@ -216,6 +223,7 @@ function checkSharedState({ code, span, steps, verdict }: PlanState): ReadonlyMa
   const found = new Map<TraceStep, ts.Node>();
   for (const mark of [...marks, ...markingCalls]) {
     const { node, calls } = mark;
+    if (kind === 'subscriber' && calls.some((call) => isLogLine(code, call))) continue;
     const step = steps.find((each) => each.kind === 'external' && [node, ...calls].includes(each.node));
     if (step !== undefined) found.set(step, node);
     else if (marks.includes(mark)) verdict.refuse('external-await', markMessage(node));
