@@ -28,7 +28,7 @@ import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapSpan } from
 import { payloadNotes } from '../shared/rules/payload.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { checkOutbox } from '../shared/rules/service-rules.js';
-import { withoutHarmlessSteps } from '../shared/subscriber-rules/harmless-steps.js';
+import { withoutHarmlessSteps } from '../shared/transaction-rules/harmless-steps.js';
 import { lacksAttributes } from '../shared/subscriber-rules/inbox-headers.js';
 import { checkRetries } from '../shared/subscriber-rules/retries.js';
 import { isWork } from '../shared/subscriber-rules/swallowed-work.js';

@@ -13,7 +13,7 @@ import { findChangesAfterWrite, findMemoizedWrites } from '../rules/cache-change
 import { seesOtherValues } from '../rules/changed-values.js';
 import { readsChangingVariable } from '../rules/deferral.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
-import { isHarmlessChange } from '../subscriber-rules/harmless-steps.js';
+import { isHarmlessChange } from './harmless-steps.js';
 import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
 import { calleeFunctions } from '../trace/origins.js';
 import { describe, levelsOf, type Level } from '../trace/trace.js';

@@ -20,7 +20,7 @@ import { checkExpectations } from '../rules/expected-messages.js';
 import { listDeclarableCalls } from '../rules/harmless-calls.js';
 import { callQuestionId, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { findSharedChanges, markMessage, releaseMessage } from '../rules/shared-state.js';
-import { canBeHarmless, isLogLine } from '../subscriber-rules/harmless-steps.js';
+import { canBeHarmless, isLogLine } from './harmless-steps.js';
 import { backgroundCalls } from '../trace/background.js';
 import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
 import { indexOf } from '../trace/step-index.js';
