@@ -127,6 +127,12 @@ RUN true \\
   # dependencies
   && npm ci`,
   ],
+  [
+    'an entry script, which may install',
+    '.',
+    'Dockerfile',
+    'FROM node\n+COPY run.tgz ./\nCOPY package.json .\nENTRYPOINT ["start.sh"]',
+  ],
 ])('the tarball is copied only from where it lies: %s', (_, home, dockerfile, marked) => {
   const root = temporaryProject({
     ...Object.fromEntries(['.', 'front', 'back', 'back/jobs'].map((folder) => [`${folder}/package.json`, '{}'])),
@@ -142,6 +148,14 @@ function admit(files: Readonly<Record<string, string>>) {
   const changes = admitTarball(workspace, 'run.tgz');
   return { changes, unmended: findUnmended(workspace, 'run.tgz', '.', changes) };
 }
+
+test('an image of a whole repository has the tarball of a subfolder', () => {
+  const root = temporaryProject({
+    'app/package.json': '{}',
+    Dockerfile: 'FROM node\nCOPY . /src\nWORKDIR /src/app\nRUN npm ci',
+  });
+  expect(findUnmended(openWorkspace(root, { exclude: [] }), 'app/run.tgz', 'app', [])).toEqual([]);
+});
 
 test('an install from bind mounts gets one more', () => {
   const install = '--mount=type=bind,source=package.json,target=package.json npm ci\r\n';

@@ -41,7 +41,8 @@ export function listImages(workspace: Workspace, home: string): Image[] {
     const score = (folder: string): number => sources.filter((source) => exists(joinPath(folder, source))).length;
     const scores = candidates.map(score);
     const best = candidates.filter((_, index) => scores[index] === Math.max(...scores));
-    const context = best.find((folder) => above.includes(folder) && isPackage(folder)) ?? best.at(-1) ?? '.';
+    const hasProject = (folder: string): boolean => isPackage(folder) || isInFolder(home, folder);
+    const context = best.find((folder) => above.includes(folder) && hasProject(folder)) ?? best.at(-1) ?? '.';
     // It may be the image of any package.
     if (!above.includes(context)) return { file, context: above[0] ?? '.', alternatives: [context] };
     // `docker/web.Dockerfile` may be built in `web`.

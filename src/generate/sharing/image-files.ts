@@ -66,11 +66,12 @@ export function traceInstalls(text: string, context: string, followed: readonly 
       if (keyword === 'WORKDIR') stage.workdir = resolve(workdir, rest.replaceAll('"', ''));
       if (['CMD', 'ENTRYPOINT', 'ONBUILD'].includes(keyword)) startCommands.push(rest);
       const files = keyword === 'RUN' ? new Map(stage.files) : stage.files;
-      for (const transfer of readTransfers(instruction)) {
+      const transferred = readTransfers(instruction).flatMap((transfer) => {
         const source =
           transfer.from === undefined ? inContext : filesFor(transfer, stages.get(transfer.from.toLowerCase()));
-        for (const [at, placed] of applyTransfer(transfer, source, workdir)) files.set(at, placed);
-      }
+        return applyTransfer(transfer, source, workdir);
+      });
+      for (const [at, placed] of transferred) files.set(at, placed);
       if (keyword !== 'RUN') continue;
       const command = rest.replace(/^(?:--\S+\s+)*/, '');
       const folders = findInstalls(command, workdir);
@@ -78,7 +79,8 @@ export function traceInstalls(text: string, context: string, followed: readonly 
       applyCommand(command, stage.files, workdir);
     }
     const folders = findInstalls(startCommands.join('\n'), stage.workdir ?? '/');
-    if (folders.length > 0) steps.push({ folders, files: stage.files });
+    const startsScript = startCommands.some((command) => /\.sh\b|entrypoint/.test(command));
+    if (folders.length > 0 || startsScript) steps.push({ folders, files: stage.files });
     for (const key of [String(index), name ?? []].flat()) stages.set(key, stage);
   }
   return steps;
