@@ -1,9 +1,10 @@
 // Models a field that holds the open transaction: `db.transaction((trx) => { this.open = trx; … })`. By its type alone, it would
 // pass for the pool, and for a field that is always set. So it is a slot of the async context while that callback runs.
 import { oncePerObject } from '../../core/memo.js';
-import type { FileFacts } from '../../ir/facts.js';
+import type { Expression, FileFacts } from '../../ir/facts.js';
 import { visitSteps } from '../../ir/visit.js';
 import { UNDEFINED, type Value } from '../domain/values.js';
+import { TRANSACTION_METHOD } from '../heuristics/databases.js';
 import { assignersOf, nameOf } from '../symbols/assignments.js';
 import { memberKey } from '../symbols/keys.js';
 import type { ClassRef } from '../symbols/program.js';
@@ -16,7 +17,7 @@ const listTargets = oncePerObject((facts: FileFacts): ReadonlySet<string | null>
   const callbacks: number[] = [];
   for (const { body } of facts.functions)
     visitSteps(body, (e) => {
-      if (e.kind === 'call' && e.callee.kind === 'member' && /transact/i.test(e.callee.name))
+      if (e.kind === 'call' && opensTransaction(e))
         callbacks.push(...e.args.flatMap((each) => (each.kind === 'function' ? each.id : [])));
     });
   const targets = new Set<string | null>();
@@ -30,6 +31,12 @@ const listTargets = oncePerObject((facts: FileFacts): ReadonlySet<string | null>
   }
   return targets;
 });
+
+/** Also true for `prisma.$transaction(…)` and `db.transaction().execute(…)`. */
+function opensTransaction(e: Expression): boolean {
+  if (e.kind !== 'call' || e.callee.kind !== 'member') return false;
+  return TRANSACTION_METHOD.test(e.callee.name.replace('$', '')) || opensTransaction(e.callee.object);
+}
 
 function isTransactionField({ program }: InterpreterState, ref: ClassRef, name: string): boolean {
   return listTargets(program.facts(ref.file)).has(`this.${name}`);
