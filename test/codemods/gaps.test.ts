@@ -223,7 +223,9 @@ it('stores the message of a listener that only publishes together with the job b
 it('leaves the write and the call in the way outside a scope with a gap', async () => {
   const { rewrite, read } = await project(script(head, { lend: `await fetch('/hook');\n  ${add}` }), packages);
   await rewrite('lend', '--answer', 'gap=as-is');
-  expect(read('src/loans.js')).toMatch(/insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}await dualPublish\(/);
+  expect(read('src/loans.js')).toMatch(
+    /insert\(\{ id \}\);\n {2}await fetch\('\/hook'\);\n {2}\/\/.*\n {2}await dualPublish\(/,
+  );
 });
 
 it('takes a cache of clients for no outside call, unlike a cache of rows', async () => {

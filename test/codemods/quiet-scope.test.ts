@@ -423,7 +423,7 @@ exports.lend = async function lend(req) {
     const other = 'exports.other = (card) => Promise.all([register(card), attach(card)]);';
     const patch = await patchOf(`${attach}\n${register(body)}\n${other}`, registers);
     expect(patch).toContain("protection: 'gap'");
-    expect(patch).toMatch(/^ +await register\(.*\n(?:[-\\].*\n)*\+ +await dualPublish/m);
+    expect(patch).toMatch(/^ +await register\(.*\n(?:[-\\].*\n)*\+ +\/\/.*\n\+ +await dualPublish/m);
   });
 
   it.each([
