@@ -101,5 +101,5 @@ test('a handler whose publisher does more gets the captured form, which can reac
   const { run, read } = await project({ ...orderProject, [file]: counting });
   await run('rewrite OrderService.place --to dual-publish --write');
   await run('rewrite OrderService.place --to outbox-only --force test --write');
-  expect(read(file)).toMatch(/[sS]toreOnly\([^]*this\.announce\([^]*this\.sent \+= 1/);
+  expect(read(file)).toMatch(/stage: 'outbox-only'[^]*this\.announce\([^]*this\.sent \+= 1/);
 });

@@ -18,7 +18,9 @@ export const PROOF_TITLE = 'Proof';
 /** Whether a rewrite brings a scope to this stage. `prove` switches scopes off, and the explicit form has none. */
 export function isProvable(changes: readonly Change[], stage: string): boolean {
   const scope =
-    stage === 'dual-publish' ? /stage: ['"]dual-publish|->dualPublish\(/g : /stage: ['"]outbox-only|->storeOnly\(/g;
+    stage === 'dual-publish'
+      ? /stage: ['"]dual-publish|\b[dD]ualPublish\(/g
+      : /stage: ['"]outbox-only|\b[sS]toreOnly\(/g;
   const countIn = (text: string | null): number => text?.match(scope)?.length ?? 0;
   return changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before));
 }
