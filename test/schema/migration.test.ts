@@ -337,6 +337,7 @@ describe('the data source', () => {
       'entities: [__dirname + settings.entities], migrations: [__dirname + settings.migrations]',
       ['register-entity'],
     ],
+    ['a variable', "entities: ['src/**/*.entity.ts'], migrations: [process.env.MIGRATIONS]", ['register-migration']],
     ['synchronize', "entities: ['src/**/*.entity.ts'], synchronize: true", ['synchronize']],
     [
       'listed migrations',

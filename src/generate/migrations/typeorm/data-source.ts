@@ -16,6 +16,7 @@ export function connectionFollowUps(
   const texts = own.length > 0 ? own : readSharedDataSourceTexts(workspace, root);
   const registration = findEntityRegistration(texts, root, entity.file);
   const listed = findListedMigrations(texts);
+  const byVariable = texts.find(({ text }) => /\bmigrations\s*:\s*\[?[^\],]*\bprocess\.env\b/.test(text))?.file;
   const synchronizing = texts.find(({ text }) => /\bsynchronize\s*:\s*true\b/.test(text))?.file;
   const known = "'migration:generate' knows the table's key and index.";
   const register: Readonly<Record<EntityRegistration['kind'], (file: string) => string>> = {
@@ -36,6 +37,14 @@ export function connectionFollowUps(
           {
             code: 'synchronize',
             message: `'${synchronizing}' has 'synchronize: true': TypeORM would make the table from the entity when the service starts, and the migration would then fail. Turn it off, or run the migration first.`,
+          },
+        ]),
+    ...(byVariable === undefined
+      ? []
+      : [
+          {
+            code: 'register-migration',
+            message: `'${byVariable}' finds its migrations by an environment variable. Check that it finds the new one in each environment.`,
           },
         ]),
     ...(listed === null
