@@ -150,7 +150,7 @@ function nextLine(finding: Finding, { style, handlers, hasCodemod }: Layout): st
 /** Lost: writes, crash, publish. Phantom: publish, crash, commit. */
 function toRows(finding: Finding, read: (file: string) => string | null): readonly Row[] {
   const { kind, publish, writes, witness } = finding;
-  const event = printable(publish.destination ?? 'the event');
+  const event = printable(describeMessage(publish));
   const shown = writes.slice(0, 3);
   const home = finding.handler.file;
   const toRow = (write: Write): Row =>
@@ -189,6 +189,10 @@ function writeText({ order, transaction }: Write, kind: Finding['kind']): string
   if (order === 'started') return 'started, not awaited';
   if (kind === 'phantom-event') return transaction === null ? 'committed' : 'written';
   return { committed: 'committed', pending: 'written, not committed yet', after: 'written afterwards' }[order];
+}
+
+function describeMessage({ job, destination }: Finding['publish']): string {
+  return job === undefined || job === destination ? (destination ?? 'the event') : `the job ${job}`;
 }
 
 function crashText({ kind, stage, protection }: Finding, event: string): string {

@@ -86,16 +86,16 @@ export async function applyChanges(
 
   const start = options.stackedOn ?? (await currentBranch(cwd));
   const branch = await newBranchName(cwd, options, description);
+  const message = await fitToRepository(cwd, commitMessage(description));
+  const [subject = ''] = message.split('\n');
   const { outcome, hash } = await writeAndCommit(cwd, branch, {
     changes,
     tracked,
     attached: options.attached ?? [],
-    message: await fitToRepository(cwd, commitMessage(description)),
+    message,
     wantsPullRequest: options.pr === true,
   });
-  notes.push(
-    note('saved', `Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${description.subject}`),
-  );
+  notes.push(note('saved', `Committed ${hash.slice(0, 9)}${branch === null ? '' : ` on '${branch}'`}: ${subject}`));
   const saved = { outcome, notes, ...(branch === null ? {} : { branch }) };
   if (options.pr !== true) return saved;
   const branches = { head: branch ?? start ?? 'HEAD', base: branch === null ? null : start };

@@ -83,9 +83,9 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
         };
   const isFirstStage = to === 'dual-publish';
   const losses = [
-    ...followUps(prepared, quote, 'protection', 'unrecovered'),
+    ...describeCrash(change, prepared, quote),
+    ...followUps(prepared, quote, 'unrecovered'),
     ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
-    ...(isFirstStage ? [] : describeRemainingLoss(findings)),
   ];
   return [
     {
@@ -107,21 +107,34 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   ];
 }
 
-/** Outbox-only does not change what commits with the event. */
-function describeRemainingLoss(findings: readonly Finding[]): readonly string[] {
-  const protection = weakestOf(findings.map((each) => each.protection));
-  if (protection === 'gap')
-    return ['As before, a crash between the commit of the write and the publish loses the event.'];
-  return protection === 'last-write'
-    ? ['As before, a crash before the last write leaves the earlier writes without an event.']
-    : [];
+function describeCrash({ to, findings }: HandlerChange, prepared: Prepared, quote: Quote): readonly string[] {
+  if (to !== 'dual-publish') return describeRemainingLoss(findings);
+  if (prepared.protection === 'all-writes') return [NO_LOSS];
+  const stated = followUps(prepared, quote, 'protection');
+  return stated.length > 0 || prepared.protection === undefined ? stated : describeRemainingLoss([prepared]);
+}
+
+const NO_LOSS =
+  'Nothing if this service crashes: the writes up to the publish commit together with their event, or not at all.';
+
+/** For a change without a note on its protection, such as that to outbox-only. */
+function describeRemainingLoss(parts: readonly Pick<Finding, 'protection'>[]): readonly string[] {
+  const losses = {
+    'all-writes': NO_LOSS,
+    'last-write': 'As before, a crash before the last write leaves the earlier writes without an event.',
+    gap: 'As before, a crash between the commit of the write and the publish loses the event.',
+  };
+  const protection = weakestOf(parts.map((each) => each.protection));
+  return protection === undefined ? [] : [losses[protection]];
 }
 
 /** Returns the last write and the publish of the first message, as they are without the scope. */
 function listSteps([first]: readonly Finding[]): readonly string[] {
   const witness = first?.witness ?? [];
   const shown = (['write', 'publish'] as const).map((wanted) => witness.findLast(({ role }) => role === wanted));
-  return witness.filter((step) => shown.includes(step)).map(({ file, line, text }) => `${file}:${line}  ${text}`);
+  return witness
+    .filter((step) => shown.includes(step))
+    .map(({ file, line, text }) => `${file}:${line}  ${text.replace(/\bcapture\(\w+, ([\w.]+)\)/, '$1')}`);
 }
 
 const CHANGES: readonly NoteKind[] = ['protection', 'change', 'body-id', 'unrecovered', 'task'];
@@ -174,7 +187,11 @@ function describeDelivery(
 
 function describeRecovery({ hasRelay, hasConnector, recovery }: HandlerChange, prepared: Prepared): readonly string[] {
   const isUsed = recovery != null && !hasRelay && hasConnector !== true && isQuiet(prepared);
-  return isUsed ? ['Recovery runs in this service, and polls the table for unsent events.'] : [];
+  return isUsed
+    ? [
+        'Recovery runs in this service, and polls the table for unsent events. A row holds the whole message until it is purged.',
+      ]
+    : [];
 }
 
 /** Names the team's files, other than the handler's own, in which the patch wraps a call. */

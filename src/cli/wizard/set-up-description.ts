@@ -1,6 +1,7 @@
 import { diffLines } from 'diff';
 import type { ServiceConfig } from '../../core/config.js';
 import { count } from '../../report/figures.js';
+import { baselineFile } from '../../workspace/baseline.js';
 import { isRuntimeFile, ownRuntime } from '../../workspace/layout.js';
 import { isLockFile } from '../../workspace/lock-files.js';
 import { isInFolder } from '../../workspace/paths.js';
@@ -32,6 +33,7 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
     subject: setUpSubject(setUp.service),
     branch,
     sections: (quote) => [
+      { title: 'Why', lines: describePurpose(setUp, quote) },
       { title: 'Before you merge', lines: base === null ? [] : [`Built on ${quote(base)}. Merge that branch first.`] },
       {
         title: 'What changes',
@@ -47,6 +49,17 @@ export function describeSetUp(setUp: SetUp, branch: string, base: string | null)
       { title: 'To do', lines: setUp.toDo.map((each) => quoteProse(each, quote)) },
     ],
   };
+}
+
+function describePurpose({ service, changes }: SetUp, quote: Quote): readonly string[] {
+  if (service !== null)
+    return [
+      'A crash between a write and its publish loses the event. Later commits prevent that by storing each event in an outbox table, in the transaction of its write. Until then, events are lost as before.',
+    ];
+  if (!changes.some(({ file }) => file === baselineFile)) return [];
+  return [
+    `The baseline lists the handlers that can lose an event today, so that ${quote('outboxify check')} fails only on a new one. It protects none of them.`,
+  ];
 }
 
 /** Returns what the terminal shows in place of the commands' output. */
@@ -92,7 +105,8 @@ function describeRuntime({ services, changes, attachments }: SetUp, quote: Quote
     ...attachments.map(({ file }) => file),
     ...changes.map(({ file }) => file).filter((file) => RECORD.test(file)),
   ];
-  return generated.length === 0 ? [] : [`Generated, not yours to maintain: ${generated.map(quote).join(', ')}.`];
+  const copy = generated.some((each) => each.endsWith('/')) ? " The folder is a copy of outboxify's library." : '';
+  return generated.length === 0 ? [] : [`Generated, not yours to maintain: ${generated.map(quote).join(', ')}.${copy}`];
 }
 
 function fileSections({ services, changes, attachments }: SetUp): readonly Section[] {

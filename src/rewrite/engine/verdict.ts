@@ -138,7 +138,7 @@ export class Verdict {
     const meaning = first.id === id && first.text === text ? given.text : 'As above.';
     const words = /^(?:yes|no)$/.test(given.value)
       ? { choice: `Answer: ${given.value}.`, meaning: given.text }
-      : { choice: given.text };
+      : { choice: `Answer: ${given.text}` };
     this.notes.add({
       ...note('answer', `Answer ${id}=${given.value}: ${meaning} (The question was: ${text})`),
       answer: { id, question: text, ...words },

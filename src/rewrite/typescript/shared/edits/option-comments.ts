@@ -35,7 +35,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['retry', 'After a deadlock or a write conflict, the work runs again.'],
   ['keep', 'After an error, the writes so far still commit.'],
   ['idleMs', 'The transaction stays open this long during a call.'],
-  ['sendAs=recovered', 'The error of an outage stops here; the event follows.'],
+  ['sendAs=recovered', 'If the broker is down, this does not throw: the event is sent later.'],
   ['sendAs=withdrawn', 'The code gets the error of a failed send; no event follows.'],
   ['sendAs=awaited', 'The handler gets the error of this send.'],
   ['sendAs=caught', 'No caller gets the error of this send, so it is logged.'],
