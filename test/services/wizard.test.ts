@@ -330,7 +330,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
     expect(await terminal.done).toBe(0);
     expect(Object.values(JSON.parse(git(root, 'show', 'HEAD:outboxify.json')).answers)).toEqual(['after']);
     expect(git(root, 'status', '--porcelain')).toBe('?? notes.txt');
-    expect(git(root, 'show', `HEAD:${SERVICE}`)).toContain('await dualPublish(');
+    expect(git(root, 'show', `HEAD:${SERVICE}`)).toContain('await withOutbox(');
   }, 180_000);
 
   test.skipIf(!proofDatabase.available)(
