@@ -52,11 +52,11 @@ export async function lintChanges(workspace: Workspace, changes: readonly Change
 async function formatChange(workspace: Workspace, { file, before, after }: Change): Promise<string | null> {
   if (before === null || after === null || findRuntimeAround(workspace, file) !== null) return null;
   for (const [tool, open] of [
-    ['Prettier', prettierFormatter],
-    ['Biome', biomeFormatter],
+    ['Prettier', () => prettierFormatter(workspace, file, false)],
+    ['Biome', () => biomeFormatter(workspace, file)],
   ] as const) {
     try {
-      const format = await open(workspace, file);
+      const format = await open();
       if (format !== null && (await format(before)) === before) return await format(after);
     } catch (error) {
       if (FORMATTED_FILE.test(file)) warnOfStyleTool(workspace, tool, file, error);

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { isObject, manifestIn, toObject, type JsonObject } from '../workspace/json.js';
+import { isObject, manifestIn, toObject, toStrings, type JsonObject } from '../workspace/json.js';
 import { packageRoot } from '../workspace/package.js';
 import { findIn, prettierCodeConfigs, prettierDataConfigs, prettierFolders } from '../workspace/style-tools.js';
 import type { Workspace } from '../workspace/workspace.js';
@@ -14,8 +14,11 @@ interface Prettier {
 
 export type Formatter = (text: string) => Promise<string> | string;
 
-/** Returns Prettier as the project configures it for a file. Null if it is not installed. Throws if it needs plugins or the project's code. */
-export async function prettierFormatter(workspace: Workspace, file: string): Promise<Formatter | null> {
+/**
+ * Returns Prettier as the project configures it for a file. Null if it is not installed. Throws if it needs the project's code.
+ * With plugins, it is null for a new file, which is ignored instead: a plugin may sort imports whose order matters.
+ */
+export async function prettierFormatter(workspace: Workspace, file: string, isNew = true): Promise<Formatter | null> {
   const prettier = prettierFolders(workspace, file).length === 0 ? null : await loadPrettier(workspace, file);
   if (prettier === null) return null;
   const source = findOptions(workspace, file);
@@ -25,9 +28,11 @@ export async function prettierFormatter(workspace: Workspace, file: string): Pro
   const empty = { config: path.join(packageRoot(), 'templates/empty-prettierrc.json') };
   const resolved = await prettier.resolveConfig(filepath, { editorconfig: true, ...(source === 'data' ? {} : empty) });
   const options = { ...resolved, ...toObject(source) };
-  if (Array.isArray(options['plugins']) && options['plugins'].length > 0)
-    throw new Error('its configuration has plugins, which outboxify does not run');
-  return (text) => prettier.format(text, { ...options, filepath, endOfLine: 'auto' });
+  const names = toStrings(options['plugins']);
+  if (names.length > 0 && isNew) return null;
+  // Prettier itself would look for them from the working directory.
+  const plugins = names.map((name) => createRequire(filepath).resolve(name));
+  return (text) => prettier.format(text, { ...options, plugins, filepath, endOfLine: 'auto' });
 }
 
 /** `data`: Prettier can read the configuration without running code. */

@@ -209,6 +209,21 @@ describe('a service whose Prettier configuration would have to be run', () => {
   });
 });
 
+it('a service whose Prettier has a plugin passes its format check after a rewrite', async () => {
+  const plugin = `const { babel } = require('prettier/plugins/babel').parsers;
+exports.parsers = { babel: { ...babel, preprocess: (text) => text.replace(/(?<=\\{\\s+)joinPool,(?=\\s+\\w)/, '$& /* seen */') } };`;
+  const cwd = parcelsService(
+    {
+      '.prettierrc': '{ "singleQuote": true, "plugins": ["prettier-plugin-mark"] }\n',
+      'node_modules/prettier-plugin-mark/index.js': plugin,
+    },
+    ['prettier'],
+  );
+  await runAll(cwd, ...toRelay.slice(0, toRelay.findIndex((command) => command.startsWith('rewrite')) + 1));
+  expect(readFileSync(path.join(cwd, 'app/index.js'), 'utf8')).toContain('/* seen */');
+  expect(unformatted(cwd)).toBe('');
+});
+
 describe('the hints of scan and plan', () => {
   it('name a migration command that works in a project without a migration tool', async () => {
     const cwd = parcelsService({
