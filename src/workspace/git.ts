@@ -23,7 +23,7 @@ export function queryGit(cwd: string, args: readonly string[]): string {
   return status === 0 ? stdout.trim() : '';
 }
 
-const HOOK_LINES = 10;
+const HOOK_LINES = 200;
 
 function gitError(args: readonly string[], error: unknown): ToolError {
   const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
@@ -38,8 +38,8 @@ function gitError(args: readonly string[], error: unknown): ToolError {
   const command = args.find((word) => !word.startsWith('-')) ?? '';
   const lines = said.split('\n').filter((line) => line.trim() !== '');
   // git gives its own reason first. Hooks print what has passed, and then what has failed.
-  const reason = command === 'commit' ? lines.slice(-HOOK_LINES) : lines.slice(0, 3);
-  return new ToolError(`'git ${command}' failed: ${reason.join(' ')}`, {
+  const reason = command === 'commit' ? lines.slice(-HOOK_LINES).join('\n') : lines.slice(0, 3).join(' ');
+  return new ToolError(`'git ${command}' failed: ${reason}`, {
     code: 'git-failed',
     hint: 'Fix what git reports, check the work tree, and run the command again.',
     cause: error,
