@@ -46,7 +46,8 @@ test('--all begins with its table, and says once what handlers share', async () 
   const { cwd } = await project(script(head, bodies), ['kafkajs']);
   const { stdout } = await outboxify(['rewrite', '--all'], { cwd });
   expect(stdout).toMatch(/^Name +Result +Details\n(?:lend\d+ +asks +question 1\n){20}\nQuestion 1 \(gap\)/);
-  expect(stdout.split('\n').length).toBeLessThan(32);
+  expect(stdout.match(/\| await charge/g)).toHaveLength(1);
+  expect(stdout.split('\n').filter((line) => !/^ +\d+ \|/.test(line)).length).toBeLessThan(32);
   const [flag = ''] = /--answer gap=as-is/.exec(stdout) ?? [];
   const answered = await outboxify(['rewrite', '--all', '--max', '1', ...flag.split(' ')], { cwd });
   expect(answered.stdout).toMatch(/^lend\d+ +ready +gap$/m);
