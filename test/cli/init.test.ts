@@ -115,6 +115,17 @@ describe('services that share a data source', () => {
     expect(readdirSync(path.join(cwd, 'libs/db/src/migrations'))).toHaveLength(2);
   });
 
+  test('that each get a migration are told to run only one on a shared database', async () => {
+    const [layout] = Object.values(layouts);
+    const { cwd } = await init({ ...layout, ...applications, ...shared('apps/glaze/src'), ...shared('apps/kiln/src') });
+    const told = [];
+    for (const service of ['glaze', 'kiln']) {
+      const { stdout, stderr } = await outboxify(['migration', 'outbox', '--service', service, '--write'], { cwd });
+      told.push(/shares its database with '(\w+)'/.exec(stdout + stderr)?.[1]);
+    }
+    expect(told).toEqual([undefined, 'glaze']);
+  });
+
   test.each(Object.entries(layouts))('in %s do not get the folder of another application', async (_, layout) => {
     const { services, guessed } = await init({ ...layout, ...applications, ...shared('apps/glaze/src') });
     expect(services).toEqual([

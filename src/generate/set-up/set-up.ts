@@ -23,6 +23,7 @@ import { recordFiles } from '../update/record.js';
 import { withEntry } from './entry.js';
 import { withExistingCode } from './existing-code.js';
 import { inImportedLayout } from '../update/legacy/flat-imports.js';
+import { noteSharedDatabase } from './shared-database.js';
 import { hasOpenOrm, withWrittenOrms } from './written-orm.js';
 import { withJoin } from './join.js';
 import { withListedMigrations } from './migration-lists.js';
@@ -212,6 +213,9 @@ async function planFor(
     followUps: [
       ...(dependency?.advice === undefined ? [] : [{ code: 'dependency-added', message: dependency.advice }]),
       ...plan.followUps,
+      ...(isForNode && !plan.followUps.some(({ code }) => code === 'pool-shared')
+        ? noteSharedDatabase(project, service, wishes.role)
+        : []),
       ...ofOrm.followUps,
       ...tenants.followUps,
       ...symfony.followUps,

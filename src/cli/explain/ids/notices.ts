@@ -74,7 +74,7 @@ export const notices: Readonly<Record<string, string>> = {
     "The service has several pools, and one was joined. Run the migration on its database, or move 'joinPool' to the right pool.",
   'pool-joined': "The service's pool is wrapped in 'joinPool', so that its queries can share a scope's transaction.",
   'pool-shared':
-    'The pool comes from a shared package. Rebuild that package, and create the tables only once for each database.',
+    'The service may share its database with another. Create the tables only once. If its pool comes from a shared package, rebuild that.',
   'producer-option': "Your Kafka producer has an option that the relay's lacks. Add it in relay/publishers.",
   'publication-missing': 'PostgreSQL has no publication for the connector. Run outbox-connector.sql.',
   'publisher-by-hand':
