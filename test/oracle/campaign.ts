@@ -174,7 +174,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
         told,
         protection,
         claims: rewrite.claims,
-        withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): /.test(text)),
+        withdraws: Object.values(after).some((text) => /\b(?:withdraw|recover): |\b[dD]ualPublish\(/.test(text)),
         hasTransactions: syntax.own !== undefined,
         hasTimeouts: hasTimeouts(syntax),
       },
