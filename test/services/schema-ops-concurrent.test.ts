@@ -8,6 +8,7 @@ import { requireTable } from '../../src/ops/table.js';
 import { defaultTables, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { isLong } from '../repetitions.js';
+import { linkPackages } from '../tools/link.js';
 import { createTables, operatedDatabases, receive, statuses, store, type Operated } from './operated.js';
 import { installedBin } from '../pack/installed.js';
 
@@ -97,8 +98,11 @@ describe.each(databases)('a purge on $dialect', (database) => {
       for (let stored = 0; stored < count; stored += 1000)
         await store(database, { status: 'sent', age: 20 * day, count: 1000 });
       const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
+      const cwd = temporaryProject({ 'package.json': '{}' });
+      // The installed tool takes SQLite's driver from the project.
+      linkPackages(cwd, ['test/tools']);
       const child = spawn(process.execPath, [installedBin(), ...args], {
-        cwd: temporaryProject({ 'package.json': '{}' }),
+        cwd,
         stdio: ['ignore', 'pipe', 'inherit'],
       });
       let output = '';
@@ -107,7 +111,8 @@ describe.each(databases)('a purge on $dialect', (database) => {
       });
       const ended = once(child, 'close');
       // A producer goes on meanwhile, also where there is one lock for all.
-      while ((await statuses(database))['sent'] === count) await store(database, { status: 'pending', age: 0 });
+      while (child.exitCode === null && (await statuses(database))['sent'] === count)
+        await store(database, { status: 'pending', age: 0 });
       child.kill('SIGINT');
       expect(await ended).toEqual([130, null]);
       const { sent = 0 } = await statuses(database);
