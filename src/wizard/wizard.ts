@@ -1,3 +1,4 @@
+import { RejectedCommit } from '../core/errors.js';
 import { countUnnoted, unnotedTexts } from '../plan/cut-over.js';
 import type { NextStep, Target } from '../plan/next.js';
 import { count } from '../report/figures.js';
@@ -38,6 +39,9 @@ export async function runSession(session: Session): Promise<void> {
       // Reading a large project takes a while.
       if (session.done.length > changes) view = await session.read();
     }
+  } catch (error) {
+    if (error instanceof RejectedCommit) session.done.push('One change is written, and its commit was rejected');
+    throw error;
   } finally {
     // Also after Ctrl-C.
     showChanges(session);

@@ -126,3 +126,18 @@ test.each([
   );
   expect(sections.find(({ title }) => title === 'What changes')?.lines.join()).toMatch(expected);
 });
+
+test('a pull request says which of two messages a crash can still lose', () => {
+  const findings = ['kept', 'open'].map((job, line) => ({
+    ...placed,
+    id: job,
+    publish: { ...placed.publish, bus: 'bullmq', job, line, path: [] },
+  }));
+  const sections = handlerSections(
+    { name: 'Orders.place', findings, to: 'dual-publish', service: 'orders', subscribers: [] },
+    { changes: [], followUps: [], protection: 'gap', protections: { kept: 'last-write', open: 'gap' } },
+    (text) => text,
+  );
+  const [loss] = sections.find(({ title }) => title === 'What can still be lost').lines;
+  expect(loss).toMatch(/still lose the job open .*line 1\. .*commits together with the job kept/);
+});

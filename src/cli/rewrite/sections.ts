@@ -62,6 +62,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
             `${handler} stores ${events} in the outbox table${describeMoment(prepared)}.`,
             `It still publishes directly. ${describeDelivery(change, prepared, quote)}`,
             ...describeRecovery(change, prepared),
+            ...describeCommits(prepared, quote),
             ...describeSharedEdits(change, prepared, quote),
           ],
           first: [
@@ -110,8 +111,31 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
 function describeCrash({ to, findings }: HandlerChange, prepared: Prepared, quote: Quote): readonly string[] {
   if (to !== 'dual-publish') return describeRemainingLoss(findings);
   if (prepared.protection === 'all-writes') return [NO_LOSS];
-  const stated = followUps(prepared, quote, 'protection');
+  const stated = [...describeMixedProtection(findings, prepared, quote), ...followUps(prepared, quote, 'protection')];
   return stated.length > 0 || prepared.protection === undefined ? stated : describeRemainingLoss([prepared]);
+}
+
+/** Where only some messages have a gap, says which. The line tells two messages of one name apart. */
+function describeMixedProtection(
+  findings: readonly Finding[],
+  { protections = {} }: Prepared,
+  quote: Quote,
+): readonly string[] {
+  const inGap = findings.filter(({ id }) => protections[id] === 'gap');
+  const others = findings.filter((each) => !inGap.includes(each));
+  if (inGap.length === 0 || others.length === 0) return [];
+  const describe = (finding: Finding): string =>
+    `${listEvents([finding], quote)} of line ${(finding.publish.path[0] ?? finding.publish).line}`;
+  const list = (group: readonly Finding[]): string => listSubjects([...new Set(group.map(describe))]);
+  return [`A crash can still lose ${list(inGap)}. The last write commits together with ${list(others)}.`];
+}
+
+function describeCommits({ changes }: Prepared, quote: Quote): readonly string[] {
+  const countIn = (source: string | null): number => source?.match(/\bcommitSoFar\(/g)?.length ?? 0;
+  if (!changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before))) return [];
+  return [
+    `${quote('commitSoFar()')} commits the writes up to that line, so that the call after it sees them, as today.`,
+  ];
 }
 
 const NO_LOSS =
@@ -146,7 +170,7 @@ function describeMoment(prepared: Prepared): string {
   if (prepared.protection !== 'gap') return ', in the same transaction as its write';
   const isMixed = Object.values(prepared.protections ?? {}).some((each) => each !== 'gap');
   return isMixed
-    ? '. Only those before the gap commit with the write'
+    ? '. Not every message commits together with the write'
     : ' before it sends, but after its write has committed';
 }
 

@@ -175,7 +175,7 @@ export function listAlternatives(writes: readonly string[]): string {
 export function describeProtection(protection: Protection, place: string): Note {
   const meanings = {
     'all-writes': 'A crash leaves all writes up to the publish with their event, or none.',
-    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. A crash before that leaves the earlier writes without an event, as today.`,
+    'last-write': `The event commits together with the last write that runs before it${place === '' ? '' : `: ${place}`}. Each earlier write commits by itself, so a crash before the last one leaves it without an event, as today.`,
     gap: `A crash between the write and its publish, where ${place} runs, loses the event, as today.`,
   };
   return note('protection', `Protection: ${protection}. ${meanings[protection]}`);

@@ -48,5 +48,5 @@ function explainCause({ sends, state: { code, steps } }: Draft, gap: Level): str
       : 'it precedes every query of the scope';
     return `${describe(gap.node)} has to be sent inside your transaction, as today: ${why}.`;
   }
-  return `${describe(gap.node)} has to be sent before the next message is stored, because the code can tell its result or its error.`;
+  return `${describe(gap.node)} has to be sent before the next message is stored, because the code that follows may depend on whether that send succeeds.`;
 }

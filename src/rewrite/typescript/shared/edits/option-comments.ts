@@ -18,6 +18,7 @@ import type { Workspace } from '../../../../workspace/workspace.js';
 const MEANINGS: ReadonlyMap<string, string> = new Map([
   ['quiet', 'Stores the event, and never rolls a write back.'],
   ['protection=gap', 'A crash before the event is stored still loses it.'],
+  ['protection={}', "A crash can still lose the events with 'gap'."],
   ['protection=last-write', 'Only the last write commits together with the event.'],
   ['recover', 'Recovery sends the event if the broker is down.'],
   ['holds=none', 'No write commits together with the event.'],
@@ -90,7 +91,8 @@ function findOptions(file: string, text: string): readonly Option[] {
 function listOptions(call: ts.CallExpression): readonly Option[] {
   if (!ts.isIdentifier(call.expression)) return [];
   const explain = (option: ts.Node, name: string, value: ts.Node | undefined): readonly Option[] => {
-    const meaning = MEANINGS.get(name) ?? MEANINGS.get(`${name}=${value?.getText().replace(/['"]/g, '')}`);
+    const meaning =
+      MEANINGS.get(name) ?? MEANINGS.get(`${name}=${value?.getText().replace(/['"]|(?<=^\{)[^]*(?=\})/g, '')}`);
     if (meaning === undefined) return [];
     return [{ option, call, meaning }];
   };
