@@ -8,9 +8,8 @@ import { requireTable } from '../../src/ops/table.js';
 import { defaultTables, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { isLong } from '../repetitions.js';
-import { linkPackages } from '../tools/link.js';
 import { createTables, operatedDatabases, receive, statuses, store, type Operated } from './operated.js';
-import { installedBin } from '../pack/installed.js';
+import { installBeside, installedBin } from '../pack/installed.js';
 
 const databases = (await operatedDatabases()).filter(({ dialect }) => isLong() || dialect !== 'mariadb');
 const day = 86_400;
@@ -98,11 +97,9 @@ describe.each(databases)('a purge on $dialect', (database) => {
       for (let stored = 0; stored < count; stored += 1000)
         await store(database, { status: 'sent', age: 20 * day, count: 1000 });
       const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
-      const cwd = temporaryProject({ 'package.json': '{}' });
-      // The installed tool takes SQLite's driver from the project.
-      linkPackages(cwd, ['test/tools']);
+      if (database.dialect === 'sqlite') installBeside('better-sqlite3');
       const child = spawn(process.execPath, [installedBin(), ...args], {
-        cwd,
+        cwd: temporaryProject({ 'package.json': '{}' }),
         stdio: ['ignore', 'pipe', 'inherit'],
       });
       let output = '';

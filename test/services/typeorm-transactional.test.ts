@@ -51,6 +51,7 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
       'process-wide.ts',
       'row-batches.ts',
       'legacy-send.ts',
+      'amqp-confirms.ts',
       'send-notes.ts',
       'note-rows.ts',
       'under-way.ts',
