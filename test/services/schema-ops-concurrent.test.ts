@@ -97,7 +97,7 @@ describe.each(databases)('a purge on $dialect', (database) => {
       for (let stored = 0; stored < count; stored += 1000)
         await store(database, { status: 'sent', age: 20 * day, count: 1000 });
       const args = ['ops', 'purge', '--batch', '1', '--write', '--format', 'json', '--db', database.url];
-      if (database.dialect === 'sqlite') installBeside('better-sqlite3');
+      if (database.dialect === 'sqlite') installBeside('libsql');
       const child = spawn(process.execPath, [installedBin(), ...args], {
         cwd: temporaryProject({ 'package.json': '{}' }),
         stdio: ['ignore', 'pipe', 'inherit'],
