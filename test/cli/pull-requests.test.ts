@@ -147,6 +147,8 @@ describe.skipIf(process.platform === 'win32')('commits, branches and pull reques
     expect(lines.filter((line) => line.length > 100)).toEqual([]);
     const found = await findRewriteCommit(cwd, { name: 'OrderService.place', stage: 'dual-publish' }, null);
     expect(found?.hash).toBe(git('rev-parse', 'HEAD'));
+    await run('migration', 'inbox', '--commit');
+    expect(git('log', '-1', '--format=%s')).toMatch(/^fix\(inbox\): /);
   });
 
   test('what a hook formats and stages leaves the work tree clean', async () => {

@@ -12,7 +12,7 @@ export const CONVENTIONAL_PREFIX = 'fix(outbox): ';
 export async function fitToRepository(cwd: string, message: string): Promise<string> {
   if (!(await usesCommitlint(cwd))) return message;
   const [subject = '', ...body] = message.split('\n');
-  return [shorten(subject.replace(PLAIN_PREFIX, CONVENTIONAL_PREFIX)), ...body.flatMap(breakLine)].join('\n');
+  return [shorten(subject.replace(/^(outbox|inbox): /, 'fix($1): ')), ...body.flatMap(breakLine)].join('\n');
 }
 
 async function usesCommitlint(cwd: string): Promise<boolean> {

@@ -125,7 +125,7 @@ function describeMixedProtection(
   const others = findings.filter((each) => !inGap.includes(each));
   if (inGap.length === 0 || others.length === 0) return [];
   const describe = (finding: Finding): string =>
-    `${listEvents([finding], quote)} of line ${(finding.publish.path[0] ?? finding.publish).line}`;
+    `${listEvents([finding], quote)} of the old line ${(finding.publish.path[0] ?? finding.publish).line}`;
   const list = (group: readonly Finding[]): string => listSubjects([...new Set(group.map(describe))]);
   return [`A crash can still lose ${list(inGap)}. The last write commits together with ${list(others)}.`];
 }
