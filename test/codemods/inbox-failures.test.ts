@@ -160,3 +160,22 @@ export class Refunds {
     { message: expect.stringContaining('the inbox would run it, too') },
   ]);
 });
+
+test('warns if a catch would swallow the error of an inbox whose work needs no database', async () => {
+  const worker = (name, end) => `async function ${name}(job: Job) {
+  try {
+    await fetch('https://mail.example', { method: 'POST', body: job.data.text });
+  } catch (error) {
+    console.error(error);${end}
+  }
+}
+new Worker('${name}', ${name});`;
+  const { run } = await service([worker('logs', ''), worker('throws', ' throw error;')].join('\n'));
+  const warned = [];
+  for (const name of ['logs', 'throws']) {
+    const [{ id }] = (await run('inbox', name)).questions;
+    const { notes } = await run('inbox', name, '--answer', `${id}=record-after`);
+    warned.push(notes.some((text) => text.startsWith('Warning: While the database is down')));
+  }
+  expect(warned).toEqual([true, false]);
+});

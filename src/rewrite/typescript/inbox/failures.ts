@@ -8,6 +8,7 @@
  * project calls it, and not the broker's client.
  */
 import type { Subscriber } from '../../../core/finding.js';
+import { note } from '../../../core/note.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
@@ -80,4 +81,24 @@ export function checkFailures(state: PlanState, { bus, via }: Subscriber, around
     `${describe(around)} runs after the transaction, and no longer for a failed send. It may build on the writes before the error, so the scope has 'keep: true'. ${keepChoice(state).text} A copy can run before that 'catch' has written.`,
   );
   return true;
+}
+
+/** Work that needed no database can now fail because of one, and a `catch` around the inbox gets that error. */
+export function warnOfCaughtInboxError({ span: { fn, statements }, verdict }: PlanState): void {
+  const guarded = ts.findAncestor(statements[0], (node) => {
+    if (node === fn) return 'quit';
+    const { parent } = node;
+    return (
+      ts.isTryStatement(parent) &&
+      parent.tryBlock === node &&
+      parent.catchClause?.block.statements.some(ts.isThrowStatement) === false
+    );
+  });
+  if (guarded === undefined) return;
+  verdict.notes.add(
+    note(
+      'warning',
+      `While the database is down, the inbox throws and the work does not run. The 'catch' of ${describe(guarded.parent)} gets that error. Unless it rethrows or rejects the message, the message is lost.`,
+    ),
+  );
 }

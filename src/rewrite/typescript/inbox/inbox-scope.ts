@@ -49,7 +49,7 @@ import {
 import { checkService } from '../shared/transaction-rules/service-checks.js';
 import { checkAcknowledgements } from './acknowledgement.js';
 import { findDatabase, writeDatabase } from './database.js';
-import { checkFailures, findAnsweringCatch, standsIn } from './failures.js';
+import { checkFailures, findAnsweringCatch, standsIn, warnOfCaughtInboxError } from './failures.js';
 import { findForwardedTo } from './forwarding.js';
 import { askAboutEffect, markIdempotent } from './idempotent.js';
 import { findDelivery, forwardDelivery } from './message.js';
@@ -228,6 +228,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   if (delivery === null || database === null) return blocked();
 
   // 4. Write the call.
+  if (effect !== null) warnOfCaughtInboxError(state);
   const { style } = edits.set.open(fileOf(span.fn));
   const type = findMessageType(subscriber, host, context);
   // The work commits in several parts, and the record goes with the last one.
