@@ -220,7 +220,10 @@ async function tellOrReconnect(id) {
   const stored = await pending();
   answers.push(await ask('keeping', 'kept'));
   while ((await pending()) > stored && loans.unsent.length > 0) await new Promise((resolve) => setTimeout(resolve, 20));
-  await db('outbox').update({ last_error: db('outbox').max('last_error') });
+  // Recovery may have claimed a row while it had no note, and would put it back outside the backlog.
+  const isDue = db.raw("available_at <= now() - interval '6 seconds' AS due");
+  const restore = () => db('outbox').update({ last_error: db('outbox').max('last_error') }).returning(isDue);
+  while (!(await restore()).every(({ due }) => due)) await new Promise((resolve) => setTimeout(resolve, 20));
   const channel = await loans.connect();
   await drain();
   await new Promise((resolve) => channel.connection.close(resolve));
