@@ -1,4 +1,4 @@
-// Prints the files and lines that each step adds to each example, with the team's apart from the run time's.
+// Prints the files and lines that each step adds to each example, with the team's apart from the runtime's.
 // Usage: node bench/footprint.mjs [--cli <bin/outboxify.js of another build>] [example…]
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -37,14 +37,14 @@ const examples = {
 
 /** The first pattern that matches a path decides. `edits` are the lines added to files that the project had. */
 const kinds = {
-  'run time': /[/-]runtime\//i,
+  runtime: /[/-]runtime\//i,
   records: /^\.outboxify\/|(?:outboxify|\.generated)\.json$/,
   schema: /migrations\/|\/Entity\/|\.entity\.ts$|\.prisma$/,
   deploy: /(?:^|\/)deploy\//,
   team: /outbox/i,
   edits: /./,
 };
-const columns = ['team', 'edits', 'schema', 'deploy', 'records', 'run time'];
+const columns = ['team', 'edits', 'schema', 'deploy', 'records', 'runtime'];
 
 function measure(name) {
   const cwd = mkdtempSync(path.join(os.tmpdir(), 'outboxify-footprint-'));

@@ -13,7 +13,14 @@ process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
 const compiler = 'node_modules/typescript/bin/tsc';
 const stamp = 'node_modules/.cache/build.sha256';
-const settings = ['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json', 'scripts/build.mjs', 'scripts/bundle.mjs'];
+const settings = [
+  'package.json',
+  'package-lock.json',
+  'tsconfig.json',
+  'tsconfig.build.json',
+  'scripts/build.mjs',
+  'scripts/bundle.mjs',
+];
 
 /** @type {(folder: string) => string[]} */
 const filesBelow = (folder) =>
@@ -38,7 +45,7 @@ function removeStaleOutput() {
   }
 }
 
-/** Compiles file by file with the TypeScript inside ts-morph, which is a run-time dependency. */
+/** Compiles file by file with the TypeScript inside ts-morph, which is a runtime dependency. */
 async function transpile() {
   const { ts } = await import('@ts-morph/common');
   const { config } = ts.parseConfigFileTextToJson('tsconfig.json', readFileSync('tsconfig.json', 'utf8'));
@@ -65,7 +72,9 @@ async function compile() {
   const state = () => `${inputs} ${digest(filesBelow('dist'))}\n`;
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === state()) return;
   removeStaleOutput();
-  const { status } = spawnSync(process.execPath, [...compilerFlags, compiler, '-p', 'tsconfig.build.json'], { stdio: ['ignore', 2, 2] });
+  const { status } = spawnSync(process.execPath, [...compilerFlags, compiler, '-p', 'tsconfig.build.json'], {
+    stdio: ['ignore', 2, 2],
+  });
   if (status !== 0) process.exit(status ?? 1);
   await (await import('./bundle.mjs')).bundle();
   mkdirSync(path.dirname(stamp), { recursive: true });

@@ -1,4 +1,4 @@
-/** Makes the next run time that is loaded start as in a new process. Those that are loaded already keep their state. */
+/** Makes the next runtime that is loaded start as in a new process. Those that are loaded already keep their state. */
 export function forgetRuntimes() {
   for (const key of Object.getOwnPropertySymbols(globalThis))
     if (key.description?.startsWith('outboxify.state.')) Reflect.deleteProperty(globalThis, key);

@@ -1,4 +1,4 @@
-// The run time passes each captured call through here.
+// The runtime passes each captured call through here.
 'use strict';
 const { AsyncLocalStorage } = require('async_hooks');
 const { randomBytes } = require('crypto');
@@ -49,7 +49,7 @@ function dropSend({ bus, call }, args, onSent) {
   return call.isBlock === true ? Promise.resolve(result) : result;
 }
 
-/** See `Preload` in the run time's `scope-trace.ts`. */
+/** See `Preload` in the runtime's `scope-trace.ts`. */
 function adapt(publish) {
   const client = withDestination(publish);
   const named =

@@ -70,7 +70,7 @@ function onCall(observed, self, args, mock) {
   const tracing = stub.runner.global[Symbol.for('outboxify.trace.v1')];
   const trace = tracing && tracing.current.getStore();
   noteStubbedScope(stub);
-  // An older run time would not drop the send.
+  // An older runtime would not drop the send.
   if (!trace || !trace.isRecording || trace.steps.stubs === undefined) return callMock();
   const wrapper = findWrapper(observed, self);
   if (wrapper === undefined) return callMock();

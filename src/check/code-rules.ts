@@ -83,15 +83,15 @@ export const poolNotJoined: CodeRule = {
 
 export const runtimeEdited: CodeRule = {
   id: 'runtime-edited',
-  title: 'A file of the run time has been edited',
+  title: 'A file of the runtime has been edited',
   severity: 'warning',
-  problem: 'Rewrites rely on the run time as it was written, and `update` refuses to replace an edited file.',
+  problem: 'Rewrites rely on the runtime as it was written, and `update` refuses to replace an edited file.',
   solution: 'Save what you need of the edit, then run `outboxify update --overwrite --write`.',
 };
 
 export const runtimeOutdated: CodeRule = {
   id: 'runtime-outdated',
-  title: 'The run time is from another version',
+  title: 'The runtime is from another version',
   severity: 'warning',
   problem:
     'The copy lacks a file, or another version of outboxify wrote it. It may lack fixes, and features that rewrites need.',

@@ -143,7 +143,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   update: {
     usage: 'update [flags]',
     about:
-      'Replaces the run time, and merges your own generated files with the templates of this version. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
+      'Replaces the runtime, and merges your own generated files with the templates of this version. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
     examples: ['update', 'update --service orders --write'],
   },
   status: {

@@ -127,13 +127,13 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .addOption(
       new Option(
         '--runtime <kind>',
-        'copy the Node run time into the project (the default), or depend on it as a package; choose before the first migration',
+        'copy the Node runtime into the project (the default), or depend on it as a package; choose before the first migration',
       )
         .choices(['copy', 'package'])
         .conflicts('sharedRuntime'),
     )
-    .option('--shared-runtime <folder>', 'put the run time of similar services into this new package or folder')
-    .option('--no-shared-runtime', 'give each service a run time of its own')
+    .option('--shared-runtime <folder>', 'put the runtime of similar services into this new package or folder')
+    .option('--no-shared-runtime', 'give each service a runtime of its own')
     .action(run(commands.init));
   addMigration(program, commands, run);
   common(program.command('ci'), dataFormats)
@@ -261,9 +261,9 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     )
     .option(
       '--move-runtime',
-      "move the run time out of an earlier release's flat outbox folder, into a folder of its own",
+      "move the runtime out of an earlier release's flat outbox folder, into a folder of its own",
     )
-    .option('--overwrite', 'replace files of the run time even if they were edited')
+    .option('--overwrite', 'replace files of the runtime even if they were edited')
     .action(run(commands.update));
 }
 

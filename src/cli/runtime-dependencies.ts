@@ -49,7 +49,7 @@ function declareLockedImports({ workspace: given, config }: Project, changes: re
   return [...texts].map(([file, after]) => ({ file, before: workspace.read(file), after }));
 }
 
-/** The package of a shared run time has to declare what its new files import. It gets the ranges that the services have. */
+/** The package of a shared runtime has to declare what its new files import. It gets the ranges that the services have. */
 function declareRuntimeImports(
   { workspace, config: { services } }: Project,
   changes: readonly Change[],

@@ -133,7 +133,7 @@ export interface ServiceConfig {
   readonly migrations: { readonly tool: MigrationToolId | null; readonly directory: string } | null;
   /** Directory of the generated outbox code, relative to the project root. */
   readonly outbox: string;
-  /** Directory of the run time, relative to the project root. Missing: it lies in `outbox`, among the team's files. */
+  /** Directory of the runtime, relative to the project root. Missing: it lies in `outbox`, among the team's files. */
   readonly runtime?: string;
   /** The specifier by which the service imports a shared `runtime`. Missing: a relative path. */
   readonly runtimeImport?: string;

@@ -90,7 +90,7 @@ export async function formatUndoRecords(workspace: Workspace, changes: readonly 
   return formatted;
 }
 
-/** Formats generated files with the project's Prettier, except those of the run time, and marks them for its ESLint. */
+/** Formats generated files with the project's Prettier, except those of the runtime, and marks them for its ESLint. */
 export async function formatNewFiles(project: Workspace, files: readonly NewFile[]): Promise<readonly NewFile[]> {
   const workspace = readingOnce(project);
   const formatted: NewFile[] = [];

@@ -104,7 +104,7 @@ function checkUnder(
   };
 }
 
-/** The build of a shared run time lacks what a rewrite adds to it, so its sources are checked. */
+/** The build of a shared runtime lacks what a rewrite adds to it, so its sources are checked. */
 function withRuntimeSources(workspace: Workspace, options: ts.CompilerOptions): ts.CompilerOptions {
   const paths = [...runtimesByImport(workspace)].map(([specifier, folder]): [string, string[]] => [
     `${specifier}/*`,

@@ -104,7 +104,7 @@ const remedies: Readonly<Record<MissingId['cause'], string>> = {
   wrapper:
     "The id travels beside the body, and the subscriber's wrapper passes only the body. Let it pass 'fromMessage(message, body)', which 'runtime/with-inbox' exports.",
   'older-inbox':
-    "The id travels beside the body, where the run time of the subscriber's service does not look. Run 'outboxify update --write', and deploy that service first.",
+    "The id travels beside the body, where the runtime of the subscriber's service does not look. Run 'outboxify update --write', and deploy that service first.",
   'no-attributes':
     'The id is an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
   'php-inbox':

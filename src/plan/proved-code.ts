@@ -24,13 +24,13 @@ export interface ProjectCode {
 
 export interface ProvedCode {
   readonly checksum: string;
-  /** The names of the run time's files, separated by spaces. */
+  /** The names of the runtime's files, separated by spaces. */
   readonly runtime: string;
   /** The files of the handler and of the functions that it calls. */
   readonly files: readonly string[];
 }
 
-/** Covers a handler, the functions below it, its routes, and the run time: all of it, or the files that `runtime` names. */
+/** Covers a handler, the functions below it, its routes, and the runtime: all of it, or the files that `runtime` names. */
 export function readProvedCode(project: ProjectCode, handler: HandlerState, runtime?: string): ProvedCode {
   const service = project.services.find(({ name }) => name === handler.service);
   const functions = functionsBelow(project, handler);
@@ -108,7 +108,7 @@ const routesOf = oncePerPair((project: ProjectCode, service: ServiceConfig): rea
   ];
 });
 
-/** Returns a checksum for each file of the run time that a handler may load, and the version of its package. */
+/** Returns a checksum for each file of the runtime that a handler may load, and the version of its package. */
 const runtimeOf = oncePerPair((project: ProjectCode, service: ServiceConfig): ReadonlyMap<string, string> => {
   const checksums = new Map<string, string>();
   for (const file of project.workspace.files()) {

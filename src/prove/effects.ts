@@ -59,7 +59,7 @@ export function calledName({ expression }: Invocation): string {
   return ts.isPropertyAccessExpression(callee) ? callee.name.text : ts.isIdentifier(callee) ? callee.text : '';
 }
 
-/** The bus tells the run time's function from a namesake, such as that of a payment. */
+/** The bus tells the runtime's function from a namesake, such as that of a payment. */
 export function isCapture(node: ts.Node): node is ts.CallExpression {
   if (!ts.isCallExpression(node) || !/^capture(?:Call)?$/.test(node.expression.getText())) return false;
   return /^\w+Bus\b/.test(node.arguments[0]?.getText() ?? '');

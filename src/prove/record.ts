@@ -1,7 +1,7 @@
 import type { Place } from '../core/place.js';
 
 /**
- * What a run time writes for one call of a scope while `OUTBOX_TRACE` names a folder: one line of JSON in a `.jsonl` file.
+ * What a runtime writes for one call of a scope while `OUTBOX_TRACE` names a folder: one line of JSON in a `.jsonl` file.
  * If a record changes after its scope has ended, it is written again, and the last line with its id counts.
  */
 export interface TraceRecord {
@@ -100,7 +100,7 @@ export interface TracedMessage {
 }
 
 /**
- * A run time drops the sends of stored messages only while its trace folder has this file, and the file was touched within the
+ * A runtime drops the sends of stored messages only while its trace folder has this file, and the file was touched within the
  * last 30 seconds. `prove` keeps touching it, so no leftover setting can drop anything. It holds a JSON list of sites to spare.
  */
 export const crashFile = 'drop-sends.json';

@@ -43,7 +43,7 @@ interface Edge {
   readonly callee: FunctionRef;
 }
 
-/** `isOwnCode` is false for the files of the run time. */
+/** `isOwnCode` is false for the files of the runtime. */
 export function findWrappers(
   analysis: Analysis,
   handlers: readonly Target[],

@@ -1,5 +1,5 @@
 /**
- * Lets a rewrite under jscodeshift add files to the run time, outboxify's generated code in the service. jscodeshift
+ * Lets a rewrite under jscodeshift add files to the runtime, outboxify's generated code in the service. jscodeshift
  * writes only the file that it was given, but a rewrite may import a function that the service's copy does not have
  * yet.
  */
@@ -11,7 +11,7 @@ import { diskSink, type Change } from '../workspace/sink.js';
 import { contextFor, type RewriteInput } from './engine/context.js';
 
 /**
- * `changes` are a rewrite's changes to files other than `file`. If they only add run-time files and edit the `index`
+ * `changes` are a rewrite's changes to files other than `file`. If they only add runtime files and edit the `index`
  * that exports them, writes them (unless `isDry`) and returns true. Otherwise writes nothing and returns false.
  */
 export function writeRuntimeAdditions(

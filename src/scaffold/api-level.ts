@@ -3,7 +3,7 @@ import { readPackageLevel } from '../workspace/runtime-package.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { detectApiLevel, type CodeOwner } from './legacy/api-level.js';
 
-/** The API level from which a run time has each feature. */
+/** The API level from which a runtime has each feature. */
 const FEATURES = {
   callShapes: 3,
   commitSoFar: 3,
@@ -25,7 +25,7 @@ const FEATURES = {
 
 export type Feature = keyof typeof FEATURES;
 
-/** True if the run time of a service or a shared library has the feature, or has not been written yet. */
+/** True if the runtime of a service or a shared library has the feature, or has not been written yet. */
 export function supports(workspace: Pick<Workspace, 'read'>, owner: CodeOwner, feature: Feature): boolean {
   // `update` cannot replace a package, and an older one would ignore the options that it does not know.
   if (FEATURES[feature] > readPackageLevel(workspace, owner)) return false;

@@ -42,7 +42,7 @@ export async function setUp(session: Session, view: ProjectView): Promise<void> 
   if (saving === null) return;
   const complete: Task[] = [];
   for (const task of all) complete.push({ ...task, args: [...(await withDatabase(session, task.args)), ...flags] });
-  // Services share the configuration and perhaps the run time, so each branch stays checked out and the next starts from it.
+  // Services share the configuration and perhaps the runtime, so each branch stays checked out and the next starts from it.
   for (const { service, branch, tasks } of toCommits(complete)) {
     const title = `Set-up of ${service ?? 'the project'}`;
     print(`\n${style.bold(title)}`);

@@ -12,12 +12,12 @@ import type { Change } from './sink.js';
 import type { Workspace } from './workspace.js';
 import { isPackageSource } from './runtime-package.js';
 
-/** The API level of this version's run time. Raise it when rewrites come to rely on something new in it. */
+/** The API level of this version's runtime. Raise it when rewrites come to rely on something new in it. */
 export const API_LEVEL = 7;
 
 /** What a service was given as whole files. A newer template is merged with what the service has made of them since. */
 export interface GeneratedCode {
-  /** Set only when the whole run time was written or updated by one version. */
+  /** Set only when the whole runtime was written or updated by one version. */
   readonly apiLevel?: number | undefined;
   /** What it was written for: flags may have said it. */
   readonly stack: Pick<ServiceConfig, 'orm' | 'database'>;
@@ -26,7 +26,7 @@ export interface GeneratedCode {
   readonly module: string | null;
   /**
    * Texts as they were written, with LF, by their paths relative to the outbox directory of the service: it may be moved.
-   * Of a file of the run time only the checksum is kept, so compare with `isAsRecorded`.
+   * Of a file of the runtime only the checksum is kept, so compare with `isAsRecorded`.
    */
   readonly files: ReadonlyMap<string, string>;
 }

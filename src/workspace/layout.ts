@@ -1,4 +1,4 @@
-// A service's outbox folder holds the team's few files; the run time lies apart. Earlier releases wrote both into one
+// A service's outbox folder holds the team's few files; the runtime lies apart. Earlier releases wrote both into one
 // flat folder, and a service with that layout has no `runtime`.
 import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
@@ -13,14 +13,14 @@ export type Layout = Pick<ServiceConfig, 'outbox' | 'runtime'>;
 export const TEAM_FILES =
   /^(?:runtime-settings|recovery|routes|routes\/.*|relay\/(?:main|publishers|captured-routes|(?:open|find)-database|parts|create-relay|relay\.module))$/;
 
-/** These name one service's pool, so they stay with the service even if it shares the rest of its run time. */
+/** These name one service's pool, so they stay with the service even if it shares the rest of its runtime. */
 const PER_SERVICE = /^(?:join-shared|pool-registry)$/;
 
 export function isSettingsFile(file: string): boolean {
   return /(?:^|\/)runtime-settings(?:\.[jt]s)?$/.test(file);
 }
 
-/** Returns the folder of a run time that is not shared. */
+/** Returns the folder of a runtime that is not shared. */
 export function ownRuntime({ outbox }: Layout): string {
   return joinPath(outbox, 'runtime');
 }
@@ -34,7 +34,7 @@ export function isRuntimeFile(service: Layout, file: string): boolean {
   return service.runtime !== undefined && (isInFolder(file, service.runtime) || isInFolder(file, ownRuntime(service)));
 }
 
-/** True for the source files of the run time in either layout, but not for its settings. */
+/** True for the source files of the runtime in either layout, but not for its settings. */
 export function isRuntimeCode(service: Layout, file: string): boolean {
   if (!/\.(?:[jt]s|php)$/.test(file) || isSettingsFile(file)) return false;
   if (service.runtime !== undefined) return isRuntimeFile(service, file);
@@ -44,7 +44,7 @@ export function isRuntimeCode(service: Layout, file: string): boolean {
 /** Returns the path of a Node service's generated file. `name` is its path in the flat layout, such as `relay/rows.ts`. */
 export function pathInLayout(service: Layout, name: string): string {
   const stem = name.replace(/\.[jt]s$/, '');
-  // Services that share a copy of the run time share its settings.
+  // Services that share a copy of the runtime share its settings.
   const isOwn = TEAM_FILES.test(stem) && !(isSettingsFile(name) && sharesRuntime(service) && !usesPackage(service));
   if (service.runtime === undefined || isOwn) return joinPath(service.outbox, name);
   return joinPath(PER_SERVICE.test(stem) ? ownRuntime(service) : service.runtime, name);
@@ -71,7 +71,7 @@ export function withLayout(workspace: Pick<Workspace, 'read'>, service: ServiceC
   return !hasCode(recorded.runtime) && hasCode(runtime) ? { ...service, runtime } : { ...flat, ...recorded };
 }
 
-/** Returns the service as outboxify.json states it: a run time in the usual place is not named. */
+/** Returns the service as outboxify.json states it: a runtime in the usual place is not named. */
 export function withoutUsualRuntime(service: ServiceConfig): ServiceConfig {
   return sharesRuntime(service) ? service : withoutRuntime(service);
 }
@@ -80,7 +80,7 @@ export function withoutRuntime({ runtime: _, runtimeImport: __, ...service }: Se
   return service;
 }
 
-/** PSR-4 ties the run time of a Symfony service to its namespace, so it is never shared. */
+/** PSR-4 ties the runtime of a Symfony service to its namespace, so it is never shared. */
 export function symfonyLayout(workspace: Pick<Workspace, 'read'>, outbox: string): Layout {
   const hasCode = (folder: string): boolean =>
     ['Scope/Scopes.php', 'Messenger/OutboxSendersLocator.php'].some(

@@ -9,7 +9,7 @@ import { runCommand } from './run-command.js';
 import { packCommand } from './runtime-package.js';
 
 /**
- * Builds the tarball of the run time's package as this file of a project. Returns false if it exists already.
+ * Builds the tarball of the runtime's package as this file of a project. Returns false if it exists already.
  * `isPeer` chooses among the optional peers.
  */
 export async function packRuntime(
@@ -64,7 +64,7 @@ async function runPack(cwd: string): Promise<void> {
     onTick: () => undefined,
   });
   if (exitCode === 0) return;
-  throw new ToolError(`npm could not pack the run time (${ending}): ${readFileSync(logFile, 'utf8').trim()}`, {
+  throw new ToolError(`npm could not pack the runtime (${ending}): ${readFileSync(logFile, 'utf8').trim()}`, {
     code: 'cannot-start',
     hint: `No file was changed. Run '${packCommand()}' beside the service's package.json, and then this command again.`,
   });

@@ -19,7 +19,7 @@ export interface ProofRecord extends Omit<HandlerProof, 'line'> {
   readonly recordedAt: string;
   /** Of the code that it ran on. */
   readonly checksum: string;
-  /** The run time's files that the checksum covers, separated by spaces. Other rewrites add more. */
+  /** The runtime's files that the checksum covers, separated by spaces. Other rewrites add more. */
   readonly runtime: string;
 }
 

@@ -1,4 +1,4 @@
-// A project may have the run time as a dependency. Commands treat it as a shared run time that has every file already. They read
+// A project may have the runtime as a dependency. Commands treat it as a shared runtime that has every file already. They read
 // its sources from outboxify itself, so it need not be installed.
 import path from 'node:path';
 import { shellWord } from '../core/invocation.js';

@@ -101,7 +101,7 @@ export function outboxFolders(workspace: Workspace, { services }: Config): reado
     : findCandidates(workspace).map(({ root }) => outboxOf(workspace, root));
 }
 
-/** The outbox folders, and those in which a Node service's run time may lie. */
+/** The outbox folders, and those in which a Node service's runtime may lie. */
 export function generatedFolders(workspace: Workspace, config: Config): readonly string[] {
   const outboxes = outboxFolders(workspace, config);
   const places =

@@ -1,4 +1,4 @@
-// The record of a service says where its run time is, so that a command finds it without the monorepo's configuration too.
+// The record of a service says where its runtime is, so that a command finds it without the monorepo's configuration too.
 import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from './json.js';
 import { isInLibrary } from './package.js';
@@ -9,7 +9,7 @@ import { isPackageSource, packageName, packagePlace, usesPackage } from './runti
 
 export type RuntimePlace = Required<Pick<ServiceConfig, 'runtime'>> & Pick<ServiceConfig, 'runtimeImport'>;
 
-/** Returns where the record in an outbox folder has a Node run time; null without a record, and in the flat layout. */
+/** Returns where the record in an outbox folder has a Node runtime; null without a record, and in the flat layout. */
 export function recordedRuntime(workspace: Pick<Workspace, 'read'>, outbox: string): RuntimePlace | null {
   const text = workspace.read(joinPath(outbox, '.generated.json')) ?? '';
   if (!/"schemaVersion":\s*2\b/.test(text)) return null;
@@ -31,7 +31,7 @@ export function runtimesByImport(workspace: Workspace): ReadonlyMap<string, stri
   );
 }
 
-/** Returns a test for the files in the project's Node run times. */
+/** Returns a test for the files in the project's Node runtimes. */
 export function runtimeFileTest(workspace: Workspace): (file: string) => boolean {
   const folders = recordedOutboxes(workspace).flatMap((outbox) => {
     const place = recordedRuntime(workspace, outbox);

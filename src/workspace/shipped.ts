@@ -1,4 +1,4 @@
-// The Node code that projects get. A name such as `relay/rows.ts` is looked up among the team's templates, in the run time,
+// The Node code that projects get. A name such as `relay/rows.ts` is looked up among the team's templates, in the runtime,
 // and among the files that only the flat layout has.
 import { readObject, toObject } from './json.js';
 import { isSettingsFile } from './layout.js';
@@ -13,7 +13,7 @@ export function findShipped(name: string): string | null {
   return places.find(hasPackageFile) ?? null;
 }
 
-/** Returns the folder of the run time if a file is a copy from the library. It also knows files that are yet to be written. */
+/** Returns the folder of the runtime if a file is a copy from the library. It also knows files that are yet to be written. */
 export function findRuntimeAround(workspace: Pick<Workspace, 'read'>, file: string): string | null {
   if (isSettingsFile(file)) return null;
   if (isPackageSource(file)) return packagePlace.runtime;

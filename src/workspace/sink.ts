@@ -89,7 +89,7 @@ function place(root: string, changes: readonly Change[]): Checked[] {
     });
 }
 
-/** Commands for two services may run at once, and both add the same file to the run time that they share. */
+/** Commands for two services may run at once, and both add the same file to the runtime that they share. */
 function isMade(root: string, { file, after }: Change): boolean {
   const absolute = resolveInside(root, file);
   return (

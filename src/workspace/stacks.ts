@@ -6,7 +6,7 @@ import { joinPath } from './paths.js';
 import type { Workspace } from './workspace.js';
 
 /**
- * The packages that the run time is written for, the main one first. This is not the adapters' list: `scan` also reads clients
+ * The packages that the runtime is written for, the main one first. This is not the adapters' list: `scan` also reads clients
  * such as `@neondatabase/serverless`, for which no code can be generated.
  */
 export const ormPackages: Readonly<Record<OrmId, readonly string[]>> = {

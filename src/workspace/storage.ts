@@ -85,7 +85,7 @@ export function databaseByDrivers(
   const installed = Object.keys(drivers).filter((driver) => dependencies.has(driver));
   const databases = [...new Set(installed.flatMap((driver) => drivers[driver] ?? []))];
   if (databases.length === 1) return { value: databases[0] ?? null };
-  // A union of names, as in the generated run time, is a type and no setting.
+  // A union of names, as in the generated runtime, is a type and no setting.
   const named = new Set(
     filesIn(workspace, root)
       .filter((file) => /\.(?:[cm]?[jt]s|json)$/.test(file) && !isOfTests(file))

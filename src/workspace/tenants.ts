@@ -45,7 +45,7 @@ export const findTenantSwitches = oncePerPair(
   },
 );
 
-/** The run time restores a search path itself. A library or a nested service may have a copy of it. */
+/** The runtime restores a search path itself. A library or a nested service may have a copy of it. */
 function isGeneratedSession(workspace: Workspace, file: string): boolean {
   const sibling = file.replace(/\/pool\/session\./, '/pool/joined-scope.');
   return sibling !== file && workspace.read(sibling) !== null;

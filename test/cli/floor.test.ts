@@ -203,7 +203,7 @@ describe('the package', () => {
     );
     const { stdout } = await outboxify([...migrate.split(' '), '--service', 'loans'], { cwd });
     expect(stdout).toContain(
-      "old-compiler  A copy of the run time needs a target of ES2015 or later in 'tsconfig.json'",
+      "old-compiler  A copy of the runtime needs a target of ES2015 or later in 'tsconfig.json'",
     );
   });
 });

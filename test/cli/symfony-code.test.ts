@@ -326,7 +326,7 @@ describe('a new project with one route, an inbox and a relay', () => {
     return { ...shop, files: (name: RegExp) => [...readTree(shop.root).keys()].filter((file) => name.test(file)) };
   }
 
-  test('has at most 150 lines outside its run time', async () => {
+  test('has at most 150 lines outside its runtime', async () => {
     const shop = await generate();
     const own = shop.files(/^src\/Outbox\/(?!Runtime).*php$|outbox\.yaml$/);
     expect(own.map(shop.read).join('').split('\n').length).toBeLessThanOrEqual(150);
@@ -368,7 +368,7 @@ test.each([
     ['--table', 'seen'],
     ['--table', 'events', '--columns', 'debezium'],
   ],
-])('the run time is a copy of the package, with the flags %j and %j', async (inbox, outbox) => {
+])('the runtime is a copy of the package, with the flags %j and %j', async (inbox, outbox) => {
   const shop = project();
   await shop.run('migration', 'inbox', ...inbox, '--write');
   await shop.run('migration', 'outbox', ...outbox, '--write');

@@ -172,7 +172,7 @@ async function tell(id) {
   expect(read('src/loans.js')).toMatch(/captureCall\([^]*await ensure\('loans'\);\s*await \S*producer/);
 });
 
-it('does not hand a client with a callback to a run time that cannot repeat one', async () => {
+it('does not hand a client with a callback to a runtime that cannot repeat one', async () => {
   const source = `const { producer } = require('./producer');`;
   const send =
     "await new Promise((resolve, reject) => producer.publish('loans', JSON.stringify({ id }), (error) => (error ? reject(error) : resolve())));";

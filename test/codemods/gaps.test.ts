@@ -101,7 +101,7 @@ ${toFunctions(handlers, 'await source.getRepository(Loan).update(id, {});')}`;
         `const all = [];\nfor (const id of ids) all.push(${create});\nawait db.$transaction(all);`,
         'all-writes',
       ],
-      // The run time commits the write before a transaction of the code's own.
+      // The runtime commits the write before a transaction of the code's own.
       ofReads: [`await ${create};\nconst count = db.loan.count();\nawait db.$transaction([count]);`, 'gap'],
     };
     const files = {

@@ -446,7 +446,7 @@ exports.lend = async function lend(req) {
   });
 });
 
-it('leaves a guard that the run time cannot repeat in its place, in a publisher that is not async', async () => {
+it('leaves a guard that the runtime cannot repeat in its place, in a publisher that is not async', async () => {
   const publisher = `function tell(id) {
   if (!channel || !isConnected) throw new Error('not connected');
   channel.sendToQueue('lent', Buffer.from(id));

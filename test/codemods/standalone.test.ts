@@ -105,7 +105,7 @@ describe.each(readdirSync(path.join(root, 'codemods')))('%s', (id) => {
       expect(page).toContain(`\n## ${heading}\n`);
   });
 
-  // The captured form needs the generated run time, so its cases are in scope.test.ts and inbox-scope.test.ts.
+  // The captured form needs the generated runtime, so its cases are in scope.test.ts and inbox-scope.test.ts.
   it.skipIf(id.endsWith('-scope'))('has fixtures that rewrite and fixtures that refuse', () => {
     const names = readCases()
       .filter(({ codemod }) => codemod === id)

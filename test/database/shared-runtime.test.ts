@@ -83,7 +83,7 @@ async function expectAtomic(root, name) {
   ]);
 }
 
-it.skipIf(!database.available)('services get one run time, in the library that they all use', async () => {
+it.skipIf(!database.available)('services get one runtime, in the library that they all use', async () => {
   const root = monorepo();
   await runOk(root, ['init']);
   await migrate(root);
@@ -98,7 +98,7 @@ it.skipIf(!database.available)('services get one run time, in the library that t
   await expectAtomic(root, 'orders');
 });
 
-it.skipIf(!database.available)('their run times move into a new package, and out again', async () => {
+it.skipIf(!database.available)('their runtimes move into a new package, and out again', async () => {
   const root = monorepo();
   await runOk(root, ['init', '--no-shared-runtime']);
   await migrate(root);
@@ -130,7 +130,7 @@ it.each([
     'would serve two services in one process',
     { 'all.js': names.map((name) => `require('./services/${name}/src/place');`).join('\n') },
   ],
-])('a library does not get the run time if it %s', async (_, files) => {
+])('a library does not get the runtime if it %s', async (_, files) => {
   const { config } = await runOk(monorepo(files), ['init']);
   expect(config.services.map(({ runtime }) => runtime)).toEqual([undefined, undefined]);
 });

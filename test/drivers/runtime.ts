@@ -66,7 +66,7 @@ export function toCommonJs(text: string): string {
 }
 
 const converterFolder = path.join(repository, 'dist/src/scaffold/node/javascript');
-/** Changes with the code that makes JavaScript of the run time, and with its compiler. */
+/** Changes with the code that makes JavaScript of the runtime, and with its compiler. */
 const converter = hash(
   'sha256',
   [...readdirSync(converterFolder), path.join(repository, 'package-lock.json')]

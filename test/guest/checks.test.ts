@@ -26,7 +26,7 @@ describe('a service with Prettier and ESLint, after every command up to the rela
   const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
   beforeAll(() => runAll(cwd, ...toRelay), 240_000);
 
-  it('passes its format check, which leaves out only the run time and the records', () => {
+  it('passes its format check, which leaves out only the runtime and the records', () => {
     expect(unformatted(cwd)).toBe('');
     expect(read('.prettierignore')).toBe(
       '.outboxify\nOUTBOX-MIGRATION.md\noutboxify.json\napp/outbox/runtime\napp/outbox/.generated.json\n',

@@ -1,4 +1,4 @@
-// What the old services of the long tests run besides their handler: the run time's own check of outbox, inbox and relay.
+// What the old services of the long tests run besides their handler: the runtime's own check of outbox, inbox and relay.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect } from 'vitest';

@@ -1,4 +1,4 @@
-// What stands in for SKIP LOCKED and window functions on MySQL 5.7: in the run time for Node and for PHP, and in the tool.
+// What stands in for SKIP LOCKED and window functions on MySQL 5.7: in the runtime for Node and for PHP, and in the tool.
 import { randomUUID } from 'node:crypto';
 import mysql from 'mysql2/promise';
 import { DataSource, type EntityManager } from 'typeorm';

@@ -110,7 +110,7 @@ export async function runBatch(batch: Batch): Promise<Report> {
   const syntax = toSyntax(batch);
   const setting = { syntax, engine, isJavaScript, isJoined: batch.isJoined === true };
   const intact = baseFiles(setting, programs[0]?.subscription !== undefined);
-  // A joined pool is made once, with the run time of the shared files.
+  // A joined pool is made once, with the runtime of the shared files.
   const base = setting.isJoined
     ? Object.fromEntries(Object.entries(intact).map(([file, text]) => [file, sabotage(text)]))
     : intact;

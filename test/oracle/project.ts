@@ -222,7 +222,7 @@ function choiceOf({ answerSeed, contentions }: Program, id: string, count: numbe
   return Math.floor(createRandom(answerSeed + 1 / (2 + kind.length))() * count);
 }
 
-/** Puts each whole handler in a scope, without the tool. This tests the run time on programs that the tool refuses. */
+/** Puts each whole handler in a scope, without the tool. This tests the runtime on programs that the tool refuses. */
 export const byHand: Rewriter = ({ syntax, engine, isJavaScript, isJoined }, base) => {
   const workspace = memoryWorkspace(base);
   const service = { ...resolveServices(workspace, defaultConfig)[0], database: engine };

@@ -5,7 +5,7 @@ import { judge } from '../../src/prove/judge.js';
 import { readTrace } from '../../src/prove/read-trace.js';
 import { crashFile } from '../../src/prove/record.js';
 
-/** Returns what `prove` says of a run of a rewritten program. `env` is the environment that its run time sees. */
+/** Returns what `prove` says of a run of a rewritten program. `env` is the environment that its runtime sees. */
 export async function prove(env, run) {
   const pass = async (scopes, isCrash = false) => {
     const folder = mkdtempSync(path.join(os.tmpdir(), 'outboxify-oracle-'));

@@ -47,7 +47,7 @@ const postgresBodies: Record<TriggerName, string> = {
     INSERT INTO owners SELECT NEW.id WHERE NEW.id NOT IN (SELECT id FROM violators) ON CONFLICT DO NOTHING;`,
 };
 
-/** `used` are the triggers that any program enables. The run time does less on a database without a deferred constraint. */
+/** `used` are the triggers that any program enables. The runtime does less on a database without a deferred constraint. */
 export async function createTriggers(database: TestDatabase, used: readonly TriggerName[]): Promise<Triggers> {
   if (database.engine === 'postgresql') return createOnPostgres(database, used);
   if (database.engine === 'mariadb') return createOnMariadb(database);

@@ -65,7 +65,7 @@ describe('the API level', () => {
     expect(isQuiet()).toBe(true);
   });
 
-  it('does not rise when a command adds a file to an older run time', async () => {
+  it('does not rise when a command adds a file to an older runtime', async () => {
     const project = copyProject({ release: thirdSymfonyRelease });
     expect(await runOk(project, ['migration', 'inbox', '--write'])).toMatchObject({ outcome: 'written' });
     expect(levelsOf(project)).toEqual({ recorded: undefined, detected: 3 });

@@ -41,7 +41,7 @@ describe('a quiet scope of 0.5.0 with several writes', () => {
     ['each with its message', `${order} ${publish} ${line}`, 'all-writes'],
     ['after a transaction', `await db.transaction(async (db) => { ${order} }); ${line}`, 'last-write'],
     ['in a helper', `const save = async () => { ${order} ${line} }; await save();`, 'last-write'],
-  ])('%s has the protection that the run time gives', async (_, writes, protection) => {
+  ])('%s has the protection that the runtime gives', async (_, writes, protection) => {
     const project = copyProject({ release: fifthPackageRelease });
     editFile(project, 'src/orders.js', (text) => text.replace(`${order}\n    ${line}`, writes));
     expect((await readStatus(project)).handlers).toContainEqual(

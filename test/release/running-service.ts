@@ -80,7 +80,7 @@ export async function startService(folder: string, databaseUrl: string, hasHeade
     const options = readRelayOptions({ OUTBOX_CUT_OVER_AT: readCutOver(folder) || '2000-01-01T00:00:00Z' });
     const find = (token: unknown): unknown => providers.get(token);
     const metrics = new RelayMetrics();
-    // Since 0.4.0, the relay's entry passes its parts to the run time.
+    // Since 0.4.0, the relay's entry passes its parts to the runtime.
     const { relay } = existsSync(path.join(folder, 'src/outbox/relay/create-relay.ts'))
       ? load('./outbox/relay/create-relay').createRelay(find, options, metrics)
       : load(`${runtime}/relay/setup`).buildRelay(

@@ -22,7 +22,7 @@ test.each([
   });
 });
 
-test('a table joins the run time of 0.3.0 before its update, and check holds the settings to its name', async () => {
+test('a table joins the runtime of 0.3.0 before its update, and check holds the settings to its name', async () => {
   const project = copyProject({ release: thirdRelease });
   rmSync(path.join(project, 'src/migrations/1798431925043-create-inbox.ts'));
   editFile(project, 'src/outbox/inbox-message.entity.ts', (text) => text.replaceAll(/(?<=['_])inbox(?=['_])/g, 'seen'));

@@ -21,7 +21,7 @@ const move = ['update', '--move-runtime', '--write'];
 
 describe.each([
   ['0.2.0', 'as it is', release],
-  ['0.2.0', 'with its run time moved', release],
+  ['0.2.0', 'with its runtime moved', release],
   ['0.3.0', 'as it is', thirdSymfonyRelease],
   ['0.4.0', 'as it is', fourthSymfonyRelease],
   ['0.5.0', 'as it is', fifthSymfonyRelease],
@@ -61,14 +61,14 @@ describe.each([
   });
 });
 
-it('updates the Symfony run time of 0.3.0 when migration adds a class that needs a newer one', async () => {
+it('updates the Symfony runtime of 0.3.0 when migration adds a class that needs a newer one', async () => {
   const project = copyProject({ release: thirdSymfonyRelease });
   rmSync(path.join(project, 'src/Outbox/Runtime/Outbox.php'));
   await runOk(project, ['migration', 'outbox', '--write']);
   expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
 });
 
-describe('the move of a Symfony run time', () => {
+describe('the move of a Symfony runtime', () => {
   it('is only offered by update, takes the settings along, and leaves nothing to update', async () => {
     const project = copyProject({ release });
     expect((await outboxify(['update', '--write'], { cwd: project })).stderr).toContain('--move-runtime');

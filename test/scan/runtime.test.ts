@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 
-test('a scan does not parse the inside of the run time, and still sees the scope', async () => {
+test('a scan does not parse the inside of the runtime, and still sees the scope', async () => {
   const cwd = temporaryProject({});
   cpSync('fixtures/apps/tickets', cwd, { recursive: true });
   const run = async (...args) => JSON.parse((await outboxify([...args, '--format', 'json'], { cwd })).stdout);

@@ -78,7 +78,7 @@ describe('outboxify migration', () => {
     const files = outcome.files.map(({ path: file }) => ({ file, text: readFileSync(path.join(root, file), 'utf8') }));
     expect(files.length).toBeGreaterThan(4);
     for (const { file, text } of files.filter((each) => !/\.(?:prettierignore|gitattributes)$/.test(each.file))) {
-      // The run time is copied unchanged, apart from its line ends.
+      // The runtime is copied unchanged, apart from its line ends.
       if (file.includes('/runtime/')) expect(text).not.toMatch(/[^\r]\n/);
       else
         expect([

@@ -250,7 +250,7 @@ describe('the generated code', () => {
   });
 
   it.each([{ esm: false }, ...repetitions({ esm: true })])(
-    'compiles with the run time apart, all parts and the checks: %o',
+    'compiles with the runtime apart, all parts and the checks: %o',
     async ({ esm }) => {
       const root = path.join(directory, `apart-${esm}`);
       const style = { importExtension: esm ? '.js' : '', quotes: 'single' } as const;

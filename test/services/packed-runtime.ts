@@ -13,7 +13,7 @@ const inputs = [
   'package-lock.json',
 ];
 
-/** Puts the run time's tarball into a folder, unless it is there. Test processes share one build of the same sources. */
+/** Puts the runtime's tarball into a folder, unless it is there. Test processes share one build of the same sources. */
 export async function copyPackedRuntime(folder: string): Promise<void> {
   const target = path.join(folder, tarball);
   if (existsSync(target)) return;

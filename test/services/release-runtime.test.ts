@@ -119,7 +119,7 @@ it
   },
 );
 
-describe.skipIf(!database.available || !redis.available)('the shared run time of 0.3.0', () => {
+describe.skipIf(!database.available || !redis.available)('the shared runtime of 0.3.0', () => {
   it('is updated for both services, and the relay then delivers the old rows and a new one', async () => {
     const root = copyProject({ release: sharedRelease });
     await runOk(root, ['check']);

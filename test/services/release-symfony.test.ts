@@ -166,7 +166,7 @@ it.skipIf(lacksServices)('a worker sends the backlog of the Symfony project of 0
 });
 
 describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
-  it('reads its old rows and queued messages after the move of its run time', async () => {
+  it('reads its old rows and queued messages after the move of its runtime', async () => {
     const app = await openApp();
     await app.deploy();
     const before = await readEffects();

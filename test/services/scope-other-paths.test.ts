@@ -199,7 +199,7 @@ describe.skipIf(!postgres.available)('pg', () => {
   });
 
   it.each([false, true])(
-    'stores the events of a second copy of the run time (which joins again: %s)',
+    'stores the events of a second copy of the runtime (which joins again: %s)',
     async (joinsAgain) => {
       const first = kit.runtime;
       const { load, folder } = first;

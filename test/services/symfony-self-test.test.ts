@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { php, Shop } from './symfony-runtime/shop.js';
 import { isHere } from './target.js';
 
-/** The check that has to fail, a class of the run time, and the edit that breaks it. */
+/** The check that has to fail, a class of the runtime, and the edit that breaks it. */
 const faults = [
   ['commit', 'Doctrine/Transactions', '$connection->commit();', '$connection->rollBack();'],
   ['rollback', 'Scope/DeferredSend', '!\\in_array($this->rowIds[$key], $rolledBack, true)', 'true'],

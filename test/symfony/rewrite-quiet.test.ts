@@ -285,7 +285,7 @@ describe('the default rewrite', () => {
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers }))).toBe(outcome);
   });
 
-  it('needs a run time that has the quiet scope', async () => {
+  it('needs a runtime that has the quiet scope', async () => {
     const shop = subject(`${FLUSH} ${SEND}`);
     const file = 'src/Outbox/Runtime/Outbox.php';
     const before = shop.files().get(file) ?? '';

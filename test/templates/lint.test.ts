@@ -36,7 +36,7 @@ it.each(['ts', ...repetitions('cjs', 'esm')] as const)(
   },
 );
 
-it("turns ESLint off in the run time and in the flat layout, but not in the team's files", () => {
+it("turns ESLint off in the runtime and in the flat layout, but not in the team's files", () => {
   const files = [
     ...renderApart({ orm: 'prisma' }, { parts: relayParts }).map(({ file }) => file),
     'source/outbox/routes/run.ts',

@@ -25,11 +25,11 @@ describe.each([
   const runtime = [...small, ...full('one'), ...full('other')].filter(({ file }) => file.startsWith('shared/'));
   const texts = new Map(runtime.map(({ file, content }) => [file, content]));
 
-  it('has the same run time for services that differ in name, transports and parts', () => {
+  it('has the same runtime for services that differ in name, transports and parts', () => {
     expect(runtime.filter(({ file, content }) => texts.get(file) !== content).map(({ file }) => file)).toEqual([]);
   });
 
-  it('has a run time that imports no file outside itself', () => {
+  it('has a runtime that imports no file outside itself', () => {
     expect(runtime.flatMap(({ file, content }) => importsOf(file, content)).filter((file) => !texts.has(file))).toEqual(
       [],
     );

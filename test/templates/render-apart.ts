@@ -6,7 +6,7 @@ import { renderWithImports } from '../../src/scaffold/node/place.js';
 import { renderRelayFiles, type RelayPlan } from '../../src/scaffold/node/relay-files.js';
 import { service as ledger } from './render.js';
 
-/** Outbox, inbox, relay and their checks, with the run time in a folder of its own. */
+/** Outbox, inbox, relay and their checks, with the runtime in a folder of its own. */
 export function renderApart(
   own: Partial<ServiceConfig>,
   { style = defaultCodeStyle, isJoined = false, ...plan }: Partial<RelayPlan> & { readonly isJoined?: boolean } = {},

@@ -17,7 +17,7 @@ async function run(cwd, ...args) {
 async function runtimeOf(files) {
   const cwd = temporaryProject(files);
   cpSync('fixtures/apps/tickets', cwd, { recursive: true });
-  // With the compiler too, each command would check the types of the whole run time.
+  // With the compiler too, each command would check the types of the whole runtime.
   mkdirSync(path.join(cwd, 'node_modules'));
   symlinkSync(path.resolve('node_modules/prettier'), path.join(cwd, 'node_modules/prettier'), 'junction');
   await run(cwd, 'migration', 'outbox');
@@ -28,7 +28,7 @@ async function runtimeOf(files) {
   return Object.fromEntries(readTree(path.join(cwd, 'src/outbox/runtime')));
 }
 
-test('projects with other tables and formatters get the same run time, which is that of the library', async () => {
+test('projects with other tables and formatters get the same runtime, which is that of the library', async () => {
   const usual = await runtimeOf({});
   const tables = { outbox: 'events_out', inbox: 'events_in', columns: 'debezium', traceparent: true };
   const other = await runtimeOf({
@@ -43,7 +43,7 @@ test('projects with other tables and formatters get the same run time, which is 
   expect(Object.keys(usual).filter((name) => !library.has(withoutPaths(usual[name])))).toEqual(['current-settings.ts']);
 });
 
-test('update moves the name of a MongoDB database from an older run time into the settings', async () => {
+test('update moves the name of a MongoDB database from an older runtime into the settings', async () => {
   const cwd = temporaryProject({
     'package.json': JSON.stringify({ name: 'loans', dependencies: { mongodb: '6', bullmq: '5' } }),
     'src/db.js': "const { MongoClient } = require('mongodb');\nexports.client = new MongoClient(process.env.URL);\n",

@@ -19,7 +19,7 @@ const git = (cwd, ...args) =>
   String(execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], { cwd, stdio: 'pipe' }));
 const [scope, record] = ['src/outbox/runtime/scope.js', 'src/outbox/.generated.json'];
 
-describe('the run time', () => {
+describe('the runtime', () => {
   it('is marked as generated, and has nothing that the project does not use', async () => {
     const { cwd, read, rewrite } = await loans({ '.gitignore': 'runtime/\n' });
     await rewrite('lend');

@@ -22,7 +22,7 @@ describe('code that differs in its format alone', () => {
         bracketSpacing: false,
       },
     ],
-  ])('is the same as Prettier writes the run time with %s', async (_, options) => {
+  ])('is the same as Prettier writes the runtime with %s', async (_, options) => {
     expect(templates.length).toBeGreaterThan(50);
     for (const file of sample) {
       const text = readFileSync(file, 'utf8');

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { findTenantSwitches } from '../../src/workspace/tenants.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 
-test("a library's own run time does not count as a switch between tenants", () => {
+test("a library's own runtime does not count as a switch between tenants", () => {
   const session = readFileSync('packages/runtime/src/pool/session.ts', 'utf8');
   const workspace = memoryWorkspace({
     'libs/db/outbox/runtime/pool/session.ts': session,

@@ -15,7 +15,7 @@ const DEPENDENCY_GROUPS = ['dependencies', 'devDependencies', 'peerDependencies'
 
 const LOCK_FILES = ['package-lock.json', 'npm-shrinkwrap.json', 'yarn.lock', 'pnpm-lock.yaml', 'bun.lock'];
 
-/** Modules that a run time or a framework provides: `bun:sqlite`, `$app/stores`. */
+/** Modules that a runtime or a framework provides: `bun:sqlite`, `$app/stores`. */
 const PROVIDED = /^[a-z]+:|^\$(?:env\/|app\/|service-worker)/;
 
 /** Returns one specifier for each missing module, by the name that its symbols have. Such a module may be code of the project behind an alias. */

@@ -9,7 +9,7 @@ import { specifiersOf } from './declarations.js';
 import { isPackageSource } from '../../workspace/runtime-package.js';
 
 interface Reach extends Pick<ModuleLinks, 'resolve'>, Pick<Frontend, 'isSource'> {
-  /** The analysis has a model of the run time, so it reads only those of its files that other code imports. */
+  /** The analysis has a model of the runtime, so it reads only those of its files that other code imports. */
   readonly isRuntime?: (file: string) => boolean;
   readonly onProgress?: OnProgress;
 }

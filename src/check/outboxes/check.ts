@@ -59,7 +59,7 @@ function modelOf(analysis: Pick<Analysis, 'facts' | 'calls' | 'result'>, workspa
   return outboxModel(analysis, { workspace, dependencies });
 }
 
-/** The rules are for hand-written code, and would take the run time's look at earlier rows for a claim. */
+/** The rules are for hand-written code, and would take the runtime's look at earlier rows for a claim. */
 function isUneditedRuntime(workspace: Workspace, file: string): boolean {
   const checksum = checksumOf(workspace.read(file) ?? '');
   return workspace

@@ -14,18 +14,18 @@ import { generatedLibraries } from '../../generate/update/libraries.js';
 import { renderAgain } from '../../generate/update/render.js';
 import { layoutOf } from '../../scaffold/legacy/layouts.js';
 
-/** Warns of each edited file of a run time, and of each run time that differs from this version's. */
+/** Warns of each edited file of a runtime, and of each runtime that differs from this version's. */
 export function findRuntimeProblems(context: CommandContext): readonly KeyedProblem[] {
   try {
     const libraries = generatedLibraries(context).map(({ service }) => service);
     const problems = [...resolveServices(context.workspace, context.config), ...libraries].flatMap((each) =>
       compareRuntime(context, each),
     );
-    // Services that share a run time find the same edits.
+    // Services that share a runtime find the same edits.
     return [...new Map(problems.map((problem) => [problem.file, problem])).values()];
   } catch (error) {
     if (!(error instanceof ToolError)) throw error;
-    context.out.note(`The run time was not checked: ${error.message}`);
+    context.out.note(`The runtime was not checked: ${error.message}`);
     return [];
   }
 }
@@ -65,13 +65,13 @@ function compareRuntime(context: CommandContext, service: ServiceConfig): readon
     } else if (text === null || recorded === undefined || isAsRecorded(file, recorded, text)) outdated.push(file);
     else
       report(runtimeEdited, file, {
-        message: 'This file of the run time has been edited.',
+        message: 'This file of the runtime has been edited.',
         fix: `Save what you need of the edit, then run '${invocation} update --overwrite --write'.`,
       });
   }
   if (outdated.length > 0)
     report(runtimeOutdated, generatedFile(service), {
-      message: `The run time in '${service.runtime ?? service.outbox}' is incomplete, or not that of this version: see '${outdated[0]}'.`,
+      message: `The runtime in '${service.runtime ?? service.outbox}' is incomplete, or not that of this version: see '${outdated[0]}'.`,
       fix: `Run '${invocation} update --write'.`,
     });
   return problems;

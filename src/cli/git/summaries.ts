@@ -57,12 +57,12 @@ export function updateSummary(
   { moveRuntime = false, join = false },
   packed: readonly { readonly tarball: string | null }[] = [],
 ): Description {
-  const subject = moveRuntime ? 'move the run time' : `update generated code to outboxify ${version()}`;
+  const subject = moveRuntime ? 'move the runtime' : `update generated code to outboxify ${version()}`;
   return summary(`outbox: ${subject}`, 'update', (quote) => [
-    ...packed.flatMap(({ tarball }) => (tarball === null ? [] : `The run time's package is now ${quote(tarball)}.`)),
-    ...(moveRuntime ? ["The run time moves apart from the team's files, and the imports follow it."] : []),
+    ...packed.flatMap(({ tarball }) => (tarball === null ? [] : `The runtime's package is now ${quote(tarball)}.`)),
+    ...(moveRuntime ? ["The runtime moves apart from the team's files, and the imports follow it."] : []),
     ...(join ? ['Where the pool could be joined, every query below a scope now takes part in its transaction.'] : []),
-    'A run time in a folder of its own is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
+    'A runtime in a folder of its own is replaced whole. Other generated files are merged with the current templates, and keep their edits.',
   ]);
 }
 

@@ -45,7 +45,7 @@ export function report({ out }: CommandContext, { options, service, outcome, edi
   out.note('Run it again with --write to create these files.');
 }
 
-/** Lists the edited files, then the new ones, and the run time as one line. */
+/** Lists the edited files, then the new ones, and the runtime as one line. */
 function fileLines(service: ServiceConfig, files: ChangeOutcome['files']): readonly string[] {
   const own = files.filter(({ path }) => !isRuntimeFile(service, path));
   const ordered = [
@@ -59,10 +59,10 @@ function runtimeLine(service: ServiceConfig, files: ChangeOutcome['files']): rea
   const generated = files.filter(({ path }) => isRuntimeFile(service, path));
   if (generated.length === 0) return [];
   const change = generated.every((each) => each.change === 'created') ? 'created' : 'modified';
-  return [`${change}  ${service.runtime ?? ''}/ (${count(generated.length, 'file')} of the generated run time)`];
+  return [`${change}  ${service.runtime ?? ''}/ (${count(generated.length, 'file')} of the generated runtime)`];
 }
 
-/** Returns the patch with the team's edited files first, and without the run time and its record. */
+/** Returns the patch with the team's edited files first, and without the runtime and its record. */
 function readablePatch(service: ServiceConfig, { patch, files }: ChangeOutcome): string {
   const isShown = (part: string): boolean => {
     const file = /^diff --git a\/(.*) b\//.exec(part)?.[1] ?? '';

@@ -23,7 +23,7 @@ interface Request {
   readonly earlier?: readonly Change[];
 }
 
-/** Saves changes together with the run time's tarballs and the lock files. The outcome's reasons say what is left to do. */
+/** Saves changes together with the runtime's tarballs and the lock files. The outcome's reasons say what is left to do. */
 export async function saveWithPackage(
   context: CommandContext,
   options: WriteOptions,
@@ -80,7 +80,7 @@ async function pack(
   locks: readonly Lock[],
 ): Promise<Attachment[]> {
   if (tarball === null) return [];
-  out.progress(`Packing the run time as '${tarball}'…`);
+  out.progress(`Packing the runtime as '${tarball}'…`);
   // npm resolves the latest release of every optional peer that is not installed, and its peers in turn. That takes minutes.
   const isForNpm = locks.every(({ manager }) => manager.name === 'npm');
   const isPeer = (name: string): boolean =>

@@ -74,7 +74,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
     stubbedScopes: passes.slice(0, 1).flatMap((pass) => readStubbedScopes(pass.folder)),
     cite(site) {
       const { file, line } = locate(site);
-      // In a bundle, the run time cannot tell its own frames from the application's.
+      // In a bundle, the runtime cannot tell its own frames from the application's.
       return site === '' || /scope-trace\.\w+$/.test(file) ? '' : ` (${file}:${line})`;
     },
     isStale(record) {
@@ -85,7 +85,7 @@ export async function runProve(options: ProveOptions): Promise<ExitCode> {
   };
   const reached = passes.flatMap(({ records }) => records.map(subjectOf));
   const results = [...new Set([...chosen, ...reached])].map((subject) => concludeHandler(subject, evidence));
-  // A run time of an earlier release writes no trace.
+  // A runtime of an earlier release writes no trace.
   const outdated =
     reached.length > 0 ? [] : findRuntimeProblems(context).filter(({ rule }) => rule === runtimeOutdated.id);
   const general = [...outdated, ...findCommandProblems(passes, results)];

@@ -85,7 +85,7 @@ async function findObstacles(context: CommandContext, service: ServiceConfig): P
     return [
       {
         code: 'older-code',
-        message: `Recovery needs the run time of '${name}' in a folder of its own. Run '${update} --move-runtime --write' first.`,
+        message: `Recovery needs the runtime of '${name}' in a folder of its own. Run '${update} --move-runtime --write' first.`,
       },
     ];
   const older = await olderCode(context, service);
@@ -94,7 +94,7 @@ async function findObstacles(context: CommandContext, service: ServiceConfig): P
     return [
       {
         code: 'older-code',
-        message: `The run time of '${name}' is too old for recovery. If it is a package, install its new version; then run '${update} --write'.`,
+        message: `The runtime of '${name}' is too old for recovery. If it is a package, install its new version; then run '${update} --write'.`,
       },
     ];
   if (!hasScope(workspace, service))

@@ -28,7 +28,7 @@ export interface HandlerChange {
   readonly recovery?: ServiceFacts['recovery'] | undefined;
 }
 
-/** Names a message by its bus where only the run time knows its name. */
+/** Names a message by its bus where only the runtime knows its name. */
 export function eventLabel({ publish }: Finding): string {
   return publish.job ?? findEventName(publish) ?? `its ${busLabel(publish)} message`;
 }

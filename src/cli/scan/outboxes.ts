@@ -14,7 +14,7 @@ export function findHandmadeOutboxes(analysis: Analysis, { workspace, config }: 
     .flatMap((outbox) => [outbox, recordedRuntime(workspace, outbox)?.runtime ?? outbox]);
   const isGenerated = ({ role, name, inserts, relays, guards }: OutboxSeen): boolean => {
     const uses = [...inserts, ...relays, ...guards];
-    // The run time does not use the model that set-up adds to a schema.
+    // The runtime does not use the model that set-up adds to a schema.
     if (uses.length === 0) return folders.length > 0 && bare(name) === bare(config.tables[role]);
     return uses.some(({ file }) => folders.some((folder) => isInFolder(file, folder)));
   };

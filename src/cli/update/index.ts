@@ -27,7 +27,7 @@ import { findPackageUpgrade } from '../../scaffold/node/package-upgrade.js';
 import { sharesRuntime } from '../../workspace/layout.js';
 import { findOtherKind } from '../../scaffold/node/runtime-kind.js';
 
-/** A run time that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
+/** A runtime that is replaced or moved in part may not work, so with one of these reasons nothing is written. */
 const REFUSALS = ['runtime-edited', 'not-movable'];
 
 /** `outboxify update`: the generated code of each service and shared library, merged with the templates of this version. */
@@ -44,7 +44,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   let planned: readonly Change[] = [];
   let { config } = context;
   for (const { service: given, generated } of services) {
-    // Services may share a run time or the pool of a library, so each sees what the earlier ones did.
+    // Services may share a runtime or the pool of a library, so each sees what the earlier ones did.
     const current = { ...context, config, workspace: planned.length > 0 ? withChanges(workspace, planned) : workspace };
     const move = options.moveRuntime === true ? await planMove(current, given, generated, options) : null;
     const service = move?.service ?? given;
@@ -67,7 +67,7 @@ export async function runUpdate(options: UpdateOptions): Promise<ExitCode> {
   const planReasons = plans.flatMap((plan) =>
     plan.reasons.filter(({ code }) => !upgraded.includes(plan) || code !== 'runtime-outdated'),
   );
-  // Each service that shares a run time reports on its files.
+  // Each service that shares a runtime reports on its files.
   const reasons = [...new Map(planReasons.map((each) => [each.message, each])).values()];
   const refusals = [
     ...reasons.filter(({ code }) => REFUSALS.includes(code)),
@@ -138,7 +138,7 @@ function chooseServices(
 ): readonly { readonly service: ServiceConfig; readonly generated: NonNullable<ReturnType<typeof readGenerated>> }[] {
   const all = resolveServices(workspace, config);
   const named = name === undefined ? null : serviceNamed(workspace, all, name);
-  // The files of every service on a run time have to fit its version.
+  // The files of every service on a runtime have to fit its version.
   const sharers = all.filter((each) => each !== named && sharesRuntime(each) && each.runtime === named?.runtime);
   const found = (named === null ? all : [named, ...sharers]).flatMap((service) => {
     const generated = readGenerated(workspace, service);

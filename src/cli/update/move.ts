@@ -12,7 +12,7 @@ import { planUpdate, type UpdatePlan } from '../../generate/update/plan.js';
 import { findSymfonyMove, planSymfonyMove } from '../../generate/legacy/symfony/move.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
-/** Returns the service with its run time where it belongs; null if it is there. */
+/** Returns the service with its runtime where it belongs; null if it is there. */
 export function findMove(
   { cwd, workspace }: CommandContext,
   service: ServiceConfig,
@@ -25,7 +25,7 @@ export function findMove(
   if (runtime === service.runtime) return null;
   if (usesPackage(service) || usesPackage({ runtime })) {
     if (options.moveRuntime !== true) return null;
-    throw new UsageError(`The run time of '${service.name}' cannot be moved between a copy and the package.`, {
+    throw new UsageError(`The runtime of '${service.name}' cannot be moved between a copy and the package.`, {
       code: 'option-not-possible',
       hint: "Restore its 'runtime' and 'runtimeImport' in outboxify.json.",
     });
@@ -33,7 +33,7 @@ export function findMove(
   return { ...withoutRuntime(service), runtime, ...(runtimeImport === undefined ? {} : { runtimeImport }) };
 }
 
-/** Returns the update that also moves a service's run time, and the service after it; null if there is nothing to move. */
+/** Returns the update that also moves a service's runtime, and the service after it; null if there is nothing to move. */
 export async function planMove(
   context: CommandContext,
   from: ServiceConfig,
@@ -52,5 +52,5 @@ export async function planMove(
 }
 
 export function offerMove({ name, runtime = '' }: ServiceConfig): string {
-  return `The run time of '${name}' can move to '${runtime}', apart from your own files. To see how, run 'outboxify update --move-runtime'.`;
+  return `The runtime of '${name}' can move to '${runtime}', apart from your own files. To see how, run 'outboxify update --move-runtime'.`;
 }

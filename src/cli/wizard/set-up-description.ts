@@ -121,7 +121,7 @@ function fileSections({ services, changes, attachments }: SetUp): readonly Secti
     const inside = runtime.filter(({ file }) => isInFolder(file, folder));
     return inside.length === 0
       ? []
-      : `${folder}/: ${inside.some(({ file, before }) => before === null && file.endsWith('/README.md')) ? 'the run time' : 'additions to the run time'}, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; outboxify update replaces it whole.`;
+      : `${folder}/: ${inside.some(({ file, before }) => before === null && file.endsWith('/README.md')) ? 'the runtime' : 'additions to the runtime'}, ${count(inside.length, 'file')} and ${sizeOf(inside)}. Its README says what it guarantees; outboxify update replaces it whole.`;
   });
   const edited = own.filter(({ before }) => before !== null);
   const created = own.filter(({ before }) => before === null);
@@ -131,7 +131,7 @@ function fileSections({ services, changes, attachments }: SetUp): readonly Secti
       title: 'Generated, not yours to maintain',
       lines: [
         ...ofRuntime,
-        ...list("For the run time's package", [...attachments, ...locks]),
+        ...list("For the runtime's package", [...attachments, ...locks]),
         ...list('Only outboxify reads', records),
       ],
     },

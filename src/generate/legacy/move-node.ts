@@ -1,4 +1,4 @@
-// `update --move-runtime` for a Node service: from the flat layout, or between a run time of its own and a shared one.
+// `update --move-runtime` for a Node service: from the flat layout, or between a runtime of its own and a shared one.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { withLineEndsOf } from '../../core/line-ends.js';
@@ -51,7 +51,7 @@ interface Move {
   readonly workspace: Workspace;
   readonly from: ServiceConfig;
   readonly to: ServiceConfig;
-  /** The files of the run time in their old places. */
+  /** The files of the runtime in their old places. */
   readonly leaving: readonly string[];
   /** Collects what the project imports of them. Without names, it imports the file itself. */
   readonly used: Exported[];

@@ -275,7 +275,7 @@ function stepsFor({
   readonly missing: readonly string[];
   readonly isEmpty: boolean;
   readonly build: string | null;
-  /** The folder of the run time, if it has the check. */
+  /** The folder of the runtime, if it has the check. */
   readonly checkedRuntime: string | undefined;
   readonly leader: LeaderServer | undefined;
   readonly variable: string | null;

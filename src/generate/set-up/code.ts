@@ -117,7 +117,7 @@ export function inTheWay({ workspace, service }: MigrationRequest, { file, befor
   ];
 }
 
-/** An unedited file of the run time is replaced when the new code needs that. */
+/** An unedited file of the runtime is replaced when the new code needs that. */
 function isOfEarlierRelease(
   { workspace, service }: Pick<MigrationRequest, 'workspace' | 'service'>,
   file: string,

@@ -20,7 +20,7 @@ export interface CodeChanges {
   readonly reasons: readonly Reason[];
 }
 
-/** If the changes add `withOutbox`, or a file that needs a newer run time, merges the existing code with today's templates, as `update` does. */
+/** If the changes add `withOutbox`, or a file that needs a newer runtime, merges the existing code with today's templates, as `update` does. */
 export async function withExistingCode(
   { workspace, config, service }: MigrationRequest,
   changes: readonly Change[],

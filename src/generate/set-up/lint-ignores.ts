@@ -1,4 +1,4 @@
-// Exempts a new outbox from knip. Exempts a new copy of the run time, and a folder that it cannot parse, from ESLint.
+// Exempts a new outbox from knip. Exempts a new copy of the runtime, and a folder that it cannot parse, from ESLint.
 import path from 'node:path';
 import { isCoveredBy } from '../../core/glob.js';
 import { withLineEndsOf } from '../../core/line-ends.js';

@@ -1,4 +1,4 @@
-// Finds the PostgreSQL schema in which a service's ORM keeps its tables, so that migration, entity and run time name the same table.
+// Finds the PostgreSQL schema in which a service's ORM keeps its tables, so that migration, entity and runtime name the same table.
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import { shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
@@ -71,7 +71,7 @@ function findOrmSchema(workspace: Workspace, { orm, root, database }: ServiceCon
   return first.name === 'public' ? null : first;
 }
 
-/** Without an entity, a plain name means the same table to the migration and to the run time. */
+/** Without an entity, a plain name means the same table to the migration and to the runtime. */
 function hasEntity(orm: ServiceConfig['orm']): boolean {
   return orm === 'typeorm' || orm === 'mikro-orm';
 }

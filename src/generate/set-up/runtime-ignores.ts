@@ -4,7 +4,7 @@ import { foldersUp, joinPath } from '../../workspace/paths.js';
 import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
-/** Some projects have `runtime` in .gitignore, for logs and caches. A new run time gets an exception, or no commit would have it. */
+/** Some projects have `runtime` in .gitignore, for logs and caches. A new runtime gets an exception, or no commit would have it. */
 export function unignoreRuntimes(workspace: Workspace, changes: readonly Change[]): readonly Change[] {
   const folders = changes
     .filter(({ file, before }) => before === null && /runtime\/\.gitattributes$/i.test(file))

@@ -1,4 +1,4 @@
-// Plans all that `migration` changes: the migration itself, the code, the join, the run time's package and the configuration.
+// Plans all that `migration` changes: the migration itself, the code, the join, the runtime's package and the configuration.
 import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
@@ -77,7 +77,7 @@ export interface SetUp {
   /** If there are any, there are no changes. */
   readonly refusals: readonly Reason[];
   readonly changes: readonly Change[];
-  /** Set if the service gets the run time's package with these changes. */
+  /** Set if the service gets the runtime's package with these changes. */
   readonly dependency: Dependency | null;
   /** Says so. */
   readonly packageNotes: readonly Reason[];
@@ -233,7 +233,7 @@ async function planFor(
 
 function describePackage({ name }: ServiceConfig, { tarball }: Dependency, taken: TakenPackage | null): Reason {
   const source = tarball === null ? '' : `, packed as '${tarball}'`;
-  const message = `'${name}' gets the run time as a package${source}${taken === null ? '' : `, because ${taken.cause}`}.`;
+  const message = `'${name}' gets the runtime as a package${source}${taken === null ? '' : `, because ${taken.cause}`}.`;
   return { code: 'dependency-added', message };
 }
 
@@ -290,7 +290,7 @@ async function recordCode(
   { code, changes, database }: MigrationPlan,
 ): Promise<GeneratedCode | null> {
   if (code.length === 0) return null;
-  // An older run time gets a table's new name in its text. That is not an edit of the team's.
+  // An older runtime gets a table's new name in its text. That is not an edit of the team's.
   const recorded = readGenerated(workspace, service)?.files;
   const renamed = changes.filter(({ file, before }) => before !== null && isRuntimeFile(service, file));
   const extended = renamed

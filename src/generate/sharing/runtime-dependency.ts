@@ -27,13 +27,13 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
   if (users.length === 0 && !given.some((each) => wouldPublishTarball(workspace, each)))
     throw new UsageError(reasons.join(' ') || 'No Node service with a supported ORM or driver was found.', {
       code: 'option-not-possible',
-      hint: "Leave out '--runtime package' to have a copy of the run time.",
+      hint: "Leave out '--runtime package' to have a copy of the runtime.",
     });
   return {
     services: given.map((each) => (users.includes(each) ? withPlace(each, packagePlace) : each)),
     changes: [],
     notes: [
-      ...reasons.map((reason) => `${reason} It stays with a copy of the run time.`),
+      ...reasons.map((reason) => `${reason} It stays with a copy of the runtime.`),
       ...(users.length > 1 ? ['The package serves one service in a process, so run each in its own.'] : []),
     ],
   };
@@ -41,7 +41,7 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
 
 /** What has to be packed and installed for a change of the dependency. */
 export interface Packing {
-  /** The folders of the packages that depend on the run time. */
+  /** The folders of the packages that depend on the runtime. */
   readonly homes: readonly string[];
   /** Null if the project has its own source for the package. */
   readonly tarball: string | null;
@@ -112,7 +112,7 @@ function readDeclared(workspace: Workspace, home: string): string | null {
   return typeof range === 'string' ? rebase(range, home, '.') : null;
 }
 
-/** Returns why a service cannot have the run time as a package, as a sentence. Returns null if it can. */
+/** Returns why a service cannot have the runtime as a package, as a sentence. Returns null if it can. */
 export function findPackageObstacle(
   workspace: Workspace,
   service: ServiceConfig,

@@ -1,4 +1,4 @@
-// A library that the services already build and ship can take their run time without a change to builds or images.
+// A library that the services already build and ship can take their runtime without a change to builds or images.
 import path from 'node:path';
 import type { ServiceConfig } from '../../core/config.js';
 import { matchesGlob } from '../../core/glob.js';
@@ -19,7 +19,7 @@ export type Group = readonly [ServiceConfig, ...ServiceConfig[]];
 
 const FOLDER = 'outbox-runtime';
 
-/** The run time is written for the services' compiler, so the library's has to agree on these. */
+/** The runtime is written for the services' compiler, so the library's has to agree on these. */
 const COMPILER_OPTIONS = [
   'target',
   'module',
@@ -33,7 +33,7 @@ const COMPILER_OPTIONS = [
   'experimentalDecorators',
 ];
 
-/** Returns a folder for the run time in a library that all services of the group use; null if none is sure to work. */
+/** Returns a folder for the runtime in a library that all services of the group use; null if none is sure to work. */
 export function findRuntimeLibrary(
   workspace: Workspace,
   group: Group,
@@ -105,7 +105,7 @@ function inCommonPackages(workspace: Workspace, group: Group, all: readonly Serv
   });
 }
 
-/** Whether the run time will load the same copy of the ORM and the clients as the services: hoisted, and in one version. */
+/** Whether the runtime will load the same copy of the ORM and the clients as the services: hoisted, and in one version. */
 function hasOneCopyOfEach(workspace: Workspace, manifests: readonly Manifest[]): boolean {
   const isIsolated = ['pnpm-workspace.yaml', '.yarnrc.yml', 'bun.lock'].some((file) => workspace.read(file) !== null);
   if (isIsolated || !Array.isArray(manifestIn(workspace, '.')['workspaces'])) return false;

@@ -24,7 +24,7 @@ const INHERITED = [
   'experimentalDecorators',
 ];
 
-/** Returns a new workspace package for the run time, and the services' dependency on it. `migration` fills it. */
+/** Returns a new workspace package for the runtime, and the services' dependency on it. `migration` fills it. */
 export function planRuntimePackage(
   workspace: Workspace,
   group: Group,
@@ -64,7 +64,7 @@ export function planRuntimePackage(
     'tsconfig.json': toJson({ compilerOptions, include: ['src'] }),
     '.gitignore': 'dist\n',
     'src/index.ts':
-      '// tsc needs one file. Services import the run time through the index of their own outbox folder.\nexport {};\n',
+      '// tsc needs one file. Services import the runtime through the index of their own outbox folder.\nexport {};\n',
   };
   const files = Object.entries({ 'package.json': toJson(manifest), ...(isTyped ? typed : {}) });
   const edits = group.flatMap(({ root }) => {

@@ -24,7 +24,7 @@ export interface Sharing {
   readonly notes: readonly string[];
 }
 
-/** Gives services with the same stack one run time: in the folder that is asked for, else in a library that they all use. */
+/** Gives services with the same stack one runtime: in the folder that is asked for, else in a library that they all use. */
 export function shareRuntimes(
   workspace: Workspace,
   given: readonly ServiceConfig[],
@@ -50,13 +50,13 @@ export function shareRuntimes(
     if (place === null) {
       if (hasCommonInstall(workspace, group))
         notes.push(
-          `${names} each get a run time of their own, because no library of theirs can take it. To have it once, run 'outboxify init --force --shared-runtime <new folder>'.`,
+          `${names} each get a runtime of their own, because no library of theirs can take it. To have it once, run 'outboxify init --force --shared-runtime <new folder>'.`,
         );
       continue;
     }
     services = services.map((each) => (group.includes(each) ? withPlace(each, place) : each));
     changes.push(...(asked?.changes ?? []));
-    notes.push(`${names} share one run time in '${place.runtime}'. ${adviceOn(place, asked !== null)}`);
+    notes.push(`${names} share one runtime in '${place.runtime}'. ${adviceOn(place, asked !== null)}`);
     if (group.some(hasCode))
       notes.push("To move the code that they have, run 'outboxify update --move-runtime --write'.");
   }
@@ -79,7 +79,7 @@ export function withPlace(
   return { ...service, runtime, ...(runtimeImport === undefined ? {} : { runtimeImport }) };
 }
 
-/** A run time serves one service in a process, so a package that another one loads keeps its own. */
+/** A runtime serves one service in a process, so a package that another one loads keeps its own. */
 function canShare(workspace: Workspace, service: ServiceConfig): boolean {
   const { root, database } = service;
   return (
@@ -111,7 +111,7 @@ function planFolder(workspace: Workspace, group: Group, given: string): ReturnTy
     workspace.read(folder) !== null
   )
     refuse(
-      `'${given}' cannot take the run time.`,
+      `'${given}' cannot take the runtime.`,
       "Name a new folder in the project, in lower case, such as 'packages/outbox'.",
     );
   const isSamePackage = group.every(

@@ -92,7 +92,7 @@ export async function planUpdate(
     sharers.some(
       ({ other, record }) => record !== null && renderAgain(context, other, record).some((each) => each.file === file),
     );
-  // Another service may have added a file of a shared run time, or updated it last.
+  // Another service may have added a file of a shared runtime, or updated it last.
   const recordedByOthers = (file: string, text: string | null): string | undefined =>
     sharers
       .map(({ other, record }) => record?.files.get(path.posix.relative(other.outbox, file)))
@@ -152,7 +152,7 @@ export async function planUpdate(
 function olderPackage(workspace: Workspace, service: ServiceConfig): readonly Reason[] {
   // From 0.5 on, the settings name the version that they need.
   if (readPackageLevel(workspace, service) > 4) return [];
-  const message = `'${service.name}' has the run time's package of 0.4, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
+  const message = `'${service.name}' has the runtime's package of 0.4, and new rewrites need that of this version. Run '${packCommand()}', and install that tarball.`;
   return [{ code: 'runtime-outdated', message }];
 }
 
@@ -170,7 +170,7 @@ function missingPublishers(workspace: Workspace, service: ServiceConfig): readon
     }));
 }
 
-/** A file of the run time is never merged. */
+/** A file of the runtime is never merged. */
 function replace({ file, base, yours, theirs }: States, overwrite: boolean): FileUpdate {
   const next = theirs === null ? {} : { base: theirs };
   if (yours === null) return theirs === null ? {} : { ...next, after: theirs };
@@ -227,7 +227,7 @@ const explanations: Readonly<Record<NonNullable<FileUpdate['note']>, string>> = 
   deleted:
     "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' writes it afresh; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
   'runtime-edited':
-    "has been edited, and an update replaces the run time whole. Save what you need of the edit, then run 'outboxify update --overwrite --write'.",
+    "has been edited, and an update replaces the runtime whole. Save what you need of the edit, then run 'outboxify update --overwrite --write'.",
   'runtime-overwritten': 'has edits, which this update overwrites.',
   'not-recorded': 'was written or replaced by somebody else, and differs from the template. It is left as it is.',
   'not-needed':

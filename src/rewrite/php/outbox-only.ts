@@ -18,7 +18,7 @@ import { planQuietly } from './quiet/quiet-scope.js';
 import { isThroughPort } from './shared/capture/ports.js';
 import { blocked, readFunction } from './shared/capture/scope.js';
 import { describeSubject, type Plan } from './shared/rules/plan-state.js';
-import { canHoldCommits } from './shared/rules/run-time.js';
+import { canHoldCommits } from './shared/rules/runtime.js';
 import { isBlock } from './shared/source/flow.js';
 import { dropImport } from './shared/source/imports.js';
 import { deleteStatement, lineStart, replace, startsLine } from './shared/source/layout.js';

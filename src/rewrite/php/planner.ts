@@ -23,7 +23,7 @@ import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './quiet/releas
 import { withProtection } from './shared/capture/scope.js';
 import { needsOnlyTransaction } from './shared/rules/own-database.js';
 import { idOf, type Plan } from './shared/rules/plan-state.js';
-import { canHoldCommits } from './shared/rules/run-time.js';
+import { canHoldCommits } from './shared/rules/runtime.js';
 import { PhpCode } from './shared/trace/code.js';
 
 /** The one codemod whose result calls no generated code. */

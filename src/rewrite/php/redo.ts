@@ -87,7 +87,7 @@ function findUndoneSend(code: PhpCode, store: Located): string | null {
 }
 
 /**
- * Returns a reason if a quiet scope may lose a notice. The run time cannot tell a notice of a failure from the message
+ * Returns a reason if a quiet scope may lose a notice. The runtime cannot tell a notice of a failure from the message
  * about a write, and drops both after a rollback.
  */
 function findLostNotice(code: PhpCode, scope: Located): string | null {

@@ -2,8 +2,8 @@
  * The codemod that takes a handler to dual-publish by wrapping its code in `withOutbox(…)`. This file only chooses
  * between the two kinds of scope:
  * - A quiet scope (`quiet/`) is the default. It holds only the last write, and rolls nothing back.
- * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined or its run
- *   time is too old, if the message precedes every write, or if the user has asked for it with an answer such as
+ * - One transaction (`one-transaction/`) holds all writes. It is used if the service's pool is not joined or its
+ *   runtime is too old, if the message precedes every write, or if the user has asked for it with an answer such as
  *   `gap=close`.
  */
 import type { CodemodResult } from '../../core/outcome.js';

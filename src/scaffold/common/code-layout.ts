@@ -6,7 +6,7 @@ export interface CodeLayout {
   readonly hasEntry: boolean;
   /** The functions of the explicit form are there from the set-up. Otherwise its first rewrite adds them. */
   readonly hasExplicitCode: boolean;
-  /** The run time lies apart and is replaced whole. Otherwise the team may edit and delete its files. */
+  /** The runtime lies apart and is replaced whole. Otherwise the team may edit and delete its files. */
   readonly separatesRuntime: boolean;
   /** Optional parts are written when they are chosen or first used. Otherwise the set-up writes all that can run. */
   readonly choosesParts: boolean;
@@ -17,13 +17,13 @@ export interface CodeLayout {
   relayTemplate(frame: string): string;
   /** Returns the files that the set-up of a table writes, or null if they follow from the entry's exports. */
   tableFiles(role: TableRole, hasScope: boolean): readonly string[] | null;
-  /** Returns a shipped file of Node's run time as this layout has it. */
+  /** Returns a shipped file of Node's runtime as this layout has it. */
   adaptFile(name: string, text: string): string;
   /** Returns text that names PHP classes with the namespaces of this layout. */
   adaptPhpNames(text: string): string;
 }
 
-/** The team's few files lie in the outbox folder, and the run time in a folder or package of its own. */
+/** The team's few files lie in the outbox folder, and the runtime in a folder or package of its own. */
 export const currentLayout: CodeLayout = {
   hasEntry: true,
   hasExplicitCode: false,

@@ -2,7 +2,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { hasPackageFile, readPackageFile } from '../../workspace/package.js';
 import { findShipped } from '../../workspace/shipped.js';
 
-/** Returns the text of a shipped file. `outbox/<name>` may lie in the run time; other paths are relative to `templates/`. */
+/** Returns the text of a shipped file. `outbox/<name>` may lie in the runtime; other paths are relative to `templates/`. */
 export function readTemplate(template: string): string {
   return readPackageFile(locate(template)).replaceAll('\r\n', '\n');
 }

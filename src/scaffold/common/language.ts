@@ -41,7 +41,7 @@ export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Pla
 
 /** Returns the path of a generated file such as `store` or `relay/rows`, in either language; null if it is missing. */
 export function findCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout, name: string): string | null {
-  // A shared run time also holds what only the other services have.
+  // A shared runtime also holds what only the other services have.
   if (sharesRuntime(service) && isRuntimeFile(service, pathInLayout(service, name))) {
     const own = name.startsWith('relay/')
       ? findCodeFile(workspace, service, 'relay/publishers')

@@ -1,7 +1,7 @@
 import { readPackageFile } from '../../workspace/package.js';
 import { isRuntimeClass } from './php-layout.js';
 
-/** Returns a file of the run time, or the template of one of the team's classes, in the namespace `App\Outbox`. */
+/** Returns a file of the runtime, or the template of one of the team's classes, in the namespace `App\Outbox`. */
 export function readSource(name: string): string {
   if (name === '.gitattributes') return '* linguist-generated\n';
   const folder = isRuntimeClass(name) ? 'packages/runtime-php/src' : 'templates/symfony';

@@ -1,4 +1,4 @@
-// Up to release 0.3, the names of tables and databases were written into the files of the run time.
+// Up to release 0.3, the names of tables and databases were written into the files of the runtime.
 import type { TablesConfig } from '../../core/config.js';
 import { tableName } from '../../sql/identifiers.js';
 import type { TableRole } from '../../sql/tables.js';
@@ -17,7 +17,7 @@ export function withTableConstants(text: string, tables: TablesConfig): string {
   );
 }
 
-/** Returns the MongoDB database that the service's run time names. */
+/** Returns the MongoDB database that the service's runtime names. */
 export function findInlineDatabase(workspace: Workspace, service: Layout): string | undefined {
   return NAMED_DATABASE.exec(readCodeFile(workspace, service, 'database') ?? '')?.[1];
 }

@@ -5,7 +5,7 @@ import type { TableRole } from '../../sql/tables.js';
 import type { CodeStyle } from './code-style.js';
 import { renderWithImports } from './place.js';
 
-/** The file of the run time that each check tests. */
+/** The file of the runtime that each check tests. */
 const tested = { outbox: 'capture', inbox: 'with-inbox' };
 
 /** Returns the script that tests a table's `code` on the team's database. The explicit form and SQLite have none. */

@@ -1,4 +1,4 @@
-// A copy of the run time is built by the service's own compiler. Where that cannot work, set-up takes the package.
+// A copy of the runtime is built by the service's own compiler. Where that cannot work, set-up takes the package.
 import type { ServiceConfig } from '../../core/config.js';
 import type { Reason } from '../../core/outcome.js';
 import { formatVersion, isBefore, type Version } from '../../core/version-range.js';
@@ -16,7 +16,7 @@ const oldestTools: Readonly<Record<string, Version>> = { typescript: [4, 1], '@t
 /** The typings of older versions lack names that a copy imports. */
 const oldestTypings: Readonly<Record<string, Version>> = { knex: [0, 95], sequelize: [6, 0], mongodb: [4, 0] };
 
-/** Returns what a service's compiler lacks for a copy. Each completes 'A copy of the run time needs'. */
+/** Returns what a service's compiler lacks for a copy. Each completes 'A copy of the runtime needs'. */
 export function listCompilerNeeds(workspace: Workspace, service: ServiceConfig): string[] {
   const { root } = service;
   if (outboxLanguage(workspace, service) !== 'ts')
@@ -29,7 +29,7 @@ export function listCompilerNeeds(workspace: Workspace, service: ServiceConfig):
   return [...tools, ...ofTarget];
 }
 
-/** The service's own code may have no syntax that its Node cannot read, but the run time has. */
+/** The service's own code may have no syntax that its Node cannot read, but the runtime has. */
 function listTargetNeeds(workspace: Workspace, root: string): string[] {
   const tsconfig = findTsconfig(workspace, root);
   const target = /^es(next|202\d)$/i.exec(String(tsconfig?.options['target']))?.[1];
@@ -57,6 +57,6 @@ export function refuseCopy(workspace: Workspace, service: ServiceConfig): Reason
   if (usesPackage(service) || service.orm === 'doctrine') return [];
   return listCompilerNeeds(workspace, service).map((need) => ({
     code: 'old-compiler',
-    message: `A copy of the run time needs ${need}, and '${service.name}' cannot use the package instead. Change that first.`,
+    message: `A copy of the runtime needs ${need}, and '${service.name}' cannot use the package instead. Change that first.`,
   }));
 }

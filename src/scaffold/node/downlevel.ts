@@ -15,7 +15,7 @@ const constructs: readonly Construct[] = [
   { since: [4, 2], lower: lowerAbstractConstructor },
 ];
 
-/** The team's files use no syntax that is newer than this. The run time is written for the oldest version. */
+/** The team's files use no syntax that is newer than this. The runtime is written for the oldest version. */
 export const templateVersion: Version = [4, 9];
 
 /** Rewrites the syntax of a template that an older TypeScript does not know. Only types change. */

@@ -102,7 +102,7 @@ export function withoutExports(text: string, isUnwanted: (statement: EntryExport
     .reduceRight((rest, { start, end }) => rest.slice(0, start) + rest.slice(end), text);
 }
 
-/** Returns the files of the run time that the entry exports from, named as in `Exported`. */
+/** Returns the files of the runtime that the entry exports from, named as in `Exported`. */
 export function exportedStems(workspace: Workspace, service: ServiceConfig): readonly string[] {
   const { outbox, runtimeImport } = service;
   return entryExports(workspace, service).flatMap(({ specifier }) => {

@@ -17,7 +17,7 @@ import { layoutOf } from '../legacy/layouts.js';
 
 type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
 
-/** Parts the team's files from the run time, and corrects the imports between the two. */
+/** Parts the team's files from the runtime, and corrects the imports between the two. */
 export function inLayout(service: Placed, files: readonly NewFile[], style: CodeStyle): NewFile[] {
   if (!layoutOf(service).separatesRuntime) return [...files];
   const rendered = new Set(files.map(({ file }) => withoutExtension(file)));

@@ -9,7 +9,7 @@ export function hasOldTypeorm(workspace: Workspace, { root }: Pick<ServiceConfig
   return isBefore(findOldestVersion(workspace, root, 'typeorm') ?? [1, 0], [0, 3]);
 }
 
-/** Returns one of the team's files, the types of the run time or a Nest token with the names of TypeORM 0.2. */
+/** Returns one of the team's files, the types of the runtime or a Nest token with the names of TypeORM 0.2. */
 export function forOldTypeorm(template: string): string {
   const text = template
     .replaceAll('database.isInitialized', 'database.isConnected')

@@ -11,6 +11,6 @@ export function findPackageUpgrade(changes: readonly Change[]): Reason[] {
     .filter(({ file, before, after }) => isSettingsFile(file) && needed(before) !== needed(after))
     .map(({ file }) => ({
       code: 'runtime-package-outdated',
-      message: `'${file}' now needs version ${version()} of the run time's package, and throws with an older one. Make it with '${packCommand()}', and install it before you deploy.`,
+      message: `'${file}' now needs version ${version()} of the runtime's package, and throws with an older one. Make it with '${packCommand()}', and install it before you deploy.`,
     }));
 }

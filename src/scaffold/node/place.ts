@@ -105,7 +105,7 @@ export function renderInboxFiles(
   return [...renderWithImports({ service, tables, style }, names), ...renderRuntimeNotes(service)];
 }
 
-/** Returns one shipped file for a service. A file of the run time is copied, and any other follows the service's style. */
+/** Returns one shipped file for a service. A file of the runtime is copied, and any other follows the service's style. */
 export function placeTemplate(surroundings: Surroundings, { template, target }: TemplateFile): NewFile {
   const { service, style } = surroundings;
   // A service has one variant of each file, under the plain name.

@@ -40,7 +40,7 @@ export function readRecovery(workspace: Pick<Workspace, 'read'>, service: Layout
   };
 }
 
-/** Returns `recovery.ts` and the run time behind it, with its self-test if the outbox has one. */
+/** Returns `recovery.ts` and the runtime behind it, with its self-test if the outbox has one. */
 export function renderRecoveryFiles(
   workspace: Workspace,
   service: ServiceConfig,

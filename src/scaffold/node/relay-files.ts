@@ -33,7 +33,7 @@ export interface RelayPlan {
   readonly transports: readonly RelayTransport[];
   /** Servers by which relays can agree on who leads. */
   readonly leaders?: readonly RelayLeader[];
-  /** Whether the run time has the check of the outbox, to which the relay adds its own. */
+  /** Whether the runtime has the check of the outbox, to which the relay adds its own. */
   readonly hasCheck?: boolean;
   readonly parts?: readonly RelayPart[];
   readonly isOrdered?: boolean;

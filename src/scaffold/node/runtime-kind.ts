@@ -9,13 +9,13 @@ import { hasScope, upgradeCommand } from './delivery.js';
 import { hasTableCode } from './table-code.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
-/** Returns a key that two services have in common if the same run time is written for them. */
+/** Returns a key that two services have in common if the same runtime is written for them. */
 export function runtimeKind(workspace: Workspace, service: ServiceConfig): string {
   const { quotes: _, ...style } = codeStyleOf(workspace, service);
   return JSON.stringify([service.orm, service.database, isNodeModule(workspace, service.root), style]);
 }
 
-/** Returns the other services that have generated code and use this one's copy of the run time. */
+/** Returns the other services that have generated code and use this one's copy of the runtime. */
 export function sharersOf(
   workspace: Workspace,
   all: readonly ServiceConfig[],
@@ -30,11 +30,11 @@ export function sharersOf(
     });
 }
 
-/** Returns a reason if a service needs another run time than the services that it shares one with. */
+/** Returns a reason if a service needs another runtime than the services that it shares one with. */
 export function findOtherKind(workspace: Workspace, all: readonly ServiceConfig[], service: ServiceConfig): Reason[] {
   // The relay's claim names the column, and is written once for all.
   if (sharesRuntime(service) && hasTableCode(workspace, service, 'outbox') && !hasScope(workspace, service)) {
-    const message = `The outbox of '${service.name}' has no column 'delivery', which ${usesPackage(service) ? "the run time's package" : 'a shared run time'} needs. Run '${upgradeCommand(service)}'.`;
+    const message = `The outbox of '${service.name}' has no column 'delivery', which ${usesPackage(service) ? "the runtime's package" : 'a shared runtime'} needs. Run '${upgradeCommand(service)}'.`;
     return [{ code: 'runtime-differs', message }];
   }
   const other = sharersOf(workspace, all, service).find(

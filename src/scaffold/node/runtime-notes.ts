@@ -4,7 +4,7 @@ import { joinPath } from '../../workspace/paths.js';
 import { readTemplate } from '../common/files.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 
-/** Returns the run time's README, and the attributes that collapse its files in a review. */
+/** Returns the runtime's README, and the attributes that collapse its files in a review. */
 export function renderRuntimeNotes({ runtime, orm }: ServiceConfig): NewFile[] {
   if (runtime === undefined || orm === null || usesPackage({ runtime })) return [];
   return [

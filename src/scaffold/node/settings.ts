@@ -1,4 +1,4 @@
-// The one file that tells a project's run time what differs from other projects.
+// The one file that tells a project's runtime what differs from other projects.
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import { tableName } from '../../sql/identifiers.js';
 import { withOwnColumns } from '../../sql/tables.js';

@@ -34,7 +34,7 @@ export function renderMissingRoutes(workspace: Workspace, service: ServiceConfig
   return isMissing ? renderRoutesFile(service, codeStyleOf(workspace, service), []) : [];
 }
 
-/** Returns the run time behind a service's entry, and the recorded files that its code imports directly. Of the relay it has only the publishers, which recovery may use. */
+/** Returns the runtime behind a service's entry, and the recorded files that its code imports directly. Of the relay it has only the publishers, which recovery may use. */
 export function renderUsedRuntime(
   workspace: Workspace,
   service: ServiceConfig,

@@ -75,7 +75,7 @@ function findCalledClasses(target: SymfonyTarget, role: TableRole): readonly str
   return CALLED[role].filter((each) => !unneeded.includes(each)).flatMap(({ names }) => names);
 }
 
-/** Whether an optional class belongs to the service's code. A deleted file of the run time still does. */
+/** Whether an optional class belongs to the service's code. A deleted file of the runtime still does. */
 export function hasClass({ workspace, service, recorded }: SymfonyTarget, name: string): boolean {
   const isExpected = isAlwaysInFlat(service, name) ?? recorded?.has(placedName(service, name));
   return isExpected === true || readClass(workspace, service, name) !== null;

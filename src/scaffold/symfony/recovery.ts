@@ -10,7 +10,7 @@ import { renderSymfonyRecovery } from './place.js';
 const SETTINGS = 'RecoverySettings.php';
 const MODE = /^([\t ]*(?:\w+\s+)*const\s+(?:string\s+)?MODE\s*=\s*)([^;]*)/m;
 
-/** Returns what the service's workers do with its outbox. Like the run time, it takes any other word for `recover`. */
+/** Returns what the service's workers do with its outbox. Like the runtime, it takes any other word for `recover`. */
 export function readSymfonyRecoveryMode(
   workspace: Pick<Workspace, 'read'>,
   service: Placed,

@@ -83,7 +83,7 @@ export function withPrograms(base: Files, programs: readonly Program[], scope?: 
   return { ...base, ...Object.fromEntries(programs.flatMap((program) => Object.entries(render(program, scope)))) };
 }
 
-/** Puts each whole handler in a scope, without the tool. This tests the run time on programs that the tool refuses. */
+/** Puts each whole handler in a scope, without the tool. This tests the runtime on programs that the tool refuses. */
 export function byHand(base: Files, programs: readonly Program[]): Rewritten {
   const { newFiles } = symfonyRuntimeChanges(memoryWorkspace(base), serviceOf(base), {
     messages: ['App\\Message\\Event'],

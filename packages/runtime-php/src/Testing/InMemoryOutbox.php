@@ -101,7 +101,7 @@ final class InMemoryOutbox implements OutboxInterface
     /** The record tells `outboxify prove` that the handler ran against mocks. */
     private static function run(array $messageClasses, callable $work): mixed
     {
-        // A rewrite may add this class to a run time of an earlier release.
+        // A rewrite may add this class to a runtime of an earlier release.
         return class_exists(Tracer::class)
             ? (new Tracer())->record($messageClasses, (new ScopeSwitch())->isOff($messageClasses), $work)
             : $work();

@@ -53,7 +53,7 @@ final class CallStack
         return $inScope;
     }
 
-    /** Whether the run time is working on its own tables. */
+    /** Whether the runtime is working on its own tables. */
     public static function isInStorage(): bool
     {
         foreach (debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS) as $frame) {

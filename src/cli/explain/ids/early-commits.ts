@@ -2,7 +2,7 @@
 export const earlyCommits: Readonly<Record<string, string>> = {
   clock: 'A statement read the time, which stands still in a transaction.',
   connection: "The work also used a connection or transaction that is not the scope's own.",
-  contention: "Only in the run time of 0.5.0: a statement had to wait for another transaction's lock.",
+  contention: "Only in the runtime of 0.5.0: a statement had to wait for another transaction's lock.",
   'earlier-message': 'An earlier message committed the write, before this one was published.',
   idle: "The scope sent no statement for too long. Raise 'idleMs' if it waits for a slow call.",
   inbox: 'A handler that the subscriber calls committed before its own work had ended.',

@@ -5,7 +5,7 @@ export const notices: Readonly<Record<string, string>> = {
   'branch-conflict':
     'The rewrite conflicts with an unmerged branch, and cannot be redone on top of it. Run it again after that branch is merged.',
   'classes-moved':
-    "The run time's PHP classes have a new namespace. Rename them in files that outboxify does not read, and clear Symfony's cache.",
+    "The runtime's PHP classes have a new namespace. Rename them in files that outboxify does not read, and clear Symfony's cache.",
   'code-without-trace': 'Generated files were written without support for the trace context.',
   'connector-behind':
     'The connector has not yet confirmed all stored rows. If it does not catch up, check its status in Kafka Connect.',
@@ -53,7 +53,7 @@ export const notices: Readonly<Record<string, string>> = {
     'The CI job has no source for outboxify: the project does not depend on it, and this copy has no git remote.',
   'not-in-lockfile': 'The CI job installs from a lockfile that lacks outboxify. Install it, and commit the lockfile.',
   'not-looked-at': 'This run did not check whether a rewrite is possible.',
-  'not-movable': 'The run time cannot be moved, because a file is in the way or other code depends on its place.',
+  'not-movable': 'The runtime cannot be moved, because a file is in the way or other code depends on its place.',
   'not-pushed': 'The CI job fetches a commit of outboxify that is not on its remote. Push it, or check out a release.',
   'old-compiler': "The project's Node, TypeScript or compiler settings are too old for the generated code.",
   'old-mysql':
@@ -106,9 +106,9 @@ export const notices: Readonly<Record<string, string>> = {
   'run-drizzle-kit':
     "The table is in Drizzle's schema. Create it with 'drizzle-kit push', or with 'drizzle-kit generate' and 'drizzle-kit migrate'.",
   'runtime-differs':
-    "The run time's package does not fit this service. The message says whether to upgrade the outbox or to use a copy.",
-  'runtime-overwritten': 'A file of the run time has your edits, which the move replaces. Save what you need first.',
-  'runtime-package-outdated': "The code needs a newer version of the run time's package. Install it before you deploy.",
+    "The runtime's package does not fit this service. The message says whether to upgrade the outbox or to use a copy.",
+  'runtime-overwritten': 'A file of the runtime has your edits, which the move replaces. Save what you need first.',
+  'runtime-package-outdated': "The code needs a newer version of the runtime's package. Install it before you deploy.",
   'schedule-rotation': 'A partitioned outbox needs a daily job that creates new partitions and drops old ones.',
   'schema-chosen':
     'The project has several Prisma schemas, and the table is in one. Copy the model into each other one for the same database.',

@@ -65,13 +65,13 @@ export async function planSymfonyMove(
       ...updated.reasons,
       {
         code: 'classes-moved',
-        message: `The classes of the run time are now in '${generatedClassName(workspace, flat, 'Runtime')}'. Rename them in files that git ignores or outboxify.json excludes, then run 'bin/console cache:clear' and 'bin/console app:outbox:test'.`,
+        message: `The classes of the runtime are now in '${generatedClassName(workspace, flat, 'Runtime')}'. Rename them in files that git ignores or outboxify.json excludes, then run 'bin/console cache:clear' and 'bin/console app:outbox:test'.`,
       },
     ],
   };
 }
 
-/** The update writes each file of the run time that this record has, which is how the service gets the test too. */
+/** The update writes each file of the runtime that this record has, which is how the service gets the test too. */
 function moveRecord(
   service: ServiceConfig,
   { files }: GeneratedCode,
@@ -130,7 +130,7 @@ function findFilesInTheWay(
     }));
 }
 
-/** Returns the service with its run time in `Runtime/`; null if it is there. */
+/** Returns the service with its runtime in `Runtime/`; null if it is there. */
 export function findSymfonyMove(service: ServiceConfig): ServiceConfig | null {
   return service.runtime === undefined ? { ...service, runtime: joinPath(service.outbox, 'Runtime') } : null;
 }

@@ -1,4 +1,4 @@
-/** Follows the moved classes of a Symfony run time in the team's code, configuration and undo records. */
+/** Follows the moved classes of a Symfony runtime in the team's code, configuration and undo records. */
 import type { ServiceConfig } from '../../../core/config.js';
 import type { Reason } from '../../../core/outcome.js';
 import { recordText, textAfter, toUndoFile, undoRecords } from '../../../rewrite/engine/undo-records.js';
@@ -56,7 +56,7 @@ export function renameInProject(
     changes: [...changes, ...renameInUndoRecords(workspace, isOwn, renames)],
     reasons: shared.map(({ file }) => ({
       code: 'not-movable',
-      message: `'${file}' names a class of the run time, and another application loads it too. Use 'OutboxInterface' or 'InboxInterface' there, which keep their names.`,
+      message: `'${file}' names a class of the runtime, and another application loads it too. Use 'OutboxInterface' or 'InboxInterface' there, which keep their names.`,
     })),
   };
 }

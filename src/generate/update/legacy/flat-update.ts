@@ -31,7 +31,7 @@ function renderPresentInboxScope(workspace: Workspace, service: ServiceConfig, t
   return names.includes('with-inbox.ts') ? renderWithImports({ service, tables, style }, names) : [];
 }
 
-/** Returns the run time of a flat folder, without the relay; null for any other layout. `has` is true for the name of a recorded file, without its extension. */
+/** Returns the runtime of a flat folder, without the relay; null for any other layout. `has` is true for the name of a recorded file, without its extension. */
 export function renderFlatRuntime(
   workspace: Workspace,
   service: ServiceConfig,

@@ -11,7 +11,7 @@ import { delayQuestion } from '../../engine/questions/calls.js';
 import { toDeadlockQuestion } from '../../engine/questions/concurrency.js';
 import { SENT_AFTER_CALLERS_TRANSACTION } from '../shared/capture/scope.js';
 import { ask, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
-import { requireGenerated } from '../shared/rules/run-time.js';
+import { requireGenerated } from '../shared/rules/runtime.js';
 import type { Imports } from '../shared/source/imports.js';
 import { indentAt, insert, startsLine } from '../shared/source/layout.js';
 import { bodyOf, contains, describe, nameOf, type Located } from '../shared/source/nodes.js';

@@ -26,7 +26,7 @@ import { checkFlushingCallers, findOuterTransactions } from '../shared/rules/cal
 import { checkFlushAfterScope } from '../shared/rules/late-flushes.js';
 import { needsOnlyTransaction, ONE_TRANSACTION, OWN_DATABASE } from '../shared/rules/own-database.js';
 import { describeSubject, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
-import { hasCurrentScopes, requireGenerated } from '../shared/rules/run-time.js';
+import { hasCurrentScopes, requireGenerated } from '../shared/rules/runtime.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { closureHead, planCaptures, wrapRegion } from '../shared/source/closure.js';
 import { Imports } from '../shared/source/imports.js';

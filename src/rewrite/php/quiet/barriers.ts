@@ -1,7 +1,7 @@
 /**
  * Finds the barriers of a handler. A quiet scope holds its last write uncommitted until the message is stored. A
  * barrier is a step before which it has to commit, because others could notice the open transaction: the request in
- * `$em->flush(); $http->request(…); $bus->dispatch(…);`. The run time is the generated PHP that runs the scope.
+ * `$em->flush(); $http->request(…); $bus->dispatch(…);`. The runtime is the generated PHP that runs the scope.
  */
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findBlindReads } from '../shared/rules/blind-reads.js';
@@ -72,7 +72,7 @@ export function findRowWrites(steps: readonly TraceStep[]): readonly TraceStep[]
   return steps.filter((step) => changesRows(step) && (!endsTransaction(step) || flushesChange(steps, step)));
 }
 
-/** Whether a step is a call that may write unseen. The run time holds and counts that write like any other. */
+/** Whether a step is a call that may write unseen. The runtime holds and counts that write like any other. */
 export function isUnresolved(plan: ScopePlan, step: TraceStep): boolean {
   const { code } = plan;
   if (step.kind !== 'library' && step.kind !== 'external') return false;
@@ -89,7 +89,7 @@ function flushesChange(steps: readonly TraceStep[], end: TraceStep): boolean {
   return nameOf(end.file, end.node) === 'wrapInTransaction' && last?.kind === 'change';
 }
 
-/** The run time commits before each transaction of the code's own, also before one that then writes nothing. */
+/** The runtime commits before each transaction of the code's own, also before one that then writes nothing. */
 function findEmptyTransactions(steps: readonly TraceStep[]): readonly TraceStep[] {
   const writes = findRowWrites(steps);
   const ends = steps.filter(
@@ -114,7 +114,7 @@ function runsGivenWrite(writes: readonly TraceStep[], end: TraceStep): boolean {
 }
 
 /**
- * Returns a barrier after each write that the run time commits at once and does not hold: a query that calls an SQL
+ * Returns a barrier after each write that the runtime commits at once and does not hold: a query that calls an SQL
  * function, and a flush or commit that a bundle reports to others, such as a search index.
  */
 function findUnheldWrites({ code, steps }: ScopePlan): readonly TraceStep[] {
@@ -168,7 +168,7 @@ function mayWait(read: TraceStep): boolean {
   return loopsAround(read).some(({ node }) => node.type === 'while_statement' || node.type === 'do_statement');
 }
 
-/** On MySQL, the run time commits a transaction that has read before it reads again. */
+/** On MySQL, the runtime commits a transaction that has read before it reads again. */
 function mayBeStale({ code, steps }: ScopePlan, read: TraceStep): boolean {
   return (
     code.isOnMysql &&

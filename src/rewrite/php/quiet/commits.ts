@@ -52,7 +52,7 @@ export function planCommits(
   const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
   const writes = plan.steps.filter((step) => isIn(region, step) && (isWrite(step) || isUnresolved(plan, step)));
   const senders = spans.filter((span) => sendsInPlace(plan, span));
-  // The run time would delay another publish too, if its class is among those that the scope stores.
+  // The runtime would delay another publish too, if its class is among those that the scope stores.
   const isTogether =
     !barriers.some(({ kind }) => kind === 'publish') &&
     senders.some((span) => repeats(span) || spans.some((next) => leadsTo(span.publish, next.publish))) &&

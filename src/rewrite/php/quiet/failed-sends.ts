@@ -6,7 +6,7 @@
 import { note, type Note } from '../../../core/note.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findSendReaction } from '../shared/rules/reactions.js';
-import { sendsStoredMessages } from '../shared/rules/run-time.js';
+import { sendsStoredMessages } from '../shared/rules/runtime.js';
 import { useOf } from '../shared/rules/sends.js';
 import { describe, type Located } from '../shared/source/nodes.js';
 import type { PhpCode } from '../shared/trace/code.js';

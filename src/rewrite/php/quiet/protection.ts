@@ -126,7 +126,7 @@ function listAnnouncedWrites(region: Region, { publish, position, earlier, later
   return earlier;
 }
 
-/** Whether the run time commits another write of a span, or an earlier round of this one, before a write. */
+/** Whether the runtime commits another write of a span, or an earlier round of this one, before a write. */
 function beginsTransaction({ publish }: Span, writes: readonly TraceStep[], write: TraceStep): boolean {
   const before = writes.filter((other) => leadsTo(other, write));
   if (before.some((other) => isSameUnit(other, write))) return false;

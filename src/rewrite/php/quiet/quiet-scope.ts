@@ -43,7 +43,7 @@ import { checkDeferredHandlers } from '../shared/rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../shared/rules/late-flushes.js';
 import { needsOnlyTransaction, QUIET_OWN_DATABASE } from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
-import { requireQuietScope } from '../shared/rules/run-time.js';
+import { requireQuietScope } from '../shared/rules/runtime.js';
 import { checkClosures, checkLaterChange, checkResult } from '../shared/rules/sends.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { checkMovable, planCaptures, wrapRegion, type Wrapper } from '../shared/source/closure.js';
@@ -269,7 +269,7 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     plan.isJoined ||
     hasCallerWithTransaction(code, handler) ||
     findOuterTransactions({ ...plan, steps: survey.steps }).length > 0;
-  // The run time takes each message of a listed class, also one that the scan pairs with no write.
+  // The runtime takes each message of a listed class, also one that the scan pairs with no write.
   const mayBeListed = (step: TraceStep): boolean => {
     const type = messageClass(code, step, 0);
     return type === null || code.project.lineage(type).some((name) => messages.includes(name));

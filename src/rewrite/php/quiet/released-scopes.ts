@@ -10,7 +10,7 @@ import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
 import type { CodemodContext, HandlerFindings } from '../../engine/codemod.js';
 import { blocked, isBlocked } from '../shared/capture/scope.js';
 import type { Plan } from '../shared/rules/plan-state.js';
-import { requireQuietScope, sendsStoredMessages } from '../shared/rules/run-time.js';
+import { requireQuietScope, sendsStoredMessages } from '../shared/rules/runtime.js';
 import { insert } from '../shared/source/layout.js';
 import { argumentsOf, contains, type Located } from '../shared/source/nodes.js';
 import { isQuietScope } from '../shared/trace/actions.js';

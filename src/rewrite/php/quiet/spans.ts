@@ -102,7 +102,7 @@ function findLaterWrites(writes: readonly TraceStep[], publish: TraceStep): read
 }
 
 /**
- * Turns `ahead` into `between` where the run time could not tell a message that waits from one that does not. It goes
+ * Turns `ahead` into `between` where the runtime could not tell a message that waits from one that does not. It goes
  * by the message's class, and another publish of the same scope may have that class.
  */
 export function withClearPositions(

@@ -67,7 +67,7 @@ function getsOnlyHeaderIds(code: Code, subscriber: Subscriber): boolean {
 
 /**
  * Finds a worker without an inbox that copies one message into several for this subscriber, while the id is in the
- * body. A scope would replace the id. BullMQ is exempt, since the run time tells such jobs apart by itself.
+ * body. A scope would replace the id. BullMQ is exempt, since the runtime tells such jobs apart by itself.
  */
 function findFanOut(
   code: Code,

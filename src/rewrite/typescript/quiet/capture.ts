@@ -65,7 +65,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
 
   // The sends that this scope lists in `events`. A helper's own scope stores the others.
   const listedSends = sends.filter(({ isScoped }) => !isScoped);
-  // A mode says whether the run time throws or logs the error of a send that is made later. A send that stays in its
+  // A mode says whether the runtime throws or logs the error of a send that is made later. A send that stays in its
   // place needs none, since the code gets the real error, so it takes the mode of the others.
   const usualMode = listedSends.find(getsStandIn)?.mode ?? 'awaited';
   const blocks = new Map(sends.map(({ step, block }) => [step, block]));

@@ -100,7 +100,7 @@ export function planCommits(
     if (earlier.length === 0) continue;
     barriers.push(step);
     const open = stillOpen(earlier, step);
-    // The run time commits before a transaction of the code's own.
+    // The runtime commits before a transaction of the code's own.
     if (open.length === 0 || isQuery(step)) continue;
     const level = findPlace(state, step, open);
     if (level !== undefined) places.push({ level, step });
@@ -163,7 +163,7 @@ function hidesUnseenWrite({ code }: PlanState, step: TraceStep): boolean {
 }
 
 /**
- * Returns the send that may still be under way at a write. Without a commit between them, the run time would throw the
+ * Returns the send that may still be under way at a write. Without a commit between them, the runtime would throw the
  * send's error from that write or transaction, and an ORM wraps the errors of its statements.
  */
 function findPendingSend(state: PlanState, sends: readonly Send[], write: QueryStep): TraceStep | undefined {
@@ -251,7 +251,7 @@ function isNested({ steps }: PlanState, opener: QueryStep): boolean {
 
 /**
  * True if a client's connect seems to do its work only on first use, as in `if (!this.channel) await connect()`. That
- * is no barrier: nobody observes it, and it rarely waits. If it does, the run time commits.
+ * is no barrier: nobody observes it, and it rarely waits. If it does, the runtime commits.
  */
 function connectsOnce({ code, steps }: PlanState, step: ExternalStep, send: Send): boolean {
   const isCondition = (node: ts.Node): boolean =>

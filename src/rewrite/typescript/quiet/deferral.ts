@@ -122,7 +122,7 @@ export function findCommitBetween(
   // In callback style, no `await` shows that a publish waits for an earlier one.
   const hasCallbacks = 'callbacks' in state.span && state.span.callbacks !== undefined;
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
-  // After a synchronous send, the run time commits only in the next turn of the event loop.
+  // After a synchronous send, the runtime commits only in the next turn of the event loop.
   const yieldsToEventLoop = (pause: TraceStep): boolean =>
     !earlier.isSynchronous || stepsUnder(steps, findAwaited(pause)).some(isAsynchronous);
   const separatesSends = (pause: TraceStep): boolean =>

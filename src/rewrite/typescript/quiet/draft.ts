@@ -210,7 +210,7 @@ function toDraft(reading: TracedSpan, findings: HandlerFindings): Draft {
 
 /**
  * Returns the statements to wrap. If all writes are in a transaction of the user's, the span lies inside it and leaves
- * it as it is; the run time finds that transaction by a write before the publish. A write's `order` is `pending` if it
+ * it as it is; the runtime finds that transaction by a write before the publish. A write's `order` is `pending` if it
  * is uncommitted at the publish, and `after` if it follows the publish.
  */
 function chooseSpan(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {

@@ -96,7 +96,7 @@ function findCause(state: ScopeState, send: Send, stop: ts.Node | null): string 
 function explainOldRuntime(state: ScopeState, sends: readonly Send[]): string | null {
   const calls = sends.map(({ step }) => step.call);
   if (state.edits.hasFeature('oneOutcome', calls)) return null;
-  return "the run time is too old to recover it. Run 'outboxify update --write' before you rewrite.";
+  return "the runtime is too old to recover it. Run 'outboxify update --write' before you rewrite.";
 }
 
 function describeReaction(node: ts.Node): string {

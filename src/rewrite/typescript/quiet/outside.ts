@@ -91,7 +91,7 @@ const hasPoolTimeout = oncePerService((code, _: null): boolean => {
 });
 
 /**
- * True if the client may time a read out. The run time commits before such a read, since the client would abandon the
+ * True if the client may time a read out. The runtime commits before such a read, since the client would abandon the
  * connection that holds the write.
  */
 export function mayTimeOut(code: Code, { node }: Level): boolean {
@@ -173,8 +173,8 @@ function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
 }
 
 /**
- * True for an outside call that needs a commit before it. False for a read of a cache, which is over before the run
- * time commits, and for a call on the function's own data, such as `order.addLine(line)` on an object whose class is
+ * True for an outside call that needs a commit before it. False for a read of a cache, which is over before the
+ * runtime commits, and for a call on the function's own data, such as `order.addLine(line)` on an object whose class is
  * not known.
  */
 export function isObservable(state: PlanState, step: TraceStep): step is ExternalStep {

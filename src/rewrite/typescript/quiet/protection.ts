@@ -117,7 +117,7 @@ function findGaps(
 ): readonly Level[] {
   const { steps } = state;
   const { step } = send;
-  // The run time finds a caller's transaction only by a query in it.
+  // The runtime finds a caller's transaction only by a query in it.
   if (send.isPhantom) return [step];
   if (send.isInTransaction) return indexOf(steps).queries.before(step).length === 0 ? [step] : [];
   if (!writes.some((write) => mayPrecede(steps, write, step))) return [];

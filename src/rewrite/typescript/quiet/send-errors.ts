@@ -3,7 +3,7 @@
  * to a deferred send, which waits for the next commit, and to a synchronous client, which is called just after the
  * commit.
  *
- * The result has a `mode` (whether the run time throws or logs the error) and, if needed, a flush: a commit after a
+ * The result has a `mode` (whether the runtime throws or logs the error) and, if needed, a flush: a commit after a
  * statement, which makes the waiting sends and throws their errors there.
  *
  *   try { channel.publish(…); await commitSoFar(); } catch (error) { … }
@@ -38,7 +38,7 @@ import { hasEffect, type Send } from './sends.js';
 
 type ErrorRoute = Pick<Send, 'mode' | 'flushAfter'>;
 
-/** Returns how the run time has to treat the error, or null if the code could tell the difference. */
+/** Returns how the runtime has to treat the error, or null if the code could tell the difference. */
 export function routeError(
   state: ScopeState,
   sends: readonly Send[],

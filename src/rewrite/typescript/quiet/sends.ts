@@ -41,7 +41,7 @@ export interface Send {
   /** The steps that run together with the client's call, after the commit. */
   readonly parts: ReadonlySet<TraceStep>;
   readonly flow: Flow;
-  /** How the run time treats its error, if the code gets a stand-in. */
+  /** How the runtime treats its error, if the code gets a stand-in. */
   readonly mode: SendMode;
   /** A scope of a helper stores it. */
   readonly isScoped: boolean;
@@ -112,7 +112,7 @@ export function readSend(
 
 /**
  * Marks the flow as unawaited if the send is in an `async` listener. The emitter starts such a listener in the next turn of the
- * event loop, for which the run time waits, and drops its promise.
+ * event loop, for which the runtime waits, and drops its promise.
  */
 function withAsyncListener({ code }: ScopeState, levels: readonly Level[], flow: Flow): Flow {
   const listener = levels.find(({ frame }) => asyncOptionOf(code, frame) !== null)?.frame;
@@ -165,7 +165,7 @@ function throwsAtOnce({ frame }: PublishStep, { setUp, statements }: SendBlock):
   return !isAsync(frame.fn) && [...setUp, ...statements].some((each) => findIn(each, isGuard) !== undefined);
 }
 
-/** The run time can make the one check `if (!client) throw …` itself, and then stores the message of a client that is missing. */
+/** The runtime can make the one check `if (!client) throw …` itself, and then stores the message of a client that is missing. */
 function withGuard({ edits }: ScopeState, { client, call, bus }: PublishStep, block: SendBlock): SendBlock | null {
   const [guard, ...others] = block.setUp;
   if (guard === undefined || others.length > 0 || block.statements.length > 1 || bus.needsClient === true) return null;

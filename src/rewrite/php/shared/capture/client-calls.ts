@@ -12,7 +12,7 @@ import { questionId } from '../../../engine/verdict.js';
 import { methodAround } from '../rules/callers.js';
 import { checkPortInKernels } from '../rules/kernels.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { requireGenerated } from '../rules/run-time.js';
+import { requireGenerated } from '../rules/runtime.js';
 import { SEND_ERRORS, useOf } from '../rules/sends.js';
 import {
   argumentValues,

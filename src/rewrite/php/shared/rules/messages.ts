@@ -90,7 +90,7 @@ export function findEventIdOwner(code: PhpCode, message: string): PhpClass | und
   });
 }
 
-/** Asks whether a message's own `eventId` identifies it, as the run time assumes. It might be the id of a concert. */
+/** Asks whether a message's own `eventId` identifies it, as the runtime assumes. It might be the id of a concert. */
 export function checkEventId({ code, verdict }: Plan, message: string): void {
   const owner = findEventIdOwner(code, message);
   if (owner === undefined) return;

@@ -7,7 +7,7 @@ import { childrenOfType, type PhpNode } from '../../../../frontends/php/syntax.j
 import { methodAround } from '../rules/callers.js';
 import { followsOpenWrite, statementsAround, type Deferral } from '../rules/partial-commits.js';
 import type { ScopePlan } from '../rules/plan-state.js';
-import { hasAfterCommit } from '../rules/run-time.js';
+import { hasAfterCommit } from '../rules/runtime.js';
 import { doesMoreThanLog } from '../rules/sends.js';
 import { isJump } from '../source/flow.js';
 import { ancestorsOf, contains, findAll, isLoop, ofType } from '../source/nodes.js';

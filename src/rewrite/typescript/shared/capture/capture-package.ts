@@ -1,5 +1,5 @@
 /**
- * Captures a publish through a client for which the run time has no dedicated bus:
+ * Captures a publish through a client for which the runtime has no dedicated bus:
  *
  *   client.publish(topic, body)  becomes  capture(callBus(name, 1), client).publish(topic, body)
  *

@@ -50,7 +50,7 @@ export function eventsOf({ code, findings, subject, steps }: PlanState, step: Pu
     isFixed(names) && (scannedName === null || isBorrowed || names.includes(scannedName));
   if (isOneOf(keys) && (keys.length > 1 || isBorrowed)) return keys.map((type) => ({ step, type, destinations }));
   if (isOneOf(destinations)) return destinations.map((type) => ({ step, type, destinations: [type] }));
-  // The run time could not choose between two routes that allow the same destinations.
+  // The runtime could not choose between two routes that allow the same destinations.
   const canGuess = scannedName === null && steps.filter(isPublish).length === 1;
   const hinted = canGuess ? guessName(code, step, destinations) : null;
   return [{ step, type: scannedName ?? hinted ?? subject.name, destinations }];

@@ -55,7 +55,7 @@ function chooseRelayConnection(state: PlanState, step: PublishStep, origin: ts.E
   return { connection };
 }
 
-/** The run time has no bus for this publish, so the relay repeats the call on the same object. */
+/** The runtime has no bus for this publish, so the relay repeats the call on the same object. */
 function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expression): RouteClient {
   const { code, verdict, span } = state;
   const object = calledObject(code, step);

@@ -16,7 +16,7 @@ import { ResultWalk, WHOLE_RESULT } from '../trace/results.js';
 import { describe, fileOf, type PublishStep, type TraceFrame } from '../trace/trace.js';
 import { refuseResult } from './result-rules.js';
 
-/** The files in the run time's `buses/` that report success to a callback. */
+/** The files in the runtime's `buses/` that report success to a callback. */
 const REPORTS_SUCCESS = /^(?:amqplib|amqp-connection-manager|aws|node-rdkafka|pubsub|redis)$/;
 /** Those of them that also pass it a stand-in for the broker's answer, as in `(error, answer) => …`. */
 const PASSES_STAND_IN = /^(?:aws|pubsub|redis)$/;
@@ -48,7 +48,7 @@ export function checkCallback(state: PlanState, step: PublishStep): void {
   verdict.decide({ id: questionId('confirm', fileOf(call), method), ...confirmQuestion(describe(call), change) });
 }
 
-/** Whether the run time calls the callback of this publish once it is captured. */
+/** Whether the runtime calls the callback of this publish once it is captured. */
 function reportsSuccess({ bus, repeated }: PublishStep): boolean {
   // A known client without a bus of its own, such as that of MQTT, is described in `repeated-clients.ts`.
   const knownClient = repeated?.at === 'client' ? repeated.client : null;

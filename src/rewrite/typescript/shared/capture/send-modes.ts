@@ -2,7 +2,7 @@
  * Gives all publishes of a route one send mode, and wraps those that differ: `sendAs('caught', () => notify(order))`.
  *
  * The mode is how the original code treats a send: it awaits it (`awaited`), catches its error (`caught`), or does not
- * wait (`unawaited`). The run time needs it to treat the error of a delayed send in the same way, and looks it up by
+ * wait (`unawaited`). The runtime needs it to treat the error of a delayed send in the same way, and looks it up by
  * route. Two routes are rivals if one message could take either, although their clients differ; `sendAs` then names the
  * route too.
  */

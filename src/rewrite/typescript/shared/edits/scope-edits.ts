@@ -1,6 +1,6 @@
 /**
  * `ScopeEdits` collects the edits inside a scope, such as `capture(…)`, `afterCommit(…)` and `commitSoFar()`. It also
- * adds the imports and generated files that they need, and refuses if the service's run time is too old for them.
+ * adds the imports and generated files that they need, and refuses if the service's runtime is too old for them.
  *
  * - A stem is the path of a generated file in the outbox folder, without extension.
  * - The owner of such a folder is the service, or a shared library, whose functions forward to those of the service.
@@ -237,14 +237,14 @@ export class ScopeEdits implements SpanEdits {
     return older === undefined;
   }
 
-  /** Whether the run time of the service, and those of the nodes' libraries, have a feature. */
+  /** Whether the runtime of the service, and those of the nodes' libraries, have a feature. */
   hasFeature(feature: Feature, nodes: readonly ts.Node[]): boolean {
     const { workspace, service } = this.code.context;
     const owners = [service, ...nodes.map((node) => this.ownerOf(fileOf(node), true))];
     return owners.every((owner) => supports(workspace, owner, feature));
   }
 
-  /** Refuses if the run time of the service, or of the node's library, lacks a feature. */
+  /** Refuses if the runtime of the service, or of the node's library, lacks a feature. */
   needNewer(at: ts.Node, feature: Feature, name: string): void {
     const { workspace, service } = this.code.context;
     for (const owner of new Set([service, this.ownerOf(fileOf(at), true)]))
@@ -320,7 +320,7 @@ export class ScopeEdits implements SpanEdits {
     return isOwnFile(this.code, fileOf(at)) || typeof libraryAround(this.code, fileOf(at)) !== 'string';
   }
 
-  /** Adds files of the run time that a route imports. */
+  /** Adds files of the runtime that a route imports. */
   needTemplates(names: readonly string[]): void {
     const { service } = this.code.context;
     const { stems } = getOrMake(this.used, service.outbox, () => ({ owner: service, stems: new Set<string>() }));

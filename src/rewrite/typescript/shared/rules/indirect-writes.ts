@@ -1,7 +1,7 @@
 /**
  * Checks writes that bypass their driver's usual query methods, such as a prepared statement's `execute()`.
  *
- * They enter the scope's transaction only through a joined pool (`joinPool`), with a run time of 0.4.0 or later.
+ * They enter the scope's transaction only through a joined pool (`joinPool`), with a runtime of 0.4.0 or later.
  */
 import { callsIn } from '../../../../editing/ast.js';
 import { supports } from '../../../../scaffold/api-level.js';

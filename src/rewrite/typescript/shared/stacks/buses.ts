@@ -1,6 +1,6 @@
 /**
- * The broker clients whose publishes a rewrite can capture. An entry says which calls publish, and which bus of the run
- * time stores their messages: with the entry for BullMQ, `queue.add(…)` becomes `capture(bullmqBus, queue).add(…)`.
+ * The broker clients whose publishes a rewrite can capture. An entry says which calls publish, and which bus of the
+ * runtime stores their messages: with the entry for BullMQ, `queue.add(…)` becomes `capture(bullmqBus, queue).add(…)`.
  * seams.ts explains the fields.
  *
  * The functions at the end classify the clients' other calls, such as connecting or removing jobs.

@@ -1,5 +1,5 @@
 /**
- * The broker clients for which the run time has no specific code (no bus, see buses.ts). The outbox stores the
+ * The broker clients for which the runtime has no specific code (no bus, see buses.ts). The outbox stores the
  * arguments of a call such as `inngest.send(event)`, and the relay delivers the message by repeating that call.
  */
 import type { ts } from '../../../../core/typescript.js';

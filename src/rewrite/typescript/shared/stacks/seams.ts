@@ -78,7 +78,7 @@ export interface BusRewriter {
   readonly name: string;
   /** False if a publish returns at once and throws its error. */
   readonly isAsync: boolean;
-  /** The run time reads settings from the client, so it has to exist when the message is captured. */
+  /** The runtime reads settings from the client, so it has to exist when the message is captured. */
   readonly needsClient?: boolean;
   /** The relay finds the client by its injection token. */
   readonly needsToken?: boolean;

@@ -22,7 +22,7 @@ import type { Workspace } from '../../../../workspace/workspace.js';
  * - `no-scope`: the subscriber has no `withInbox`.
  * - `body-only`: the subscriber passes only the body.
  * - `wrapper`: a wrapper that calls the subscriber passes only the body.
- * - `older-inbox`: the generated run time is too old to look there.
+ * - `older-inbox`: the generated runtime is too old to look there.
  * - `no-attributes`: the SQS client does not request the attributes.
  */
 export type HeaderObstacle = 'no-scope' | 'body-only' | 'wrapper' | 'older-inbox' | 'no-attributes';
@@ -43,7 +43,7 @@ export function findHeaderObstacle(
   if (!partsOf(message).some((part) => isClientMessage(part, subscriber))) return 'body-only';
   if (subscriber.via !== undefined && !passesClientMessage(project, subscriber.via)) return 'wrapper';
   if (service === null) return null;
-  // Earlier run times read headers already, but not a job's options.
+  // Earlier runtimes read headers already, but not a job's options.
   const needsNewRuntime = subscriber.bus === 'bullmq' || subscriber.via !== undefined;
   if (needsNewRuntime && !supports(workspace, service, 'quietScope')) return 'older-inbox';
   if (!lacksAttributes(project, service, subscriber)) return null;

@@ -1,5 +1,5 @@
 /**
- * Recognises a publish for which the run time has no broker-specific code. The outbox then stores the arguments of the
+ * Recognises a publish for which the runtime has no broker-specific code. The outbox then stores the arguments of the
  * call, and the relay delivers the message by repeating that call:
  *
  *     await capture(callBus(…), companyBus).publish('placed', order);

@@ -127,7 +127,7 @@ function typeOfOpener({ callee, effects }: ResolvedCall): string | null {
 const NOT_IN_TRANSACTION =
   /^[\s`'"]*(?:VACUUM|TRUNCATE|ALTER|CREATE|DROP|RENAME|LOCK|UNLOCK|CALL|SET|REFRESH)\s|\bISOLATION\s+LEVEL\b|_advisory_|\bset_config\s*\(/i;
 /**
- * Statements that are harmless if the service's pool is joined (passed to `joinPool`): the run time restores a local
+ * Statements that are harmless if the service's pool is joined (passed to `joinPool`): the runtime restores a local
  * setting, and the commit releases a transaction's advisory lock.
  */
 const HARMLESS_IF_JOINED = /\bSET\s+LOCAL\b|\bset_config\s*\(\s*'[\w.]+'(?![^)]*false)|_advisory_xact_/gi;
@@ -302,7 +302,7 @@ function classifyChain({ node, orm, links }: Chain, isSession: boolean, isLazy: 
   return null;
 }
 
-/** True if a call runs raw SQL that matches `NOT_IN_TRANSACTION`, and that the run time cannot make harmless. */
+/** True if a call runs raw SQL that matches `NOT_IN_TRANSACTION`, and that the runtime cannot make harmless. */
 const hasUnsupportedSql = oncePerView((code: Code, { node, method }: Link): boolean => {
   const [statement] = argumentsOf(node);
   const isSql = /query|raw|exec/i.test(method) || ts.isTaggedTemplateExpression(node);

@@ -1,5 +1,5 @@
 /**
- * Chooses the call to capture where the run time has no broker-specific code (no bus) for a publish. The outbox stores
+ * Chooses the call to capture where the runtime has no broker-specific code (no bus) for a publish. The outbox stores
  * the arguments of that call, and the relay delivers the message by repeating it. There are two candidates:
  * - a method of a client that stacks/repeated-clients.ts lists, such as `inngest.send(event)`;
  * - the project's wrapper around a send that cannot be captured itself (`at: 'entry'`), such as this one:

@@ -1,5 +1,5 @@
 /**
- * Tells which features the run time, outboxify's generated PHP in the service, has. A rewrite must not call a method
+ * Tells which features the runtime, outboxify's generated PHP in the service, has. A rewrite must not call a method
  * that is missing there. The code of an earlier release lacks some until `outboxify update` has run.
  */
 import { supports } from '../../../../scaffold/api-level.js';
