@@ -18,10 +18,10 @@ import { questionId } from '../engine/verdict.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
-import { isEarlier } from './quiet/spans.js';
+import { isEarlier } from './quiet/regions.js';
 import { Code } from './shared/trace/code.js';
 import { checkPublishCount } from './shared/trace/limits.js';
-import { anchorsOf } from './shared/trace/span.js';
+import { anchorsOf } from './shared/trace/region.js';
 
 export const dualPublishScope = {
   id: 'dual-publish-scope',

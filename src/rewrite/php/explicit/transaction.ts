@@ -102,7 +102,7 @@ function guardSteps(plan: ScopePlan): void {
   const early = sends.find((step) => !isToOwnDatabase(plan, step));
   if (early !== undefined)
     refuse('several-publishes', `${describe(early)} may go to a broker, and would do so before the commit.`);
-  if (hasDeferredDispatch(plan) || plan.isJoined)
+  if (hasDeferredDispatch(plan) || plan.isAlwaysInTransaction)
     refuse(
       'publish-options',
       `A 'DispatchAfterCurrentBusStamp' may take a message of ${describeSubject(plan)} out of the transaction.`,

@@ -64,8 +64,8 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const writes = subscriber.writes || steps.some(isWrite);
   const publishes = steps.some(({ kind }) => kind === 'publish');
   // Whether Messenger's middleware has a transaction open around the handler already.
-  const isJoined = isUnderMiddleware(plan, handler);
-  const lateFlush = isJoined ? null : findFlushAfterInbox(plan, steps);
+  const isAlwaysInTransaction = isUnderMiddleware(plan, handler);
+  const lateFlush = isAlwaysInTransaction ? null : findFlushAfterInbox(plan, steps);
   // Without a write, no transaction ties the work to the inbox's record, so the owner decides.
   const isAsked = !writes && (lateFlush === null || answerTo(plan, 'effect') === 'idempotent');
   if (isAsked && askAboutEffect(plan, region !== null && !publishes) === 'idempotent')
@@ -77,7 +77,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   checkMails(plan, steps);
   const findings = findingsIn(plan, handler, steps);
   const legacy = findings.filter(({ stage }) => stage === 'legacy');
-  const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isJoined, isSubscriber: true };
+  const scopePlan: ScopePlan = { ...plan, region, findings: legacy, steps, isAlwaysInTransaction, isSubscriber: true };
   const scope = checkScope(scopePlan, unpairedMessages(scopePlan, findings));
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);

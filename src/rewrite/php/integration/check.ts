@@ -1,7 +1,6 @@
 /**
- * Checks that the integration events of a service still match its code. An integration event is a generated class of
- * primitive fields that the relay sends in place of a message, and its mapping converts between the two. They fall out
- * of step when the message gains a property, the event's class is deleted, or a new bus is added.
+ * Checks that the integration events of a service still match its code. An event and its message fall out of step when
+ * the message gains a property, the event's class is deleted, or a new bus is added.
  */
 import type { ServiceConfig } from '../../../core/config.js';
 import { readSymfonySettings } from '../../../frontends/symfony/read-settings.js';

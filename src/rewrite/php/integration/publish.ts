@@ -1,7 +1,4 @@
-/**
- * The publisher's side of `--integration-event`. An integration event is a generated class of primitive fields that the
- * relay sends in place of a message. Its mapping is the generated class that converts between the two.
- */
+/** The publisher's side of `--integration-event`. */
 import type { Edit } from '../../../core/edit.js';
 import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';

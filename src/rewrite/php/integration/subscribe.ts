@@ -1,8 +1,4 @@
-/**
- * Changes a subscriber's parameter from the class of a message to its integration event, or to a union of both. An
- * integration event is a generated class of primitive fields that the relay sends in place of the message; a mapping
- * converts between the two.
- */
+/** Changes a subscriber's parameter from the class of a message to its integration event, or to a union of both. */
 import { applyEdits, type Edit } from '../../../core/edit.js';
 import type { Subscriber } from '../../../core/finding.js';
 import { classNameOf } from '../../../frontends/php/names.js';

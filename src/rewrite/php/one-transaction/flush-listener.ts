@@ -67,7 +67,7 @@ export function planListenerScope(plan: Plan, handler: Located, findings: readon
     findings,
     steps: [flush, ...steps],
     // The listener does not run in a transaction already: today its flush has committed by then.
-    isJoined: false,
+    isAlwaysInTransaction: false,
     isSubscriber: false,
     isInFlush: true,
     partial,

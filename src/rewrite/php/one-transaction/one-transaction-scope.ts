@@ -1,9 +1,8 @@
 /**
  * The rewrite that holds all writes of a handler and their messages in one transaction, as `--answer gap=close` asks:
  *   $this->outbox->dualPublish([Placed::class], function () { $em->flush(); …; $bus->dispatch(new Placed()); });
- * Each scope wraps a region, which is a run of statements. The rules record in `partial` where it departs from
- * all-or-nothing: `points` get a `commitSoFar()`, `deferrals` move into `afterCommit()`, and `keeps` commits the work
- * despite an error. `isJoined` means that a transaction is always open around the code already.
+ * Each scope wraps a region. The rules record in `partial` where it departs from all-or-nothing: `points` get a
+ * `commitSoFar()`, `deferrals` move into `afterCommit()`, and `keeps` commits the work despite an error.
  */
 import type { Edit } from '../../../core/edit.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -118,7 +117,7 @@ function planRegions(plan: Plan, handler: Located, findings: HandlerFindings): r
   }));
   if (plans === undefined) return null;
   checkFlushingCallers(plan, handler);
-  if (!plans.every(({ isJoined }) => isJoined)) checkFlushAfterScope(plan, handler);
+  if (!plans.every(({ isAlwaysInTransaction }) => isAlwaysInTransaction)) checkFlushAfterScope(plan, handler);
   return plans;
 }
 
@@ -142,11 +141,12 @@ function deferStatements({ region: { file, start }, partial }: ScopePlan, inject
 
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
 function describeChange(plans: readonly ScopePlan[], findings: HandlerFindings): readonly string[] {
-  const change = ({ isInFlush, isJoined, partial }: ScopePlan): string => {
+  const change = ({ isInFlush, isAlwaysInTransaction, partial }: ScopePlan): string => {
     if (isInFlush === true) return BEFORE_COMMIT;
-    if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isJoined) return IN_PARTS;
+    if (partial !== undefined && (partial.keeps || partial.points.length > 0) && !isAlwaysInTransaction)
+      return IN_PARTS;
     if (findings.every(needsOnlyTransaction)) return ONE_TRANSACTION;
-    return isJoined ? JOINED : ALL_OR_NOTHING;
+    return isAlwaysInTransaction ? JOINED : ALL_OR_NOTHING;
   };
   // A write without a receiver is a hook, such as a listener's flush. Only the commit of a middleware (`ambient`) is
   // followed at once by the end of a dispatch, which sends the messages. After any other they wait.

@@ -1,7 +1,7 @@
 /**
  * Finds the barriers of a handler. A quiet scope holds its last write uncommitted until the message is stored. A
  * barrier is a step before which it has to commit, because others could notice the open transaction: the request in
- * `$em->flush(); $http->request(…); $bus->dispatch(…);`. The runtime is the generated PHP that runs the scope.
+ * `$em->flush(); $http->request(…); $bus->dispatch(…);`.
  */
 import { sourceOf } from '../../../frontends/php/syntax.js';
 import { findBlindReads } from '../shared/rules/blind-reads.js';

@@ -1,9 +1,8 @@
 /**
- * Decides where one quiet scope commits. The scope holds its last write uncommitted until the message is stored. A
- * barrier is a step, such as an HTTP call, that must not run while a write is held, so the rewrite commits before it:
+ * Decides where one quiet scope commits. The scope holds its last write uncommitted until the message is stored. The
+ * rewrite commits before each barrier:
  *   $em->flush(); $this->outbox->commitSoFar(); $http->request(…);
- * A publish commits too, unless the scope stores several messages together and sends them when it ends. A region is the
- * statements that the scope wraps, and a span is one publish with the writes that it may be about.
+ * A publish commits too, unless the scope stores several messages together and sends them when it ends.
  */
 import { childrenOfType, type PhpNode } from '../../../frontends/php/syntax.js';
 import { alwaysFollows } from '../shared/rules/flushes.js';
@@ -26,11 +25,11 @@ import {
 import { isUnresolved } from './barriers.js';
 import { isResultUsed } from './failed-sends.js';
 import { leadsTo } from './order.js';
-import { sendsInPlace, statementOf, type Span } from './spans.js';
+import { sendsInPlace, statementOf, type Pairing } from './pairings.js';
 
 export interface Commits {
   readonly region: Region;
-  readonly spans: readonly Span[];
+  readonly pairings: readonly Pairing[];
   /** Whether the messages are stored together, and sent when the scope ends. */
   readonly isTogether: boolean;
   /** The statements before which `commitSoFar()` goes. */
@@ -45,17 +44,17 @@ export interface Commits {
 export function planCommits(
   plan: ScopePlan,
   region: Region,
-  all: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[]; readonly captures: Captures },
+  all: { readonly pairings: readonly Pairing[]; readonly barriers: readonly TraceStep[]; readonly captures: Captures },
 ): Commits {
-  const spans = all.spans.filter(({ publish }) => isIn(region, publish));
+  const pairings = all.pairings.filter(({ publish }) => isIn(region, publish));
   // In a transaction that is always open already, the writes are uncommitted at a barrier today, too.
-  const barriers = plan.isJoined ? [] : all.barriers.filter((step) => isIn(region, step));
+  const barriers = plan.isAlwaysInTransaction ? [] : all.barriers.filter((step) => isIn(region, step));
   const writes = plan.steps.filter((step) => isIn(region, step) && (isWrite(step) || isUnresolved(plan, step)));
-  const senders = spans.filter((span) => sendsInPlace(plan, span));
+  const senders = pairings.filter((pairing) => sendsInPlace(plan, pairing));
   // The runtime would delay another publish too, if its class is among those that the scope stores.
   const isTogether =
     !barriers.some(({ kind }) => kind === 'publish') &&
-    senders.some((span) => repeats(span) || spans.some((next) => leadsTo(span.publish, next.publish))) &&
+    senders.some((pairing) => repeats(pairing) || pairings.some((next) => leadsTo(pairing.publish, next.publish))) &&
     senders.every(({ publish }) =>
       canWait(plan, { region, captures: all.captures }, publish, [...barriers, ...writes]),
     );
@@ -89,7 +88,7 @@ export function planCommits(
         !writes.some((write) => contains({ start: other.start, end: statement.start }, rootOf(write).node)),
     );
   const commits = needed.flatMap(({ barrier, statement }) => (statement === undefined ? [] : { barrier, statement }));
-  return { region, spans, isTogether, statements: statements.filter((each) => !isCovered(each)), commits, obstacle };
+  return { region, pairings, isTogether, statements: statements.filter((each) => !isCovered(each)), commits, obstacle };
 }
 
 /** Whether a step runs in a region, directly or in a function that the region calls. */
@@ -98,7 +97,7 @@ export function isIn(region: Region, step: Level): boolean {
 }
 
 /** Whether a publish runs again in a loop that has none of its writes. */
-export function repeats({ publish, earlier }: Span): boolean {
+export function repeats({ publish, earlier }: Pairing): boolean {
   return earlier.length > 0 && loopsAround(publish).some((loop) => !earlier.some((write) => isInside(write, loop)));
 }
 

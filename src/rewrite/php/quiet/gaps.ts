@@ -1,8 +1,8 @@
 /**
- * What the owner hears of a gap: a question, or a refusal if no scope would save an event.
- * A handler has a gap if its write has to commit before its message is stored, as in `$em->flush(); $http->request(…);
- * $bus->dispatch(…);`. A crash in between loses the event. The answer `as-is` accepts that, `harmless` and `publish-first`
- * take the call out of the way, and `close` puts all of it into one transaction. A span is one publish with the writes that it may be about.
+ * What the owner hears of a gap: a question, or a refusal if no scope would save an event. A handler has a gap if its
+ * write has to commit before its message is stored, as in `$em->flush(); $http->request(…); $bus->dispatch(…);`. A
+ * crash in between loses the event. The answer `as-is` accepts that, `harmless` and `publish-first` take the call out
+ * of the way, and `close` puts all of it into one transaction.
  */
 import type { SourceLine } from '../../../core/outcome.js';
 import { describeUseless, gapQuestion, listLines, type GapFacts } from '../../engine/questions/protection.js';
@@ -16,7 +16,7 @@ import { findCallsInMiddleware } from './barriers.js';
 import { isIn, type Commits } from './commits.js';
 import type { SendOutcome } from './failed-sends.js';
 import type { MessageProtection } from './protection.js';
-import type { Span } from './spans.js';
+import type { Pairing } from './pairings.js';
 
 const ONLY_CLOSE_HELPS = {
   value: 'close',
@@ -43,7 +43,7 @@ export function listDeclarable(plan: ScopePlan, places: readonly TraceStep[]): G
 
 /** Returns the handler's lines from the last write before a gap to the last publish behind one. */
 function listGapLines({ region: { file } }: ScopePlan, messages: readonly MessageProtection[]): readonly SourceLine[] {
-  const nodes = messages.flatMap(({ span: { publish, earlier, later } }) =>
+  const nodes = messages.flatMap(({ pairing: { publish, earlier, later } }) =>
     [publish, earlier.at(-1) ?? later[0] ?? publish].map((step) => rootOf(step).node),
   );
   const [start, end] = [Math.min(...nodes.map((node) => node.start)), Math.max(...nodes.map((node) => node.end))];
@@ -66,14 +66,14 @@ export function askAboutGap(
     ...remedies,
   });
   // Such a publish stands before a write that it may or may not be about.
-  const between = scopes.flatMap(({ spans }) => spans).find(({ position }) => position === 'between');
+  const between = scopes.flatMap(({ pairings }) => pairings).find(({ position }) => position === 'between');
   const [flush] = between?.later ?? [];
   let text = question.text;
   if (between !== undefined && flush !== undefined)
     text = `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
   // A message for `doctrine://` gains nothing from a scope that holds none of its writes.
-  const gainsNothing = scopes.some(({ region, spans, obstacle }) =>
-    spans.some(
+  const gainsNothing = scopes.some(({ region, pairings, obstacle }) =>
+    pairings.some(
       ({ publish, earlier, position }) =>
         isToOwnDatabase(plan, publish) &&
         position === 'behind' &&
@@ -104,14 +104,14 @@ export function refuseUseless(
   const causes = scopes.map(({ outcome, isInTransaction }) => (isInTransaction ? undefined : outcome?.cause));
   const [cause] = causes;
   if (cause === undefined || causes.includes(undefined)) return;
-  const [gap, move] = explainGap(first.span, first.places);
+  const [gap, move] = explainGap(first.pairing, first.places);
   const close = `Or put the writes and the publish into one transaction: --answer ${idOf(plan, 'gap')}=close`;
   plan.verdict.refuse('nothing-to-protect', describeUseless(gap, `${cause}.`, `${move} ${close}`));
 }
 
 /** Returns two sentences for the refusal: what causes the gap, and which line to move to close it. */
 function explainGap(
-  { publish, later: [flush], position }: Span,
+  { publish, later: [flush], position }: Pairing,
   places: readonly TraceStep[],
 ): [gap: string, move: string] {
   const send = describe(rootOf(publish));

@@ -1,8 +1,6 @@
 /**
  * Answers in which order the steps of a handler (its traced queries, publishes and calls) can or must run. The answers
- * come from the syntax around the steps: branches, loops, `catch` and `return`.
- * A step may be in a callee. Its levels are the calls from the handler down to it, each in a frame (one run of a
- * function). Its root is the first level, which is in the handler itself.
+ * come from the syntax around the steps: branches, loops, `catch` and `return`. A step may be in a callee.
  */
 import { fieldOf, type PhpNode } from '../../../frontends/php/syntax.js';
 import { isJump, leavesFunction } from '../shared/source/flow.js';

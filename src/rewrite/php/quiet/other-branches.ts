@@ -9,10 +9,10 @@ import { ancestorsOf, contains, findAll, findOwn, isLoop, unwrap } from '../shar
 import { isInside, loopsAround, rootOf, type Level, type TraceStep } from '../shared/trace/steps.js';
 import type { Commits } from './commits.js';
 import { leadsTo, liesBetween } from './order.js';
-import type { Span } from './spans.js';
+import type { Pairing } from './pairings.js';
 
-/** Whether no run has a barrier between the last write and the publish of a span. */
-export function isOnOtherBranch(barrier: TraceStep, { publish, earlier }: Span): boolean {
+/** Whether no run has a barrier between the last write and the publish of a pairing. */
+export function isOnOtherBranch(barrier: TraceStep, { publish, earlier }: Pairing): boolean {
   if (barrier.kind !== 'external') return false;
   const hasOwnWrite = (loop: Level): boolean =>
     earlier.some((write) => isInside(write, loop) && runsInEachRound(write, publish, loop));
@@ -24,13 +24,13 @@ export function isOnOtherBranch(barrier: TraceStep, { publish, earlier }: Span):
  * Returns the barriers that do not lead to a publish, but whose commit does. A commit stands in the handler, so one for
  * a branch of a helper comes before all of that helper.
  */
-export function findEarlyCommits({ commits }: Commits, span: Span): readonly TraceStep[] {
-  const { publish, earlier } = span;
+export function findEarlyCommits({ commits }: Commits, pairing: Pairing): readonly TraceStep[] {
+  const { publish, earlier } = pairing;
   if (publish.transactions.length > 0) return [];
   return commits.flatMap(({ barrier, statement }) => {
     const place = { ...barrier, ...rootOf(barrier), node: statement };
     const target = rootOf(publish).node;
-    if (leadsTo(barrier, publish) && !isOnOtherBranch(barrier, span)) return [];
+    if (leadsTo(barrier, publish) && !isOnOtherBranch(barrier, pairing)) return [];
     const isOnWay = contains(statement, target) || (leadsTo(place, publish) && !excludes(place, target));
     const before = earlier.filter((write) => rootOf(write).node.end <= statement.start);
     const isReplaced = (write: TraceStep): boolean =>

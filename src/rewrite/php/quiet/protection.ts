@@ -1,9 +1,7 @@
 /**
- * Works out what a crash leaves of a handler's work, given where its quiet scopes commit.
- * `all-writes`: the writes with their message, or neither. `last-write`: that holds only from the last write on. `gap`:
- * the write commits before the message is stored, so a crash in between loses the message.
- * A barrier is a step, such as an HTTP call, before which the held write has to commit. A span is one publish with the
- * writes that it may be about.
+ * Works out what a crash leaves of a handler's work, given where its quiet scopes commit. `all-writes`: the writes with
+ * their message, or neither. `last-write`: that holds only from the last write on. `gap`: the write commits before the
+ * message is stored, so a crash in between loses the message.
  */
 import type { Protection } from '../../../core/outcome.js';
 import { weakestOf } from '../../../core/protection.js';
@@ -13,7 +11,7 @@ import { isInside, isSameUnit, loopsAround, unitOf, type TraceStep } from '../sh
 import { isIn, repeats, type Commits } from './commits.js';
 import { alwaysPrecedes, leadsTo, liesBetween, runsWith } from './order.js';
 import { findEarlyCommits, isOnOtherBranch } from './other-branches.js';
-import { sendsInPlace, type Span } from './spans.js';
+import { sendsInPlace, type Pairing } from './pairings.js';
 
 export interface Protected {
   readonly protection: Protection;
@@ -22,7 +20,7 @@ export interface Protected {
 }
 
 export interface MessageProtection extends Protected {
-  readonly span: Span;
+  readonly pairing: Pairing;
 }
 
 /** Returns the protection of each publish. */
@@ -34,15 +32,17 @@ export function findProtections(
   return scopes.flatMap((scope) => {
     const sends = scopes
       .filter((each) => each !== scope || !each.isTogether)
-      .flatMap(({ spans }) => spans.filter((span) => sendsInPlace(plan, span)).map(({ publish }) => publish));
+      .flatMap(({ pairings }) =>
+        pairings.filter((pairing) => sendsInPlace(plan, pairing)).map(({ publish }) => publish),
+      );
     const earlyPublishes = barriers.filter((step) => isIn(scope.region, step) && precedesItsFlush(plan, step));
-    return scope.spans.map((span): MessageProtection => {
+    return scope.pairings.map((pairing): MessageProtection => {
       // A transaction that is always open around the handler holds all writes and the message.
-      if (plan.isJoined) return { span, protection: 'all-writes', places: [] };
-      const own = protectionOf(plan, scope, span, { barriers, sends });
-      if (earlyPublishes.length === 0) return { span, ...own };
+      if (plan.isAlwaysInTransaction) return { pairing, protection: 'all-writes', places: [] };
+      const own = protectionOf(plan, scope, pairing, { barriers, sends });
+      if (earlyPublishes.length === 0) return { pairing, ...own };
       const ownGaps = own.protection === 'gap' ? own.places : [];
-      return { span, protection: 'gap', places: [...ownGaps, ...earlyPublishes] };
+      return { pairing, protection: 'gap', places: [...ownGaps, ...earlyPublishes] };
     });
   });
 }
@@ -70,21 +70,21 @@ function precedesItsFlush({ steps }: ScopePlan, step: TraceStep): boolean {
 function protectionOf(
   plan: ScopePlan,
   scope: Commits,
-  span: Span,
+  pairing: Pairing,
   { barriers, sends }: { readonly barriers: readonly TraceStep[]; readonly sends: readonly TraceStep[] },
 ): Protected {
   const { region, obstacle } = scope;
-  const { publish, position, earlier } = span;
+  const { publish, position, earlier } = pairing;
   // The message may be about a later write, and is sent before it.
   if (position === 'between') return { protection: 'gap', places: [publish] };
-  const writes = listAnnouncedWrites(region, span);
+  const writes = listAnnouncedWrites(region, pairing);
   // The steps that force a commit between a write and the publish. Each is a gap unless a held write follows it.
   const forcedCommits = [...barriers, ...sends].filter(
     (step) =>
       step.kind !== 'exit' &&
       step.transactions.length === 0 &&
       leadsTo(step, publish) &&
-      !isOnOtherBranch(step, span) &&
+      !isOnOtherBranch(step, pairing) &&
       earlier.some((write) => leadsTo(write, step)),
   );
   const isFollowedByWrite = (step: TraceStep): boolean =>
@@ -102,12 +102,12 @@ function protectionOf(
   const gaps = [
     ...(obstacle === undefined || position === 'inside' ? [] : [obstacle]),
     ...forcedCommits.filter((step) => !isFollowedByWrite(step) && !precedesLastWrite(step)),
-    ...findEarlyCommits(scope, span),
-    ...(sends.includes(publish) && repeats(span) ? [publish] : []),
+    ...findEarlyCommits(scope, pairing),
+    ...(sends.includes(publish) && repeats(pairing) ? [publish] : []),
   ];
   if (gaps.length > 0) return { protection: 'gap', places: gaps };
   // The writes before which the scope commits, since it holds only one at a time.
-  const cuts = writes.filter((write) => beginsTransaction(span, writes, write));
+  const cuts = writes.filter((write) => beginsTransaction(pairing, writes, write));
   const isWhole = forcedCommits.length + cuts.length === 0 && writes.every((write) => isIn(region, write));
   if (isWhole) return { protection: 'all-writes', places: [] };
   return { protection: 'last-write', places: listLastWrites(held, publish) };
@@ -120,14 +120,14 @@ export function listLastWrites(writes: readonly TraceStep[], publish: TraceStep)
 }
 
 /** Returns the writes that a message is about. That depends on whether it is sent after, before or among them. */
-function listAnnouncedWrites(region: Region, { publish, position, earlier, later }: Span): readonly TraceStep[] {
+function listAnnouncedWrites(region: Region, { publish, position, earlier, later }: Pairing): readonly TraceStep[] {
   if (position === 'ahead') return later.filter((write) => isIn(region, write));
   if (position === 'inside') return [...earlier, ...later.filter((write) => isSameUnit(write, publish))];
   return earlier;
 }
 
-/** Whether the runtime commits another write of a span, or an earlier round of this one, before a write. */
-function beginsTransaction({ publish }: Span, writes: readonly TraceStep[], write: TraceStep): boolean {
+/** Whether the runtime commits another write of a pairing, or an earlier round of this one, before a write. */
+function beginsTransaction({ publish }: Pairing, writes: readonly TraceStep[], write: TraceStep): boolean {
   const before = writes.filter((other) => leadsTo(other, write));
   if (before.some((other) => isSameUnit(other, write))) return false;
   return before.length > 0 || loopsAround(unitOf(write)).some((loop) => !isInside(publish, loop));

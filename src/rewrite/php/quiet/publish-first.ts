@@ -52,12 +52,12 @@ export function planPublishFirst(plan: ScopePlan, messages: readonly MessageProt
   };
 }
 
-function findMove({ span, places }: MessageProtection, messages: readonly MessageProtection[]): Move | string {
+function findMove({ pairing, places }: MessageProtection, messages: readonly MessageProtection[]): Move | string {
   // A send is in the way only because it cannot wait across one of the calls.
-  const calls = places.filter((step) => !messages.some((each) => each.span.publish === step));
+  const calls = places.filter((step) => !messages.some((each) => each.pairing.publish === step));
   const [first] = calls.toSorted((one, other) => one.index - other.index);
   if (first === undefined) return CANNOT_MOVE.noCall;
-  const [call, publish] = [rootOf(first).node, rootOf(span.publish).node];
+  const [call, publish] = [rootOf(first).node, rootOf(pairing.publish).node];
   const block = closest(publish, (node) => isBlock(node) && contains(node, call));
   const [target, statement] = [call, publish].map((node) => closest(node, ({ parent }) => parent === block));
   if (target === undefined || statement === undefined || target.start >= statement.start)

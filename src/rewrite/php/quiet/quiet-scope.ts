@@ -1,10 +1,8 @@
 /**
- * The default rewrite to dual-publish in PHP. Unless the process dies, the handler does what it did before.
- * A quiet scope, `$this->outbox->quiet()->dualPublish([Placed::class], function () { … })`, holds the last write
- * uncommitted until the message is stored beside it. It stores the messages of the listed classes.
- * A span is one publish with the writes that it may be about, and a region is the statements that one scope wraps. A
- * barrier is a step, such as an HTTP call, before which the held write has to commit. One between the last write and
- * the publish leaves a gap. `isJoined` means that a transaction is always open around the code already.
+ * The default rewrite to dual-publish in PHP. Unless the process dies, the handler does what it did before. A quiet
+ * scope, `$this->outbox->quiet()->dualPublish([Placed::class], function () { … })`, holds the last write uncommitted
+ * until the message is stored beside it. It stores the messages of the listed classes. A barrier between the last write
+ * and the publish leaves a gap.
  */
 import type { Edit } from '../../../core/edit.js';
 import { groupBy } from '../../../core/group.js';
@@ -63,7 +61,7 @@ import { checkFailureNotice } from './failure-notices.js';
 import { askAboutGap, listDeclarable, refuseUseless } from './gaps.js';
 import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
 import { planPublishFirst } from './publish-first.js';
-import { findQuietRegions, findSpans, sendsInPlace, withClearPositions, type Span } from './spans.js';
+import { findQuietRegions, findPairings, sendsInPlace, withClearPositions, type Pairing } from './pairings.js';
 
 /**
  * Puts quiet scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
@@ -86,21 +84,21 @@ export function planQuietly(
   const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
 
   // Choose the statements that each scope wraps.
-  const found = findSpans(survey, handler);
+  const found = findPairings(survey, handler);
   const publishes = found.map(({ publish }) => publish);
   const barriers = findBarriers(survey, publishes);
-  const regions = findQuietRegions(survey, handler, { spans: found, barriers });
+  const regions = findQuietRegions(survey, handler, { pairings: found, barriers });
   if (regions === null) return refuseAsScattered(plan, findings);
-  const spans = withClearPositions(survey, { spans: found, barriers }, regions);
+  const pairings = withClearPositions(survey, { pairings: found, barriers }, regions);
   checkFlushingCallers(plan, handler);
-  if (!survey.isJoined) checkFlushAfterScope(plan, handler);
+  if (!survey.isAlwaysInTransaction) checkFlushAfterScope(plan, handler);
 
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
   // Decide where each scope commits, and what a crash can then lose.
   const planned = regions.map((region) => {
     const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: true }, verdict);
-    return { region, captures, commits: planCommits(survey, region, { spans, barriers, captures }) };
+    return { region, captures, commits: planCommits(survey, region, { pairings, barriers, captures }) };
   });
   const commits = planned.map((each) => each.commits);
   const protections = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
@@ -121,7 +119,7 @@ export function planQuietly(
   const scopes = planned.map(({ region, captures, commits: own }) => {
     const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
-    const inScope = protections.filter(({ span }) => own.spans.includes(span));
+    const inScope = protections.filter(({ pairing }) => own.pairings.includes(pairing));
     const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
     const edits = [
       ...wrapRegion(region, captures, [
@@ -152,7 +150,7 @@ export function planQuietly(
     result = toResult(plan, [...imports.edits(), ...edits], scopes, [
       ...describeBetterProtected(protections, protection),
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
-      ...describeChange(survey, spans),
+      ...describeChange(survey, pairings),
     ]);
   const place = protection === 'gap' ? places[0] && describe(places[0]) : listAlternatives(places.map(describe));
   return withProtection(result, protection, place, listByFinding(findings, protections));
@@ -161,9 +159,9 @@ export function planQuietly(
 /** Returns the protection of each finding by its id: the weakest among its publishes. */
 function listByFinding(findings: HandlerFindings, messages: readonly MessageProtection[]): Protections {
   const entries = findings.flatMap((finding) => {
-    const own = messages.filter(({ span }) => span.findings.includes(finding));
+    const own = messages.filter(({ pairing }) => pairing.findings.includes(finding));
     // One call of the handler may lead to several publishes.
-    const exact = own.filter(({ span }) => isSameSpan(spanOf(span.publish), finding.publish.span));
+    const exact = own.filter(({ pairing }) => isSameSpan(spanOf(pairing.publish), finding.publish.span));
     if (own.length === 0) return [];
     return [[finding.id, findWeakest(exact.length > 0 ? exact : own).protection] as const];
   });
@@ -172,7 +170,7 @@ function listByFinding(findings: HandlerFindings, messages: readonly MessageProt
 
 /** Returns a note for each publish whose protection is better than the `weakest`, which is stated for the handler. */
 function describeBetterProtected(messages: readonly MessageProtection[], weakest: Protection): readonly string[] {
-  return [...groupBy(messages, ({ span }) => describe(span.publish))].flatMap(([publish, own]) => {
+  return [...groupBy(messages, ({ pairing }) => describe(pairing.publish))].flatMap(([publish, own]) => {
     const { protection } = findWeakest(own);
     if (protection === weakest) return [];
     return `Protection of ${publish}: ${protection}, so ${CRASH_LEAVES[protection]}.`;
@@ -200,10 +198,10 @@ function toHandlerPlan(plan: Plan, handler: Located, findings: HandlerFindings):
   );
   const earlier = writes.filter((start) => start < first);
   const steps = surveyFrom(code, handler, earlier.length === 0 ? first : Math.max(...earlier));
-  const isJoined =
+  const isAlwaysInTransaction =
     anchors.every((anchor) => isInInbox({ ...region, statements: [anchor] })) ||
     hasOuterTransaction(handler, findings, steps);
-  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
+  return { ...plan, region, findings, steps, isAlwaysInTransaction, isSubscriber: false };
 }
 
 /**
@@ -219,10 +217,10 @@ function withUntracedWrites(
   const isCut = plan.findings.some(({ writes }) =>
     writes.some((write) => (anchorOf(plan.code, handler, write)?.start ?? start) < start),
   );
-  if (!isCut || plan.isJoined) return messages;
+  if (!isCut || plan.isAlwaysInTransaction) return messages;
   return messages.map((each) =>
     each.protection === 'all-writes'
-      ? { ...each, protection: 'last-write', places: listLastWrites(each.span.earlier, each.span.publish) }
+      ? { ...each, protection: 'last-write', places: listLastWrites(each.pairing.earlier, each.pairing.publish) }
       : each,
   );
 }
@@ -250,10 +248,10 @@ interface HandlerCalls extends StoredCalls {
 /** Applies the rules that still hold where nothing is rolled back or moved, and returns the scope's options. */
 function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, calls: HandlerCalls): QuietScope {
   const { code, verdict } = survey;
-  const { region, spans } = commits;
+  const { region, pairings } = commits;
   const findings = survey.findings.filter(
     (each) =>
-      spans.some((span) => span.findings.includes(each)) ||
+      pairings.some((pairing) => pairing.findings.includes(each)) ||
       contains(region, anchorOf(code, handler, each.publish) ?? handler.node),
   );
   const plan = { ...survey, region, findings, steps: survey.steps.filter((step) => isIn(region, step)) };
@@ -266,7 +264,7 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   checkMovable(region, verdict);
   checkConnection(plan);
   const hasOuter =
-    plan.isJoined ||
+    plan.isAlwaysInTransaction ||
     hasCallerWithTransaction(code, handler) ||
     findOuterTransactions({ ...plan, steps: survey.steps }).length > 0;
   // The runtime takes each message of a listed class, also one that the scan pairs with no write.
@@ -275,29 +273,31 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
     return type === null || code.project.lineage(type).some((name) => messages.includes(name));
   };
   const taken = publishesAmong(plan.steps).filter(
-    (step) => spans.some(({ publish }) => publish === step) || mayBeListed(step),
+    (step) => pairings.some(({ publish }) => publish === step) || mayBeListed(step),
   );
   for (const step of taken) checkFailureNotice(survey, step, hasOuter);
-  for (const span of spans) {
-    checkClosures(plan, span.publish);
-    checkLaterChange(plan, span.publish);
-    if (span.position === 'ahead' || span.position === 'inside') checkResult(plan, span.publish);
+  for (const pairing of pairings) {
+    checkClosures(plan, pairing.publish);
+    checkLaterChange(plan, pairing.publish);
+    if (pairing.position === 'ahead' || pairing.position === 'inside') checkResult(plan, pairing.publish);
   }
-  const senders = taken.filter((step) => spans.every((span) => span.publish !== step || sendsInPlace(plan, span)));
+  const senders = taken.filter((step) =>
+    pairings.every((pairing) => pairing.publish !== step || sendsInPlace(plan, pairing)),
+  );
   // The step of a stored call stands for its whole publisher, whose own `catch` counts too.
   const ways = senders
     .flatMap((step) => [step, ...calls.steps.filter(({ index }) => index === step.index)])
     .map(levelsOf);
-  const afterFlush = spans
+  const afterFlush = pairings
     .filter(({ position }) => position === 'ahead')
-    .flatMap((span) => span.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
+    .flatMap((pairing) => pairing.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
   return {
     ...own,
     messages,
     isTogether: commits.isTogether,
     afterFlush: [...new Set(afterFlush)],
     isInTransaction:
-      hasOuter || spans.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
+      hasOuter || pairings.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
     outcome: calls.method === 'dualPublish' && messages.length > 0 ? chooseOutcome(code, ways) : undefined,
     holds: commits.obstacle === undefined,
   };
@@ -326,14 +326,14 @@ function renderWrapper(
 }
 
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
-function describeChange(plan: ScopePlan, spans: readonly Span[]): readonly string[] {
+function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly string[] {
   const { findings } = plan;
   if (findings.every(needsOnlyTransaction)) return [QUIET_OWN_DATABASE];
   const outer = findOuterTransactions(plan);
   // A write without a receiver is a hook, such as a listener's flush. Only the commit of a middleware (`ambient`) is
   // followed at once by the end of a dispatch, which sends the messages. After any other they wait.
   const isHook = findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null));
-  const hasPhantom = spans.some(({ position }) => position === 'ahead' || position === 'inside');
+  const hasPhantom = pairings.some(({ position }) => position === 'ahead' || position === 'inside');
   const notes: string[] = [];
   if (hasPhantom || outer.length > 0)
     notes.push(

@@ -1,7 +1,7 @@
 /**
  * Removes an unused bus from a class's service definitions, such as `arguments: { $bus: '@event.bus' }` in
  * services.yaml. Symfony rejects an argument that the constructor no longer takes. Only plain YAML is edited: in any
- * other case the bus stays. A slot is the name and position of its constructor parameter.
+ * other case the bus stays.
  */
 import { isMap, isNode, isScalar, isSeq, parseDocument, visit, type YAMLMap } from 'yaml';
 import type { Edit } from '../../../core/edit.js';

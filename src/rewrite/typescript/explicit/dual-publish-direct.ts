@@ -2,8 +2,8 @@
  * Rewrites a handler that has no transaction, `await orders.save(order); await emit({ … })`, to the explicit form:
  *   const placed = await dataSource.transaction(async (manager) => { …save…; await store(manager, placed, …); … });
  *   await emit(placed);
- * The region is the statements that the new transaction holds. `publishesFirst`: the code publishes before it writes,
- * so the events are built where the publishes were, and the publishes move after the commit.
+ * `publishesFirst`: the code publishes before it writes, so the events are built where the publishes were, and the
+ * publishes move after the commit.
  */
 import type { CodemodResult } from '../../../core/outcome.js';
 import { ts } from '../../../core/typescript.js';
@@ -17,7 +17,7 @@ import { guarded, refuse } from '../../engine/refusal.js';
 import { describe, rangeOf, type QueryStep } from '../shared/trace/trace.js';
 import { finishHandler, planEvents, readHandler, type HandlerCode, type PlannedEvent } from './handler/handler.js';
 import { sendEvent, takeDirectives } from './handler/join.js';
-import { findRegion, type Region } from './handler/region.js';
+import { findExplicitRegion, type ExplicitRegion } from './handler/region.js';
 import { testModules } from './handler/test-modules.js';
 import { regionVariables } from './handler/variables.js';
 import { judgeNewTransaction, rollbackNotes } from './judge.js';
@@ -40,7 +40,7 @@ const WRITES_FIRST =
 function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult {
   const code = readHandler(findings, context, { messageBefore: true, conditional: true });
   guardNotAmbient(code);
-  const region = findRegion(code);
+  const region = findExplicitRegion(code);
   for (const { message, call } of code.publishes)
     if (message.node.pos < call.pos && message.node.pos < region.last.end)
       refuse(
@@ -74,7 +74,12 @@ function open(code: HandlerCode, nodes: readonly ts.Node[], queries: readonly Qu
 }
 
 /** Writes the transaction around the region. It stores the events and returns the variables that later code needs. */
-function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, events: readonly PlannedEvent[]): void {
+function wrap(
+  code: HandlerCode,
+  region: ExplicitRegion,
+  { opening, manager }: Opened,
+  events: readonly PlannedEvent[],
+): void {
   const { edits, file } = code;
   const { text, style } = edits.open(file);
   const { publishesFirst } = region;
@@ -141,7 +146,7 @@ function wrap(code: HandlerCode, region: Region, { opening, manager }: Opened, e
 }
 
 /** `return this.orders.save(order)` becomes `const saved = await …`. Returns that name, or none. */
-function nameReturnedWrite({ edits, file, fn }: HandlerCode, { last }: Region): readonly string[] {
+function nameReturnedWrite({ edits, file, fn }: HandlerCode, { last }: ExplicitRegion): readonly string[] {
   if (!ts.isReturnStatement(last) || last.expression === undefined) return [];
   const name = freeName(['saved', 'result'], takenNames(fn));
   const value = ts.isAwaitExpression(last.expression) ? last.expression.expression : last.expression;

@@ -11,7 +11,7 @@ import { guarded, refuse } from '../../engine/refusal.js';
 import { describe } from '../shared/trace/trace.js';
 import { mentionsHandle } from './calls.js';
 import { planSubscriber } from './inbox/inbox.js';
-import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './inbox/subscriber.js';
 
 /** Adds the inbox check to the callback of amqplib's `consume`. */
 export const inboxAmqpConsume = {
@@ -20,7 +20,7 @@ export const inboxAmqpConsume = {
   plan: (subscriber, context) => guarded(() => planSubscriber(subscriber, context, readDelivery)),
 } as const satisfies SubscriberCodemod;
 
-function readDelivery(code: SubscriberCode): Delivery {
+function readDelivery(code: SubscriberCode): ExplicitDelivery {
   const { fn } = code;
   const at = `${code.file}:${lineOf(fn)}`;
   const raw = fn.parameters[0]?.name;
@@ -42,7 +42,11 @@ function readDelivery(code: SubscriberCode): Delivery {
  * Finds the one `JSON.parse(msg.content.toString())` of the callback, and its variable. If it has none, a name is
  * chosen.
  */
-function readBody(code: SubscriberCode, raw: string, at: string): Pick<Delivery, 'message' | 'declaration' | 'inline'> {
+function readBody(
+  code: SubscriberCode,
+  raw: string,
+  at: string,
+): Pick<ExplicitDelivery, 'message' | 'declaration' | 'inline'> {
   const found = code.calls
     .map(({ node }) => node)
     .filter((node) => node.expression.getText() === 'JSON.parse' && mentionsHandle(node, raw));

@@ -10,7 +10,7 @@ import { noAckNote } from '../shared/subscriber-rules/automatic-ack.js';
 import { describe } from '../shared/trace/trace.js';
 import { planSubscriber } from './inbox/inbox.js';
 import { readNestDelivery } from './inbox/payload.js';
-import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './inbox/subscriber.js';
 
 /** Adds the inbox check to a method with `@EventPattern`. */
 export const inboxEventPattern = {
@@ -23,7 +23,7 @@ export const inboxEventPattern = {
  * Refuses a method that declares a result, since a duplicate has none. Nest ignores it, but code of the project that
  * calls the method may not.
  */
-function readDelivery(code: SubscriberCode): Delivery {
+function readDelivery(code: SubscriberCode): ExplicitDelivery {
   const { fn, context } = code;
   if (fn.type !== undefined && !/^Promise<(?:void|any|unknown|undefined)>$/.test(fn.type.getText()))
     refuse(

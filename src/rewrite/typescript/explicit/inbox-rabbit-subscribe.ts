@@ -10,7 +10,7 @@ import { guarded, refuse } from '../../engine/refusal.js';
 import { describe } from '../shared/trace/trace.js';
 import { planSubscriber } from './inbox/inbox.js';
 import { readNestDelivery } from './inbox/payload.js';
-import type { Delivery, SubscriberCode } from './inbox/subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './inbox/subscriber.js';
 import { returnsIn } from './statements.js';
 
 /** Adds the inbox check to a method with `@RabbitSubscribe`. */
@@ -24,7 +24,7 @@ export const inboxRabbitSubscribe = {
  * Refuses a method that may return a `Nack`, which tells the broker to reject the message. The rewrite drops the value
  * that the work returns.
  */
-function readDelivery(code: SubscriberCode): Delivery {
+function readDelivery(code: SubscriberCode): ExplicitDelivery {
   const { type } = code.fn;
   const mayReject = ({ expression }: ts.ReturnStatement): boolean =>
     expression !== undefined && (type === undefined || /\bNack\b/.test(expression.getText()));

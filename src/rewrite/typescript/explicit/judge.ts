@@ -1,8 +1,7 @@
 /**
  * Applies the shared rules to the explicit form. This form asks no questions, defers no calls and sets no savepoints,
  * so it refuses wherever a rule needs one of these. The rules work on steps: the queries, publishes and external calls
- * that the tracer finds in some statements and their callees. A step's levels are its own node and the calls that lead
- * to it, innermost first.
+ * that the tracer finds in some statements and their callees.
  */
 import type { Finding } from '../../../core/finding.js';
 import { isWithin } from '../../../core/place.js';
@@ -13,7 +12,7 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import type { RefusalCode } from '../../engine/reasons.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import type { PlanState, SpanEdits } from '../shared/rules/plan-state.js';
+import type { PlanState, RegionEdits } from '../shared/rules/plan-state.js';
 import { checkRetries } from '../shared/subscriber-rules/retries.js';
 import { checkSwallowedWork } from '../shared/subscriber-rules/swallowed-work.js';
 import { Code } from '../shared/trace/code.js';
@@ -72,7 +71,7 @@ export function traceNodes(subject: Subject, statements: readonly ts.Node[], fn 
   const verdict = new Verdict({}, { takesDefaults: false });
   const tracer = new Tracer(code, findings, verdict, kind === 'subscriber');
   const steps = tracer.trace({ parent: null, site: null, kind: 'root', fn, statements });
-  const edits: SpanEdits = {
+  const edits: RegionEdits = {
     isEnlisted: (step) => step.orm.id !== 'typeorm' || !hasKnownConnection(step),
     // `waitFor` comes with a question, and the form binds the queries itself.
     wrap: () => undefined,
@@ -85,9 +84,9 @@ export function traceNodes(subject: Subject, statements: readonly ts.Node[], fn 
       );
     },
   };
-  const span = { fn, statements, isReturned: false };
+  const region = { fn, statements, isReturned: false };
   const host = subject.fn;
-  return { code, subject: { file, name, span: rangeOf(host) }, findings, host, kind, span, steps, verdict, edits };
+  return { code, subject: { file, name, span: rangeOf(host) }, findings, host, kind, region, steps, verdict, edits };
 }
 
 /**

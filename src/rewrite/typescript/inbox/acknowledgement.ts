@@ -1,10 +1,10 @@
 /**
- * Makes sure that a duplicate is still acknowledged. A duplicate skips the span, the statements that `withInbox` wraps,
- * so an acknowledgement inside it is repeated in an option:
+ * Makes sure that a duplicate is still acknowledged. A duplicate skips the region, so an acknowledgement inside it is
+ * repeated in an option:
  *
  *   withInbox({ …, onDuplicate: () => channel.ack(message) }, async () => { …; channel.ack(message); })
  *
- * Any other answer to the broker inside the span, such as a `nack` or a reply, is refused.
+ * Any other answer to the broker inside the region, such as a `nack` or a reply, is refused.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -26,15 +26,15 @@ export function isAnswer(step: TraceStep): boolean {
 }
 
 /**
- * Returns the source text of the call for `onDuplicate`, or null if the span does not answer the broker. A rejection is
+ * Returns the source text of the call for `onDuplicate`, or null if the region does not answer the broker. A rejection is
  * refused, because the inbox would drop the redelivery that it asks for.
  */
 export function checkAcknowledgements(state: PlanState, subscriber: Subscriber): string | null {
-  const { steps, span, verdict, code } = state;
+  const { steps, region, verdict, code } = state;
   const answers = steps.filter(isAnswer);
   const [first] = answers;
   // Whether `onDuplicate` can make the same call: a positive answer in the subscriber's own body, which uses no
-  // variable of the span.
+  // variable of the region.
   const isRepeatable = (step: TraceStep): boolean =>
     step.frame.parent === null &&
     !isBeforeThrow(step) &&
@@ -45,11 +45,11 @@ export function checkAcknowledgements(state: PlanState, subscriber: Subscriber):
     !/^(?:nack|nak|reject|term)/.test(methodOf(step.node)) &&
     step.node.getText() === first?.node.getText() &&
     identifiersIn(step.node).every(
-      (name) => !span.statements.some((each) => isInside(findVariable(name, name.text) ?? span.fn, each)),
+      (name) => !region.statements.some((each) => isInside(findVariable(name, name.text) ?? region.fn, each)),
     );
   const unrepeatable =
     answers.find((step) => !isRepeatable(step))?.node ??
-    span.statements.flatMap(
+    region.statements.flatMap(
       (each) => findIn(each, (node) => ts.isNewExpression(node) && node.expression.getText() === 'Nack') ?? [],
     )[0];
   if (unrepeatable !== undefined)

@@ -8,7 +8,7 @@
  * - A source is an expression with the imports that it needs. In its text, `find(Token)` is a placeholder for a look-up
  *   in Nest's container.
  * - The root of a query is what its chain starts from, such as `this.db`.
- * - The host is the function that gets the inbox, and the span is the statements that the inbox wraps.
+ * - The host is the function that gets the inbox.
  */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
@@ -127,15 +127,15 @@ function rootOf({ code }: ScopeState, { root }: QueryStep): ts.Expression {
   return createsObject({ text: value.getText(), imports: [] }) ? node : value;
 }
 
-/** Whether an expression means the same at the start of the span, and does not depend on the message. */
-function isVisible({ host, span }: ScopeState, root: ts.Expression): boolean {
+/** Whether an expression means the same at the start of the region, and does not depend on the message. */
+function isVisible({ host, region }: ScopeState, root: ts.Expression): boolean {
   if (fileOf(root) !== fileOf(host) || createsObject({ text: root.getText(), imports: [] })) return false;
   const ownerOfThis = (node: ts.Node): ts.Node | undefined => {
     const fn = ts.findAncestor(node, (each) => isFunctionNode(each) && !ts.isArrowFunction(each));
     return fn === undefined || ts.isClassLike(fn.parent) ? ts.findAncestor(node, ts.isClassLike) : fn;
   };
   const hasThis = findIn(root, ({ kind }) => kind === ts.SyntaxKind.ThisKeyword) !== undefined;
-  const [start = host] = span.statements;
+  const [start = host] = region.statements;
   return (
     (!hasThis || ownerOfThis(root) === ownerOfThis(start)) &&
     identifiersIn(root).every((name) => {

@@ -4,8 +4,7 @@
  *   try { await work(); } catch { await markFailed(); channel.nack(message); }
  *
  * This `catch` may build on writes that `work` made before it failed. The scope then needs `keep: true`, which commits
- * them even after an error. The work is the steps that a duplicate skips. A subscriber has `via` if a wrapper of the
- * project calls it, and not the broker's client.
+ * them even after an error. A subscriber has `via` if a wrapper of the project calls it, and not the broker's client.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -84,7 +83,7 @@ export function checkFailures(state: PlanState, { bus, via }: Subscriber, around
 }
 
 /** Work that needed no database can now fail because of one, and a `catch` around the inbox gets that error. */
-export function warnOfCaughtInboxError({ span: { fn, statements }, verdict }: PlanState): void {
+export function warnOfCaughtInboxError({ region: { fn, statements }, verdict }: PlanState): void {
   const guarded = ts.findAncestor(statements[0], (node) => {
     if (node === fn) return 'quit';
     const { parent } = node;

@@ -3,9 +3,8 @@
  *
  *   await withInbox({ consumer: 'billing.charge', message, database: () => db }, async () => { …work… });
  *
- * The work is the statements that a duplicate has to skip, and becomes the span that the inbox wraps. The record is the
- * row by which the inbox knows that a message was handled. The other files of this folder each find one option or check
- * one hazard.
+ * The record is the row by which the inbox knows that a message was handled. The other files of this folder each find
+ * one option or check one hazard.
  */
 import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
 import { note } from '../../../core/note.js';
@@ -24,7 +23,7 @@ import { guarded, refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
 import { planEvents } from '../shared/capture/routes.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
-import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapSpan } from '../shared/edits/wrap.js';
+import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapRegion } from '../shared/edits/wrap.js';
 import { payloadNotes } from '../shared/rules/payload.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { checkOutbox } from '../shared/rules/service-rules.js';
@@ -35,7 +34,7 @@ import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
 import { findVaryingPart } from '../shared/subscriber-rules/varying-names.js';
 import { Code } from '../shared/trace/code.js';
 import { findMessageType } from '../shared/trace/message-type.js';
-import type { Region } from '../shared/trace/span.js';
+import type { Region } from '../shared/trace/region.js';
 import { describe, fileOf, isWrite, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { capturePublishes } from '../shared/transaction-rules/deferred-publishes.js';
@@ -121,16 +120,16 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
   const { steps: all, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
   const around = findAnsweringCatch(code, all);
-  // A first trace of the whole body, from which the span is chosen. A `catch` that answers the broker stays outside.
+  // A first trace of the whole body, from which the region is chosen. A `catch` that answers the broker stays outside.
   const survey = all.filter((step) => !standsIn(step, around));
   const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
-  const span = work ?? whole;
+  const region = work ?? whole;
   const findings = findingsIn(code, survey, subscriber).filter(
     ({ publish }) =>
       around === undefined || ![publish, ...publish.path].some((each) => isWithin(each.span, rangeOf(around))),
   );
-  const traced = trace(code, span, findings, tools.verdict).steps;
-  const { steps, ids: harmlessIds } = withoutHarmlessSteps(code, span, traced);
+  const traced = trace(code, region, findings, tools.verdict).steps;
+  const { steps, ids: harmlessIds } = withoutHarmlessSteps(code, region, traced);
   for (const id of harmlessIds) verdict.answered[id] = verdict.answerTo(id) ?? 'harmless';
   const state: ScopeState = {
     code,
@@ -138,7 +137,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     findings,
     host,
     kind: 'subscriber',
-    span,
+    region,
     steps,
     verdict,
     edits,
@@ -156,7 +155,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   if (needsEffectAnswer) return blocked();
   if (effect === 'idempotent') return markIdempotent(code, subscribed, null, verdict.answered);
 
-  // 3. Apply the rules. They collect refusals and questions in `verdict`, and record the edits inside the span.
+  // 3. Apply the rules. They collect refusals and questions in `verdict`, and record the edits inside the region.
   if (work === null && ts.isBlock(body))
     verdict.refuse(
       'subscriber-shape',
@@ -220,16 +219,16 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   if (!hasTableCode(context.workspace, context.service, 'inbox'))
     verdict.refuse('no-inbox', `'${context.service.outbox}' has no inbox code yet. ${context.advise('inbox')}`);
   if (events.length > 0 && verdict.reasons.length === 0) checkOutbox(context, verdict);
-  edits.need(span.fn, 'withInbox', 'with-inbox');
-  if (events.length > 0) edits.needFunction(span.fn, 'withOutbox');
-  for (const event of events) edits.needRoute(span.fn, event);
-  edits.loadForLibraries(span.fn, steps);
+  edits.need(region.fn, 'withInbox', 'with-inbox');
+  if (events.length > 0) edits.needFunction(region.fn, 'withOutbox');
+  for (const event of events) edits.needRoute(region.fn, event);
+  edits.loadForLibraries(region.fn, steps);
   if (verdict.reasons.length > 0 || verdict.questions.length > 0) return blocked();
   if (delivery === null || database === null) return blocked();
 
   // 4. Write the call.
   if (effect !== null) warnOfCaughtInboxError(state);
-  const { style } = edits.set.open(fileOf(span.fn));
+  const { style } = edits.set.open(fileOf(region.fn));
   const type = findMessageType(subscriber, host, context);
   // The work commits in several parts, and the record goes with the last one.
   const hasParts = steps.some((step) => followsCommit(state, step));
@@ -255,7 +254,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   };
   if (work === null) wrapExpression(edits.set, body, toCall);
   else {
-    wrapSpan(edits.set, work, toCall);
+    wrapRegion(edits.set, work, toCall);
     makeAsync(edits.set, work.fn);
   }
   if (events.length > 0)

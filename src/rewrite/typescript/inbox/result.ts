@@ -1,9 +1,8 @@
 /**
  * Checks a subscriber that returns a value from inside its inbox. A duplicate skips that code and has no result.
  *
- * The rewrite is refused if the result acknowledges or answers the message, and asks if other code may read it. The
- * span is the statements that the inbox wraps, and `via` is the call by which a wrapper of the project runs the
- * subscriber.
+ * The rewrite is refused if the result acknowledges or answers the message, and asks if other code may read it. `via`
+ * is the call by which a wrapper of the project runs the subscriber.
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
@@ -27,19 +26,19 @@ const JOB_RESULT =
  * null.
  */
 export function checkResult(state: PlanState, { via, bus, name }: Subscriber): string | null {
-  const { code, span, verdict } = state;
+  const { code, region, verdict } = state;
   const returnsValue = (node: ts.Node): boolean =>
-    ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === span.fn;
-  if (!span.isReturned) return null;
-  if (!span.statements.some((each) => !ts.isStatement(each) || findIn(each, returnsValue))) return null;
+    ts.isReturnStatement(node) && node.expression !== undefined && enclosingFunction(node) === region.fn;
+  if (!region.isReturned) return null;
+  if (!region.statements.some((each) => !ts.isStatement(each) || findIn(each, returnsValue))) return null;
   const call = via === undefined ? null : code.callAt(via);
   const wrapper = call !== null && isRead(call) ? call : null;
-  const declared = span.fn.type?.getText() ?? 'Promise<unknown>';
+  const declared = region.fn.type?.getText() ?? 'Promise<unknown>';
   const promised = /^Promise<([^]*)>$/.exec(declared)?.[1] ?? declared;
   const allowsUndefined = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
   // The client of SQS deletes the message that the subscriber returns.
   const isAcknowledgement =
-    bus === 'aws-sqs' && (/return message/.test(span.fn.getText()) || /^Message\b/.test(promised));
+    bus === 'aws-sqs' && (/return message/.test(region.fn.getText()) || /^Message\b/.test(promised));
   // An observable, for example.
   const isOtherThanPromise = !allowsUndefined && promised === declared;
   const isReply = wrapper !== null && /\b(?:reply\w*|respond)\b/i.test(enclosingFunction(wrapper)?.getText() ?? '');

@@ -1,11 +1,11 @@
 /**
- * Chooses the statements that `withInbox` wraps (the span), and that a duplicate therefore skips.
+ * Chooses the region of `withInbox`, which a duplicate skips.
  *
  *   const order = parse(message);           // outside
  *   const row = await orders.insert(order); // inside: it queries
  *   log(row.id);                            // inside: it uses a result of the work
  *
- * The span grows until it covers all anchors: the calls that query, publish or reach outside, and the later uses of
+ * The region grows until it covers all anchors: the calls that query, publish or reach outside, and the later uses of
  * their results.
  */
 import { isWithin, type Span } from '../../../core/place.js';
@@ -15,7 +15,7 @@ import { assignedNames, declaredNames, identifiersIn } from '../../../editing/sc
 import { canCommitSoFar } from '../shared/rules/plan-state.js';
 import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
 import type { Code } from '../shared/trace/code.js';
-import { findClosedSpan, type StatementSpan } from '../shared/trace/span.js';
+import { findClosedRegion, type StatementRegion } from '../shared/trace/region.js';
 import { isInFailurePath, isPublish, isWrite, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
 
 /** Whether a step publishes in a `catch` about a write of the work, and the scope could keep the two together. */
@@ -31,44 +31,46 @@ function announcesKeptWrite(code: Code, steps: readonly TraceStep[], step: Trace
 
 /**
  * Returns the statements that a duplicate skips: the work, and all that uses its results. Null if `body` has no such
- * span.
+ * region.
  */
 export function findWork(
   code: Code,
   fn: FunctionNode,
   body: ts.Block,
   steps: readonly TraceStep[],
-): StatementSpan | null {
+): StatementRegion | null {
   const anchors = new Set(
     steps
       .filter((step) => isWork(step) || announcesKeptWrite(code, steps, step))
       .flatMap((step) => outermostNode(step, fn)),
   );
   for (;;) {
-    const span = findClosedSpan(code, fn, [...anchors]);
-    if (span === null) return null;
+    const region = findClosedRegion(code, fn, [...anchors]);
+    if (region === null) return null;
     // In a loop, every round but the first would pass for a duplicate.
-    const loop = ts.findAncestor(span.list, (node) => (node === body ? 'quit' : ts.isIterationStatement(node, false)));
+    const loop = ts.findAncestor(region.list, (node) =>
+      node === body ? 'quit' : ts.isIterationStatement(node, false),
+    );
     if (loop !== undefined) {
       anchors.add(loop);
       continue;
     }
-    if (!isInside(span.list, body)) return null;
-    const { end } = span.statements.at(-1) ?? span.statements[0];
-    const declared = new Set(span.statements.flatMap(declaredNames));
-    const assigned = new Set(span.statements.flatMap((each) => [...assignedNames(each)]));
+    if (!isInside(region.list, body)) return null;
+    const { end } = region.statements.at(-1) ?? region.statements[0];
+    const declared = new Set(region.statements.flatMap(declaredNames));
+    const assigned = new Set(region.statements.flatMap((each) => [...assignedNames(each)]));
     const usesResult = (name: ts.Identifier): boolean => {
       if (assigned.has(name.text)) return true;
-      return (declared.has(name.text) || returnsFilled(name, span)) && isInside(name, span.list);
+      return (declared.has(name.text) || returnsFilled(name, region)) && isInside(name, region.list);
     };
-    const users = identifiersIn(span.fn).filter((name) => name.pos >= end && !anchors.has(name) && usesResult(name));
-    if (users.length === 0) return span;
+    const users = identifiersIn(region.fn).filter((name) => name.pos >= end && !anchors.has(name) && usesResult(name));
+    if (users.length === 0) return region;
     for (const name of users) anchors.add(name);
   }
 }
 
 /** Whether a name is returned after the work has filled its object. A duplicate would pass an empty one off as the result. */
-function returnsFilled(name: ts.Identifier, { statements }: StatementSpan): boolean {
+function returnsFilled(name: ts.Identifier, { statements }: StatementRegion): boolean {
   // Matches `list.push(…)`, `totals.count++` and `byId[id] = …`.
   const fills = ({ text, parent }: ts.Identifier): boolean =>
     text === name.text &&

@@ -1,9 +1,9 @@
 /**
- * Checks the `catch` blocks of a handler whose statements (the span) move into one transaction.
+ * Checks the `catch` blocks of a handler whose region moves into one transaction.
  *
  *   try { await queue.add('placed', { id }); } catch { res.status(502).end(); }
  *
- * The commit and the sends happen after the span, so this `catch` no longer sees them fail. The rules ask the user
+ * The commit and the sends happen after the region, so this `catch` no longer sees them fail. The rules ask the user
  * about such code, or add a note.
  */
 import { oncePerObject } from '../../../core/memo.js';
@@ -72,7 +72,7 @@ function noteReplacedError({ verdict }: PlanState, step: PublishStep): void {
 }
 
 /** Warns about `count++` or `list.push(…)` on an outer variable: after a caught error, it still counts rolled-back writes. */
-function noteStaleCounters({ span: { statements }, verdict }: PlanState): void {
+function noteStaleCounters({ region: { statements }, verdict }: PlanState): void {
   const [first] = statements;
   if (first === undefined || !isInTry(first)) return;
   const isAccumulation = (node: ts.Node): boolean => {

@@ -3,9 +3,7 @@
  * writes back after an error, and sends messages only after the commit. It is used for `--answer gap=close`, and for a
  * message that precedes its writes.
  *
- * The span is the statements that `withOutbox` wraps. It has to cover the anchors: the handler's calls that lead to a
- * write or a publish. `code.isJoined` means that the service passes its pool to `joinPool`, so queries join the open
- * transaction without an edit.
+ * The region has to cover the anchors.
  */
 import type { Finding } from '../../../core/finding.js';
 import type { CodemodResult } from '../../../core/outcome.js';
@@ -17,7 +15,7 @@ import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
 import { planEvents } from '../shared/capture/routes.js';
-import { bodyIdNotes, finishScopes, refuseSpan, type FinishedScope } from '../shared/edits/finish.js';
+import { bodyIdNotes, finishScopes, refuseRegion, type FinishedScope } from '../shared/edits/finish.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
 import { canCommitSoFar } from '../shared/rules/plan-state.js';
@@ -26,13 +24,13 @@ import { Code } from '../shared/trace/code.js';
 import {
   anchorsOf,
   covers,
-  findSpan,
-  findSpanInTransaction,
+  findRegion,
+  findRegionInTransaction,
   openersOf,
   type Region,
-  type StatementSpan,
-} from '../shared/trace/span.js';
-import { findExpressionSpan, toSyncSpan, traceSpan } from '../shared/trace/sync-span.js';
+  type StatementRegion,
+} from '../shared/trace/region.js';
+import { findExpressionRegion, toSyncRegion, traceRegion } from '../shared/trace/sync-region.js';
 import { fileOf, isPublish } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { capturePublishes } from '../shared/transaction-rules/deferred-publishes.js';
@@ -63,10 +61,10 @@ const TOGETHER = 'The writes and their events now commit together, and messages 
 export function planOneTransaction(findings: HandlerFindings, context: CodemodContext, isKept = false): CodemodResult {
   const code = new Code(context, true);
   const fn = code.functionAt(findings[0].handler.span);
-  const inner = fn === null ? null : findSpanInTransaction(code, fn, findings);
-  const around = planSpans(code, findings, null, isKept);
+  const inner = fn === null ? null : findRegionInTransaction(code, fn, findings);
+  const around = planRegions(code, findings, null, isKept);
   if (inner === null || !(isRefused(around) || catchesOwnCommit(inner))) return around;
-  const inside = planSpans(code, findings, inner, isKept);
+  const inside = planRegions(code, findings, inner, isKept);
   if (!isRefused(inside)) return inside;
   // If both are refused, the reasons for the inner scope are reported only on MongoDB.
   return isRefused(around) && context.service.database === 'mongodb' ? inside : around;
@@ -76,22 +74,27 @@ function isRefused(result: CodemodResult): boolean {
   return result.kind === 'blocked' && result.reasons.length > 0;
 }
 
-/** True if a span is in a `try` that commits, and whose `catch` does not throw. */
-function catchesOwnCommit({ fn, statements: [node] }: StatementSpan): boolean {
+/** True if a region is in a `try` that commits, and whose `catch` does not throw. */
+function catchesOwnCommit({ fn, statements: [node] }: StatementRegion): boolean {
   const { tryBlock, catchClause } = ts.findAncestor(node.parent, ts.isTryStatement) ?? {};
   if (catchClause === undefined || enclosingFunction(catchClause) !== fn) return false;
   return /\bcommit/i.test(tryBlock?.getText() ?? '') && findIn(catchClause, ts.isThrowStatement) === undefined;
 }
 
-/** A function that gets a scope, with the nodes that its span must cover and the findings in that span. */
+/** A function that gets a scope, with the nodes that its region must cover and the findings in that region. */
 interface Host {
   readonly fn: FunctionNode;
   readonly anchors: readonly ts.Node[];
   readonly own: readonly Finding[];
 }
 
-/** Plans each scope of a handler. `inner` is the span to take in place of those around the writes' transactions. */
-function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan | null, isKept: boolean): CodemodResult {
+/** Plans each scope of a handler. `inner` is the region to take in place of those around the writes' transactions. */
+function planRegions(
+  code: Code,
+  findings: HandlerFindings,
+  inner: StatementRegion | null,
+  isKept: boolean,
+): CodemodResult {
   const { context } = code;
   const verdict = new Verdict(context.answers);
   const edits = new ScopeEdits(code, verdict);
@@ -105,29 +108,29 @@ function planSpans(code: Code, findings: HandlerFindings, inner: StatementSpan |
   };
   const hosts = listHosts();
   const scopes = hosts.flatMap(({ fn: host, anchors, own }) => {
-    const found = inner ?? findSpan(code, host, anchors);
-    const span = found === null ? findExpressionSpan(host, anchors) : toSyncSpan(code, found, anchors);
-    if (span === null) return [];
-    if ('list' in span) {
-      noteLateError(span, verdict);
-      checkMovable(span, verdict);
+    const found = inner ?? findRegion(code, host, anchors);
+    const region = found === null ? findExpressionRegion(host, anchors) : toSyncRegion(code, found, anchors);
+    if (region === null) return [];
+    if ('list' in region) {
+      noteLateError(region, verdict);
+      checkMovable(region, verdict);
     }
     // Without a joined pool, a handler that is given its callers' transactions gets its scopes in those callers.
     const kind = callers.length > 0 ? 'caller' : 'handler';
     const trace = (awaited: readonly ts.Node[]): ScopeState => {
-      const steps = traceSpan(() => new Tracer(code, own, verdict).waitingFor(awaited), span);
-      return { code, subject: handler, findings: own, host, kind, span, steps, verdict, edits };
+      const steps = traceRegion(() => new Tracer(code, own, verdict).waitingFor(awaited), region);
+      return { code, subject: handler, findings: own, host, kind, region, steps, verdict, edits };
     };
     // The first trace shows which unawaited calls cannot be deferred. The second one treats them as awaited.
     const first = trace([]);
     const awaited = findUndeferrable(first);
     const state = awaited.length === 0 ? first : trace(awaited);
     const steps = withBackgroundQueries(state);
-    return { state: { ...state, steps }, span, ...planScope({ ...state, steps }, isKept) };
+    return { state: { ...state, steps }, region, ...planScope({ ...state, steps }, isKept) };
   });
-  if (scopes.length === 0 || scopes.length < hosts.length) refuseSpan(findings, verdict);
-  const spans = scopes.map(({ span }) => span);
-  if (spans.some((span, at) => spans.slice(0, at).some((other) => overlaps(span, other))))
+  if (scopes.length === 0 || scopes.length < hosts.length) refuseRegion(findings, verdict);
+  const regions = scopes.map(({ region }) => region);
+  if (regions.some((region, at) => regions.slice(0, at).some((other) => overlaps(region, other))))
     verdict.refuse(
       'mixed-transactions',
       `The transactions in which '${handler.name}' is called overlap. Give each a function of its own.`,
@@ -148,12 +151,12 @@ function overlaps(one: Region, other: Region): boolean {
   return other.statements.some((each) => covers(one, each)) || one.statements.some((each) => covers(other, each));
 }
 
-interface PlannedScope extends Omit<FinishedScope, 'state' | 'span'> {
+interface PlannedScope extends Omit<FinishedScope, 'state' | 'region'> {
   readonly needs: TransactionNeeds;
   readonly commitsRounds: boolean;
 }
 
-/** Applies the rules for one traced span, and records the edits inside it. */
+/** Applies the rules for one traced region, and records the edits inside it. */
 function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   const { modes, deferred } = capturePublishes(state);
   placeExternalCalls(state, deferred);
@@ -161,7 +164,7 @@ function planScope(state: ScopeState, isKept: boolean): PlannedScope {
   checkService(state);
   checkCallers(state);
   const events = planEvents(state, modes);
-  const { style } = state.edits.set.open(fileOf(state.span.fn));
+  const { style } = state.edits.set.open(fileOf(state.region.fn));
   const recovers = canRecover(state);
   if (recovers) state.verdict.notes.add(OUTAGE_FAILS_NO_REQUEST);
   return {

@@ -14,7 +14,7 @@ import { canCommitSoFar } from '../shared/rules/plan-state.js';
 import type { Code } from '../shared/trace/code.js';
 import { flowOf } from '../shared/trace/flow.js';
 import { findRounds, type Rounds } from '../shared/trace/rounds.js';
-import { anchorsOf, covers, findSpan } from '../shared/trace/span.js';
+import { anchorsOf, covers, findRegion } from '../shared/trace/region.js';
 import { fileOf, isQuery } from '../shared/trace/trace.js';
 
 /** Returns the findings of each scope that a handler gets. */
@@ -29,9 +29,9 @@ export function divideAtLoops(
   const { bodies, parts } = rounds;
   // A part can have its own scope if that would wrap neither a whole loop body nor a call of another part.
   const canHaveOwnScope = (part: readonly Finding[]): boolean => {
-    const span = findSpan(code, fn, anchorsOf(fn, part));
+    const region = findRegion(code, fn, anchorsOf(fn, part));
     const others = anchorsOf(fn, parts.filter((each) => each !== part).flat());
-    return span !== null && ![...bodies, ...others].some((node) => covers(span, node));
+    return region !== null && ![...bodies, ...others].some((node) => covers(region, node));
   };
   if (!parts.every(canHaveOwnScope)) return [findings];
   const anchors = anchorsOf(fn, findings);
@@ -44,8 +44,8 @@ export function divideAtLoops(
  * contain a whole loop if, for example, a type is narrowed before it.
  */
 export function commitEachRound(state: ScopeState): boolean {
-  const { host, findings, span, steps, edits, verdict } = state;
-  const bodies = findRounds(host, findings)?.bodies.filter((body) => covers(span, body)) ?? [];
+  const { host, findings, region, steps, edits, verdict } = state;
+  const bodies = findRounds(host, findings)?.bodies.filter((body) => covers(region, body)) ?? [];
   if (bodies.length === 0 || !canCommitSoFar(state)) return false;
   if (steps.filter(isQuery).some((step) => step.action === 'session' || flowOf(step, true).isUnawaited)) return false;
   for (const body of bodies) {

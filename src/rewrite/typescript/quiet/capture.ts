@@ -30,7 +30,7 @@ import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
 import type { Send } from './sends.js';
-import type { Part } from './spans.js';
+import type { Part } from './regions.js';
 import { spellScope, type Spelling } from './spelling.js';
 
 export interface QuietScope extends Spelling {
@@ -44,7 +44,7 @@ const IN_TRANSACTION: FailedSend = { option: 'withdraw: true', cause: 'it rolls 
 /** Adds the edits inside one scope: its commits, its deferred calls and the captures of its sends. */
 export function writeScope(state: ScopeState, part: Part): QuietScope {
   const { draft, findings } = part;
-  const { edits, verdict, span } = state;
+  const { edits, verdict, region } = state;
   const { commits, isInOuterTransaction, notice } = draft;
   const sendsFirst = mustSendFirst(draft);
   const sends = sendsFirst ? draft.sends.map(sentAtOnce) : draft.sends;
@@ -85,7 +85,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   const deferredTypes = planRoutes(state, [...modes.keys()])
     .filter(({ steps }) => sends.some(({ step, isDeferred }) => isDeferred && steps.includes(step)))
     .map(({ route }) => route.type);
-  const { style } = edits.set.open(fileOf(span.fn));
+  const { style } = edits.set.open(fileOf(region.fn));
 
   const hasQueries = state.steps.some(
     (step) =>
@@ -112,8 +112,8 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
  * Renders the `protection` option: one value, or `{ placed: 'all-writes', paid: 'gap' }` if only some events have a
  * gap.
  */
-function renderProtection({ edits, span }: ScopeState, part: Part, events: readonly ScopeEvent[]): string {
-  const { style } = edits.set.open(fileOf(span.fn));
+function renderProtection({ edits, region }: ScopeState, part: Part, events: readonly ScopeEvent[]): string {
+  const { style } = edits.set.open(fileOf(region.fn));
   const byType = events.map(({ route, steps }) => ({
     type: route.type,
     protection: weakestOf(steps.map((step) => part.protections.get(step))) ?? part.protection,

@@ -6,7 +6,6 @@
  *   await payments.charge(order);  // the barrier: a step that others can observe
  *
  * The place must be in an async function, and must not change the order in which concurrent requests see shared state.
- * The span is the statements that the scope wraps.
  */
 import { ts } from '../../../core/typescript.js';
 import {
@@ -179,14 +178,14 @@ function isContinuedBy(promise: ts.Node, call: ts.Node): boolean {
   return ts.isCallExpression(call) && isInside(promise, call.expression);
 }
 
-/** True for a statement of the span next to which `await commitSoFar()` can stand. */
+/** True for a statement of the region next to which `await commitSoFar()` can stand. */
 export function canCommitAt(state: PlanState, place: Level): boolean {
   return canAwaitAt(place) && isPrivate(state, place);
 }
 
 function canAwaitAt({ frame, node }: Level): boolean {
-  const isInSpan = frame.statements?.some((top) => isInside(node, top)) ?? true;
-  return isInSpan && isAsync(frame.fn) && enclosingFunction(node) === frame.fn;
+  const isInRegion = frame.statements?.some((top) => isInside(node, top)) ?? true;
+  return isInRegion && isAsync(frame.fn) && enclosingFunction(node) === frame.fn;
 }
 
 /** True if a commit can stand in a helper with other callers. Such a helper is edited only where that closes a gap. */

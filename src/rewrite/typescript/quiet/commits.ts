@@ -6,9 +6,8 @@
  *   await commitSoFar();           // planned here
  *   await payments.charge(order);  // a barrier
  *
- * A barrier is a step that must find the earlier writes committed: a call that others can observe, or the start of one
- * of the user's own transactions. A write or a send is open at a barrier unless every run passes a commit between the
- * two. An unseen write is an awaited call that the analysis could not resolve, and that may write.
+ * A write or a send is open at a barrier unless every run passes a commit between the two. An unseen write is an
+ * awaited call that the analysis could not resolve, and that may write.
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
@@ -239,7 +238,7 @@ function isBarrier(state: PlanState, sends: readonly Send[], step: TraceStep): b
   );
 }
 
-/** True if `opener` begins a transaction inside another one of the span. */
+/** True if `opener` begins a transaction inside another one of the region. */
 function isNested({ steps }: PlanState, opener: QueryStep): boolean {
   return (
     opener.enlistment === 'handle' ||

@@ -4,8 +4,7 @@
  *   try { await publish(order); } catch { await orders.delete(order.id); }
  *
  * Such code must still get the error, and recovery must not send the event later. The search follows the error up the
- * call stack. A level is a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost
- * first.
+ * call stack.
  */
 import { ts } from '../../../core/typescript.js';
 import {
@@ -49,7 +48,7 @@ export function findCompensation({ code, findings }: PlanState, sends: readonly 
   const writesLater = findings.some(({ writes }) => writes.some(({ order }) => order === 'after'));
   for (const { step, isInTransaction, isAnswered } of sends) {
     if (isInTransaction) continue;
-    // The root frame ends at the span, and the search goes on to the end of the handler.
+    // The root frame ends at the region, and the search goes on to the end of the handler.
     const levels = levelsOf(step).map(({ frame, node }) => (frame.parent === null ? levelAt(node) : { frame, node }));
     const found = followError(code, step, levels, writesLater, isAnswered && step.bus.isAsync);
     if (found !== null) return found;

@@ -37,7 +37,7 @@ import { mayOvertake } from './races.js';
 import { isOnlyReported, routeError } from './send-errors.js';
 import { readSend, type Send } from './sends.js';
 
-/** Returns the sends of a span, each with whether it is deferred and how its error reaches the code. */
+/** Returns the sends of a region, each with whether it is deferred and how its error reaches the code. */
 export function planSends(state: ScopeState, isInOuterTransaction: boolean, mayDefer: boolean): readonly Send[] {
   const readAll = (keepsPhantoms: boolean): readonly Send[] =>
     indexOf(state.steps).publishes.all.map((step) => readSend(state, step, isInOuterTransaction, keepsPhantoms));
@@ -120,7 +120,7 @@ export function findCommitBetween(
   if (flushAfter !== null && !isFlushedLater(flushAfter)) return first;
   if (earlier.isDeferred) return null;
   // In callback style, no `await` shows that a publish waits for an earlier one.
-  const hasCallbacks = 'callbacks' in state.span && state.span.callbacks !== undefined;
+  const hasCallbacks = 'callbacks' in state.region && state.region.callbacks !== undefined;
   if (hasCallbacks && !earlier.isSynchronous && first.frame !== second.frame) return first;
   // After a synchronous send, the runtime commits only in the next turn of the event loop.
   const yieldsToEventLoop = (pause: TraceStep): boolean =>

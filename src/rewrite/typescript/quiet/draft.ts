@@ -1,10 +1,9 @@
 /**
- * Works out what a quiet scope around one span would do, without editing anything.
+ * Works out what a quiet scope around one region would do, without editing anything.
  *
- * The span is the statements that the scope wraps. spans.ts tries several, which begin at different writes, and
- * compares their drafts. A draft is made by tracing the span, and then planning its sends, its commits and the
- * protection that results. Traces and plans are cached per handler. A scope holds a write if it keeps it uncommitted
- * until the message is stored.
+ * regions.ts tries several regions, which begin at different writes, and compares their drafts. A draft is made by
+ * tracing the region, and then planning its sends, its commits and the protection that results. Traces and plans are
+ * cached per handler. A scope holds a write if it keeps it uncommitted until the message is stored.
  */
 import { transactionsOf, type Finding, type Write } from '../../../core/finding.js';
 import { getOrMake, oncePerPair } from '../../../core/memo.js';
@@ -24,12 +23,12 @@ import {
   anchorsOf,
   covers,
   findPassingOf,
-  findSpan,
-  findSpanInTransaction,
+  findRegion,
+  findRegionInTransaction,
   openersOf,
-  type StatementSpan,
-} from '../shared/trace/span.js';
-import { findExpressionSpan, toSyncSpan, traceSpan, type ExpressionSpan } from '../shared/trace/sync-span.js';
+  type StatementRegion,
+} from '../shared/trace/region.js';
+import { findExpressionRegion, toSyncRegion, traceRegion, type ExpressionRegion } from '../shared/trace/sync-region.js';
 import { rangeOf, type ExternalStep } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
@@ -44,15 +43,15 @@ import type { Send } from './sends.js';
 export interface Draft {
   /** Its verdict and its edits are scratch copies. */
   readonly state: ScopeState;
-  readonly span: StatementSpan | ExpressionSpan;
+  readonly region: StatementRegion | ExpressionRegion;
   /** What the tracer could not follow. */
   readonly traced: Verdict;
-  /** The ids of the answers by which a call in the span is harmless. */
+  /** The ids of the answers by which a call in the region is harmless. */
   readonly harmlessIds: readonly string[];
   readonly sends: readonly Send[];
   readonly commits: Commits;
   readonly coverage: Coverage;
-  /** A transaction that the span does not open may be open at its publishes. */
+  /** A transaction that the region does not open may be open at its publishes. */
   readonly isInOuterTransaction: boolean;
   /** A notification, such as a mail, that moves behind the commit to close a gap (see moves.ts). */
   readonly notice: ExternalStep | null;
@@ -60,8 +59,8 @@ export interface Draft {
   readonly obstacle: string | null;
 }
 
-/** What a span does. Drafts share it if they differ only in the writes that they hold. */
-interface TracedSpan extends Pick<Draft, 'state' | 'span' | 'traced' | 'harmlessIds' | 'isInOuterTransaction'> {
+/** What a region does. Drafts share it if they differ only in the writes that they hold. */
+interface TracedRegion extends Pick<Draft, 'state' | 'region' | 'traced' | 'harmlessIds' | 'isInOuterTransaction'> {
   readonly tracers: readonly Tracer[];
   /** By whether the scope holds writes. A refusal is kept too, because it comes only after the most work. */
   readonly plans: Map<boolean, Plan | Refusal>;
@@ -71,31 +70,31 @@ type Plan = Pick<Draft, 'sends' | 'commits' | 'coverage'>;
 
 /** What the drafts of one handler have found out so far. */
 interface DraftCache {
-  readonly readings: TracedSpan[];
-  /** The spans that were too large to hold a write. */
-  readonly tooLarge: { readonly span: Draft['span']; readonly refusal: Refusal }[];
+  readonly readings: TracedRegion[];
+  /** The regions that were too large to hold a write. */
+  readonly tooLarge: { readonly region: Draft['region']; readonly refusal: Refusal }[];
 }
 
 const getDraftCache = oncePerPair((_code: Code, _fn: FunctionNode): DraftCache => ({ readings: [], tooLarge: [] }));
 
 /**
  * Drafts the scope for `findings`, which list only the writes that it is to hold. Returns null if those writes and the
- * publishes are not statements of one function. Throws a `Refusal` if the span is too large to analyse.
+ * publishes are not statements of one function. Throws a `Refusal` if the region is too large to analyse.
  */
 export function draftScope(code: Code, fn: FunctionNode, findings: HandlerFindings): Draft | null {
-  const span = chooseSpan(code, fn, findings);
-  if (span === null) return null;
-  if (!holdsWrites(findings)) return toDraft(traceOnce(code, fn, span, findings), findings);
+  const region = chooseRegion(code, fn, findings);
+  if (region === null) return null;
+  if (!holdsWrites(findings)) return toDraft(traceOnce(code, fn, region, findings), findings);
   const { tooLarge } = getDraftCache(code, fn);
-  // A span that contains one that was too large is too large as well.
-  const inner = tooLarge.find((each) => each.span.statements.every((statement) => covers(span, statement)));
+  // A region that contains one that was too large is too large as well.
+  const inner = tooLarge.find((each) => each.region.statements.every((statement) => covers(region, statement)));
   if (inner !== undefined) throw inner.refusal;
   try {
-    const reading = traceOnce(code, fn, span, findings);
+    const reading = traceOnce(code, fn, region, findings);
     checkHeldSteps(reading.state.steps);
     return toDraft(reading, findings);
   } catch (error) {
-    if (isTooLarge(error)) tooLarge.push({ span, refusal: error });
+    if (isTooLarge(error)) tooLarge.push({ region, refusal: error });
     throw error;
   }
 }
@@ -104,11 +103,11 @@ function holdsWrites(findings: HandlerFindings): boolean {
   return findings.some(({ writes }) => writes.length > 0);
 }
 
-/** Traces each span once for a list of publishes. */
-function traceOnce(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): TracedSpan {
+/** Traces each region once for a list of publishes. */
+function traceOnce(code: Code, fn: FunctionNode, region: Draft['region'], findings: HandlerFindings): TracedRegion {
   const { readings } = getDraftCache(code, fn);
-  const known = readings.find((each) => canReuseTrace(each, span, findings));
-  const reading = known ?? traceNewSpan(code, fn, span, findings);
+  const known = readings.find((each) => canReuseTrace(each, region, findings));
+  const reading = known ?? traceNewRegion(code, fn, region, findings);
   if (known === undefined) readings.push(reading);
   const [step] = reading.state.steps;
   if (step !== undefined && known !== undefined) resetComparisons(step.frame);
@@ -119,22 +118,22 @@ function hasSamePublishes(one: readonly Finding[], other: readonly Finding[]): b
   return one.length === other.length && one.every(({ publish }, at) => publish === other[at]?.publish);
 }
 
-function canReuseTrace(known: TracedSpan, span: Draft['span'], findings: HandlerFindings): boolean {
-  const { statements, chain, callbacks, isInTransaction } = known.span;
+function canReuseTrace(known: TracedRegion, region: Draft['region'], findings: HandlerFindings): boolean {
+  const { statements, chain, callbacks, isInTransaction } = known.region;
   return (
     hasSamePublishes(known.state.findings, findings) &&
-    statements.length === span.statements.length &&
-    statements.every((each, at) => each === span.statements[at]) &&
-    chain === span.chain &&
-    callbacks === span.callbacks &&
-    isInTransaction === span.isInTransaction &&
-    known.isInOuterTransaction === hasOuterTransaction(span, findings) &&
+    statements.length === region.statements.length &&
+    statements.every((each, at) => each === region.statements[at]) &&
+    chain === region.chain &&
+    callbacks === region.callbacks &&
+    isInTransaction === region.isInTransaction &&
+    known.isInOuterTransaction === hasOuterTransaction(region, findings) &&
     known.tracers.every((tracer) => tracer.holdsFor(findings))
   );
 }
 
-/** True if a write that is not committed at its publish belongs to a transaction that begins outside the span. */
-function hasOuterTransaction({ statements }: Draft['span'], findings: HandlerFindings): boolean {
+/** True if a write that is not committed at its publish belongs to a transaction that begins outside the region. */
+function hasOuterTransaction({ statements }: Draft['region'], findings: HandlerFindings): boolean {
   const isOuter = (write: Write): boolean =>
     write.order !== 'committed' &&
     transactionsOf(write).some(
@@ -143,15 +142,20 @@ function hasOuterTransaction({ statements }: Draft['span'], findings: HandlerFin
   return findings.some(({ writes }) => writes.some(isOuter));
 }
 
-function traceNewSpan(code: Code, fn: FunctionNode, span: Draft['span'], findings: HandlerFindings): TracedSpan {
+function traceNewRegion(
+  code: Code,
+  fn: FunctionNode,
+  region: Draft['region'],
+  findings: HandlerFindings,
+): TracedRegion {
   const { answers } = code.context;
   const [traced, verdict] = [new Verdict(answers), new Verdict(answers)];
   const tracers: Tracer[] = [];
-  const steps = traceSpan(() => {
+  const steps = traceRegion(() => {
     const tracer = new Tracer(code, findings, traced);
     tracers.push(tracer);
     return tracer;
-  }, span);
+  }, region);
   const edits = new ScopeEdits(code, verdict, true);
   const base = {
     code,
@@ -159,19 +163,19 @@ function traceNewSpan(code: Code, fn: FunctionNode, span: Draft['span'], finding
     findings,
     host: fn,
     kind: 'handler',
-    span,
+    region,
     verdict,
     edits,
   } as const;
   const known = withNamedQueriesInPlace(steps);
   const { steps: kept, ids: harmlessIds } = withoutHarmlessCalls(code, withSharedState({ ...base, steps: known }));
   const state = { ...base, steps: kept };
-  const isInOuterTransaction = hasOuterTransaction(span, findings);
-  return { state, span, traced, harmlessIds, isInOuterTransaction, tracers, plans: new Map() };
+  const isInOuterTransaction = hasOuterTransaction(region, findings);
+  return { state, region, traced, harmlessIds, isInOuterTransaction, tracers, plans: new Map() };
 }
 
 /** A send waits for a later one only so that both commit with the write. */
-function chooseSends({ state, isInOuterTransaction }: TracedSpan, hasWrites: boolean): readonly Send[] {
+function chooseSends({ state, isInOuterTransaction }: TracedRegion, hasWrites: boolean): readonly Send[] {
   const together = planSends(state, isInOuterTransaction, hasWrites);
   // A call before which no commit fits would overtake a deferred send.
   const isOvertaken =
@@ -179,12 +183,12 @@ function chooseSends({ state, isInOuterTransaction }: TracedSpan, hasWrites: boo
   return isOvertaken ? planSends(state, isInOuterTransaction, false) : together;
 }
 
-function toDraft(reading: TracedSpan, findings: HandlerFindings): Draft {
-  const { span, traced, harmlessIds, isInOuterTransaction, plans } = reading;
+function toDraft(reading: TracedRegion, findings: HandlerFindings): Draft {
+  const { region, traced, harmlessIds, isInOuterTransaction, plans } = reading;
   const fullState = { ...reading.state, findings };
   const hasWrites = holdsWrites(findings);
   const moveVerdict = new Verdict(fullState.code.context.answers);
-  if ('list' in span) checkMovable(span, moveVerdict);
+  if ('list' in region) checkMovable(region, moveVerdict);
   const planFor = (scope: ScopeState, sends: readonly Send[]): Plan => {
     const commits = planCommits(scope, sends, hasWrites);
     return { sends, commits, coverage: findCoverage(scope, sends, commits) };
@@ -205,20 +209,24 @@ function toDraft(reading: TracedSpan, findings: HandlerFindings): Draft {
     notice === null ? fullState : { ...fullState, steps: fullState.steps.filter((step) => step !== notice) };
   const { commits, coverage } = notice === null ? plan : planFor(state, sends);
   const obstacle = hasWrites ? findObstacle(state, traced, commits, moveVerdict) : null;
-  return { state, span, traced, harmlessIds, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
+  return { state, region, traced, harmlessIds, sends, commits, coverage, isInOuterTransaction, notice, obstacle };
 }
 
 /**
- * Returns the statements to wrap. If all writes are in a transaction of the user's, the span lies inside it and leaves
+ * Returns the statements to wrap. If all writes are in a transaction of the user's, the region lies inside it and leaves
  * it as it is; the runtime finds that transaction by a write before the publish. A write's `order` is `pending` if it
  * is uncommitted at the publish, and `after` if it follows the publish.
  */
-function chooseSpan(code: Code, fn: FunctionNode, findings: readonly Finding[]): StatementSpan | ExpressionSpan | null {
+function chooseRegion(
+  code: Code,
+  fn: FunctionNode,
+  findings: readonly Finding[],
+): StatementRegion | ExpressionRegion | null {
   const isOpen = ({ order }: Write): boolean => order === 'pending' || order === 'after';
   const isInTransaction = findings.every(
     ({ writes }) => writes.some(({ order }) => order === 'pending') && writes.every(isOpen),
   );
-  const inner = isInTransaction ? findSpanInTransaction(code, fn, findings) : null;
+  const inner = isInTransaction ? findRegionInTransaction(code, fn, findings) : null;
   const opensInside = findings.some(({ writes }) =>
     writes.some(
       ({ transaction }) =>
@@ -227,23 +235,27 @@ function chooseSpan(code: Code, fn: FunctionNode, findings: readonly Finding[]):
   );
   if (inner !== null && !opensInside) return inner;
   const anchors = [...anchorsOf(fn, findings), ...openersOf(code, fn, findings)];
-  return spanAround(code, fn, [...anchors, ...anchors.map((anchor) => findPassingOf(fn, anchor, anchors))]);
+  return regionAround(code, fn, [...anchors, ...anchors.map((anchor) => findPassingOf(fn, anchor, anchors))]);
 }
 
 /**
- * Returns the span that covers the anchors, the handler's calls that lead to a write or a publish. A callback that is
- * not async cannot await a scope, so the span grows to include the call that runs it, or the promise that it settles.
+ * Returns the region that covers the anchors, the handler's calls that lead to a write or a publish. A callback that is
+ * not async cannot await a scope, so the region grows to include the call that runs it, or the promise that it settles.
  */
-function spanAround(code: Code, fn: FunctionNode, anchors: readonly ts.Node[]): StatementSpan | ExpressionSpan | null {
-  const found = findSpan(code, fn, anchors);
-  if (found === null) return findExpressionSpan(fn, anchors);
+function regionAround(
+  code: Code,
+  fn: FunctionNode,
+  anchors: readonly ts.Node[],
+): StatementRegion | ExpressionRegion | null {
+  const found = findRegion(code, fn, anchors);
+  if (found === null) return findExpressionRegion(fn, anchors);
   const { parent } = found.fn;
   const isCallback = found.fn !== fn && !isAsync(found.fn) && ts.isCallExpression(parent) && !anchors.includes(parent);
-  if (isCallback && isAsync(fn)) return spanAround(code, fn, [...anchors, parent]);
-  const span = toSyncSpan(code, found, anchors);
-  const canWait = found.fn === fn || isAsync(found.fn) || span.chain !== undefined;
-  if (canWait) return span;
+  if (isCallback && isAsync(fn)) return regionAround(code, fn, [...anchors, parent]);
+  const region = toSyncRegion(code, found, anchors);
+  const canWait = found.fn === fn || isAsync(found.fn) || region.chain !== undefined;
+  if (canWait) return region;
   const promise = findWaitingPromise(code, found.fn);
   const isWider = promise !== null && isInside(promise, fn) && !anchors.includes(promise);
-  return isWider ? spanAround(code, fn, [...anchors, promise]) : span;
+  return isWider ? regionAround(code, fn, [...anchors, promise]) : region;
 }

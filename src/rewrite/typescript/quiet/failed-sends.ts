@@ -8,8 +8,6 @@
  * publisher:
  *
  *   await sendAs('recovered', () => events.placed(order));
- *
- * A level is a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost first.
  */
 import { note } from '../../../core/note.js';
 import { ts } from '../../../core/typescript.js';

@@ -2,7 +2,7 @@
 import { listAlternatives } from '../../engine/questions/protection.js';
 import { describe, isInFrame, levelsOf } from '../shared/trace/trace.js';
 import type { MessageCoverage } from './protection.js';
-import type { Part } from './spans.js';
+import type { Part } from './regions.js';
 
 /** Names each write by the handler's own call that leads to it, which is the one that the patch shows. */
 export function describeLastWrites(parts: readonly Part[]): string {

@@ -5,8 +5,7 @@
  *   await mailer.sendMail({ to });  // runs after the message is stored, and before it is sent
  *   await queue.add('placed', { id });
  *
- * A gap is a step between the last write and its publish before which the write has to commit, so that a crash loses
- * the event. No other kind of call is moved for that, and a notice only if no code can tell that it has moved.
+ * No other kind of call is moved for that, and a notice only if no code can tell that it has moved.
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';

@@ -1,9 +1,8 @@
 /**
- * Finds an obstacle: a reason why a quiet scope cannot hold the writes of a span, that is, keep them uncommitted until
+ * Finds an obstacle: a reason why a quiet scope cannot hold the writes of a region, that is, keep them uncommitted until
  * the message is stored. Examples are a write that nothing awaits, and a hook that makes an outside call.
  *
- * The span is the statements that the scope wraps. An obstacle is no refusal: the scope then begins later, and those
- * writes commit by themselves, as before.
+ * An obstacle is no refusal: the scope then begins later, and those writes commit by themselves, as before.
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
@@ -38,7 +37,7 @@ export function findObstacle(
   const cause = unmovable ?? traced.firstCause() ?? verdict.firstCause();
   if (cause !== undefined) return cause;
   // The code's own transaction is as open as it was.
-  if (state.span.isInTransaction === true) return null;
+  if (state.region.isInTransaction === true) return null;
   const leadsToSend = (step: TraceStep): boolean =>
     publishes.all.some((publish) => mayPrecede(state.steps, step, publish));
   const background = externals.all.find((step) => step.role === 'background' && leadsToSend(step));

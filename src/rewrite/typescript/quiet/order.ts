@@ -3,7 +3,7 @@
  *
  * A trace lists the queries, publishes and outside calls of some statements in the order in which they run, with all
  * branches in one list. Position alone therefore says little: in `if (a) save(); else publish();`, neither precedes the
- * other. A level is a node in one call frame; `levelsOf` lists a step and the calls that lead to it, innermost first.
+ * other.
  */
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';

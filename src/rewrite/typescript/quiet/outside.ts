@@ -1,9 +1,9 @@
 /**
- * Decides which steps of a span others can observe. None of those may run while the scope's transaction is open.
+ * Decides which steps of a region others can observe. None of those may run while the scope's transaction is open.
  *
- * The span is the statements that the scope wraps. The tracer lists plain outside calls, such as HTTP, as `external`
- * steps. This file adds less obvious ones, such as `lock.release()`, and rules out harmless ones, such as a read of a
- * cache. An `external` step has the role `broker` if it connects or disconnects, and `other` if it has no special role.
+ * The tracer lists plain outside calls, such as HTTP, as `external` steps. This file adds less obvious ones, such as
+ * `lock.release()`, and rules out harmless ones, such as a read of a cache. An `external` step has the role `broker` if
+ * it connects or disconnects, and `other` if it has no special role.
  */
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
@@ -13,7 +13,7 @@ import { holdsLock } from '../shared/rules/lock-shapes.js';
 import { isUndoneWith } from '../shared/rules/own-transactions.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
 import { findSharedChanges } from '../shared/rules/shared-state.js';
-import type { Change } from '../shared/rules/state-sites.js';
+import type { StateChange } from '../shared/rules/state-sites.js';
 import { commonFrameOf } from '../shared/trace/branches.js';
 import type { Code } from '../shared/trace/code.js';
 import { calleeFunctions, keyOf } from '../shared/trace/origins.js';
@@ -43,9 +43,9 @@ import { runsOutsideHook } from './read-hooks.js';
  * if it runs a hook that reaches outside.
  */
 export function withSharedState(state: PlanState): readonly TraceStep[] {
-  const { code, span, steps } = state;
+  const { code, region, steps } = state;
   const writes = steps.filter(isWrite);
-  const { releases, marks } = findSharedChanges(code, span.statements, new Set(writes.map(({ node }) => node)));
+  const { releases, marks } = findSharedChanges(code, region.statements, new Set(writes.map(({ node }) => node)));
   const frames = [...framesOf(steps.filter((step) => isWrite(step) || isPublish(step)))];
   // A getter that keeps its clients in a map fills no cache that depends on a write.
   const cacheChanges = findCacheChanges(state).flatMap((change) => locate(change, frames));
@@ -145,7 +145,7 @@ function toOutsideCall({ frame, node }: Level): ExternalStep {
 }
 
 /** Returns where a change happens, in the innermost function that also writes or publishes. */
-function locate({ node, calls }: Change, frames: readonly TraceFrame[]): readonly Level[] {
+function locate({ node, calls }: StateChange, frames: readonly TraceFrame[]): readonly Level[] {
   // A lock that a decorator or `using` holds is released when its function returns.
   const chain = holdsLock(node) && calls.length > 0 ? calls : [...calls, node];
   for (const site of chain.toReversed()) {
@@ -165,7 +165,7 @@ function endsFirst(step: TraceStep, level: Level): boolean {
   return one !== undefined && other !== undefined && one.node.end <= other.node.end;
 }
 
-/** True for a scope inside the span that is not quiet. */
+/** True for a scope inside the region that is not quiet. */
 function isNonQuietScope({ kind, fn, site, parent }: TraceFrame): boolean {
   const isScopeCall = kind === 'scope' && site !== null && ts.isCallExpression(site);
   const scope = isScopeCall ? site : findScopeDecorator(fn);

@@ -12,8 +12,8 @@ import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import type { Code } from '../shared/trace/code.js';
-import { anchorsOf, covers } from '../shared/trace/span.js';
-import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './spans.js';
+import { anchorsOf, covers } from '../shared/trace/region.js';
+import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './regions.js';
 import { splitAtGap } from './split-at-gap.js';
 
 /**
@@ -33,7 +33,7 @@ export function chooseParts(code: Code, fn: FunctionNode, findings: HandlerFindi
 }
 
 /**
- * Gives each group a scope. Groups whose scopes would overlap share one. It begins with the last group, whose span reaches
+ * Gives each group a scope. Groups whose scopes would overlap share one. It begins with the last group, whose region reaches
  * back over the others that it has to take in, so those need no draft of their own.
  */
 function joinOverlapping(code: Code, fn: FunctionNode, groups: readonly HandlerFindings[]): readonly Part[] | null {
@@ -59,7 +59,7 @@ function joinOverlapping(code: Code, fn: FunctionNode, groups: readonly HandlerF
 /** Removes the groups and parts that overlap a part, and returns their findings. */
 function takeOverlapping(fn: FunctionNode, part: Part, waiting: Set<HandlerFindings>, parts: Set<Part>): Set<Finding> {
   const isCovered = (finding: Finding): boolean =>
-    anchorsOf(fn, [{ ...finding, writes: [] }]).some((publish) => covers(part.draft.span, publish));
+    anchorsOf(fn, [{ ...finding, writes: [] }]).some((publish) => covers(part.draft.region, publish));
   const groups = [...waiting].filter((group) => group.some(isCovered));
   const others = [...parts].filter((other) => overlap(other, part));
   for (const group of groups) waiting.delete(group);

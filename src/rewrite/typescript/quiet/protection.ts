@@ -1,12 +1,11 @@
 /**
- * Computes the protection of each message in a span, which says what a crash can still lose:
+ * Computes the protection of each message in a region, which says what a crash can still lose:
  *
  * - `all-writes`: the message commits together with all of its writes.
  * - `last-write`: it commits with its last write, and earlier writes have committed before.
  * - `gap`: the last write commits before the message is stored, so a crash in between loses the event.
  *
- * The span is the statements that the scope wraps. A barrier is a step, such as an HTTP call, before which the scope
- * commits. One between the last write and its publish is the usual cause of a gap.
+ * A barrier between the last write and its publish is the usual cause of a gap.
  */
 import type { Protection } from '../../../core/outcome.js';
 import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
@@ -32,7 +31,7 @@ export interface MessageCoverage {
   readonly send: Send;
   readonly protection: Protection;
   readonly gaps: readonly Level[];
-  /** True if it follows a write of the span on every path. */
+  /** True if it follows a write of the region on every path. */
   readonly hasLastWrite: boolean;
   /** The writes that can be the last one before it, latest first. */
   readonly lastWrites: readonly QueryStep[];
@@ -45,7 +44,7 @@ export interface Coverage {
   readonly messages: readonly MessageCoverage[];
   /** The steps between a last write and its publish at which the write is committed already. */
   readonly gaps: readonly Level[];
-  /** True if each publish follows a write of the span on every path. Earlier writes cannot be the last one then. */
+  /** True if each publish follows a write of the region on every path. Earlier writes cannot be the last one then. */
   readonly hasLastWrites: boolean;
 }
 

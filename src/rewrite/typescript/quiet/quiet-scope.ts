@@ -1,10 +1,8 @@
 /**
  * Entry point of the default rewrite to dual-publish. Unless the process dies, the handler does what it did before.
  *
- * It divides the handler into parts, one for each scope (parts.ts), asks the user about any gap, checks and
- * writes each scope (capture.ts), and states the resulting protection. A gap is a point between the last write and its
- * publish at which the write has committed already, so that a crash loses the event. An obstacle is a reason why a
- * scope cannot keep a write uncommitted at all.
+ * It divides the handler into parts, one for each scope (parts.ts), asks the user about any gap, checks and writes each
+ * scope (capture.ts), and states the resulting protection.
  */
 import type { CodemodResult, Protection, SourceLine } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
@@ -26,7 +24,7 @@ import {
 } from '../../engine/questions/protection.js';
 import { Verdict, type Decision } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
-import { bodyIdNotes, finishScopes, refuseSpan } from '../shared/edits/finish.js';
+import { bodyIdNotes, finishScopes, refuseRegion } from '../shared/edits/finish.js';
 import { ScopeEdits } from '../shared/edits/scope-edits.js';
 import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
 import { hasIdInBody } from '../shared/rules/id-place.js';
@@ -38,7 +36,7 @@ import { writeScope } from './capture.js';
 import { describeLastWrites, describeUnchangedProtection } from './last-writes.js';
 import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
-import { endOf, startsOf, type Part } from './spans.js';
+import { endOf, startsOf, type Part } from './regions.js';
 import { refuseUseless } from './useless-scopes.js';
 
 /**
@@ -54,7 +52,7 @@ export function planQuietly(
   const verdict = new Verdict(code.context.answers);
   const edits = new ScopeEdits(code, verdict, true);
   const parts = chooseParts(code, fn, findings) ?? [];
-  if (parts.length === 0) refuseSpan(findings, verdict);
+  if (parts.length === 0) refuseRegion(findings, verdict);
   const protection = weakestOf(parts.map((part) => part.protection)) ?? 'gap';
   const weakestParts = parts.filter((part) => part.protection === protection);
   const gaps = weakestParts.flatMap((part) => part.gaps);
@@ -84,10 +82,10 @@ export function planQuietly(
     const state = { ...part.draft.state, verdict, edits };
     checkPart(part, verdict);
     const checked = checkDatabase(state);
-    if (checked !== null && code.context.service.database === 'mongodb' && state.span.isInTransaction !== true)
+    if (checked !== null && code.context.service.database === 'mongodb' && state.region.isInTransaction !== true)
       checkReplicaSet(checked.state);
     checkCallers(state);
-    return { state, span: part.draft.span, onError: null, ...writeScope(state, part) };
+    return { state, region: part.draft.region, onError: null, ...writeScope(state, part) };
   });
   refuseUseless(parts, scopes, cause, verdict);
   if (question !== null) adviseAnswers(verdict, question);
@@ -135,8 +133,8 @@ function listProtections({ findings, protection, protections }: Part): readonly 
  * Adds the refusals that apply even to a scope that holds no write: its code cannot move into a callback, or may never
  * reach its publish.
  */
-function checkPart({ draft: { span, traced } }: Part, verdict: Verdict): void {
-  if ('list' in span && span.callbacks !== undefined) noteLateError(span, verdict);
-  if ('list' in span) checkMovable(span, verdict);
+function checkPart({ draft: { region, traced } }: Part, verdict: Verdict): void {
+  if ('list' in region && region.callbacks !== undefined) noteLateError(region, verdict);
+  if ('list' in region) checkMovable(region, verdict);
   verdict.reasons.push(...traced.reasons.filter((reason) => traced.hidesWork(reason)));
 }

@@ -258,7 +258,7 @@ function isSameCatch(one: Catch, other: Catch | undefined): boolean {
 }
 
 /** Whether code after a send assigns a field, or a variable that is still there after the scope has failed. */
-function changesOuterState({ span }: ScopeState, step: PublishStep): boolean {
+function changesOuterState({ region }: ScopeState, step: PublishStep): boolean {
   return levelsOf(step).some((level) => {
     const { frame, node } = level;
     const roots = frame.statements ?? [frame.fn];
@@ -272,7 +272,8 @@ function changesOuterState({ span }: ScopeState, step: PublishStep): boolean {
       if (ts.isParameter(variable) && (target.includes('.') || isCollection)) return true;
       if (roots.some((root) => isInside(variable, root))) return false;
       return (
-        enclosingFunction(variable) !== span.fn || ts.findAncestor(span.statements[0], ts.isTryStatement) !== undefined
+        enclosingFunction(variable) !== region.fn ||
+        ts.findAncestor(region.statements[0], ts.isTryStatement) !== undefined
       );
     };
     return listStateChanges(frame).some(outlasts);

@@ -1,8 +1,7 @@
 /**
- * Describes each publish of a span as a `Send`: whether it is inside a transaction, whether the code waits for it, and
+ * Describes each publish of a region as a `Send`: whether it is inside a transaction, whether the code waits for it, and
  * which statements belong to it. The rest of the quiet scope plans with these facts.
  *
- * - The span is the statements that the scope wraps.
  * - A block is a publish with its set-up, such as `await producer.connect()`. They run together after the commit.
  * - A stand-in is what the code gets in place of the broker's answer.
  * - A flow lists the calls whose promise is dropped (`detached`), and where one cannot be followed (`lost`).
@@ -64,7 +63,7 @@ export interface Send {
 }
 
 /**
- * Describes one publish. `isInOuterTransaction`: a transaction may be open around the span. `keepsPhantoms`: a send
+ * Describes one publish. `isInOuterTransaction`: a transaction may be open around the region. `keepsPhantoms`: a send
  * inside the user's transaction stays there, and does not move behind its commit.
  */
 export function readSend(

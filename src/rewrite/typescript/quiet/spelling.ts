@@ -14,11 +14,11 @@ const UPDATE_FIRST = note(
 
 /** `fields` are the options as `withOutbox` takes them, apart from those of the events and `quiet`. */
 export function spellScope(
-  { edits, span, verdict }: ScopeState,
+  { edits, region, verdict }: ScopeState,
   events: readonly ScopeEvent[],
   fields: readonly string[],
 ): Spelling {
-  const { style } = edits.set.open(fileOf(span.fn));
+  const { style } = edits.set.open(fileOf(region.fn));
   if (!edits.hasFeature('dualPublish', [])) {
     verdict.notes.add(UPDATE_FIRST);
     const list = (isDecorator: boolean): string =>

@@ -27,7 +27,7 @@ import {
   overlap,
   MAX_STARTS,
   chooseProtectedPart,
-} from './spans.js';
+} from './regions.js';
 
 /**
  * Behind a gap, a message gains nothing from a scope around the write. Returns a scope for the write with the publishes before
@@ -90,8 +90,8 @@ function findProtectedHead(code: Code, fn: FunctionNode, publishes: readonly Han
  * True if a scope around a publish alone can be written: its code can move into a callback, and every commit has a
  * place.
  */
-function canStandAlone({ span, state, commits }: Draft): boolean {
+function canStandAlone({ region, state, commits }: Draft): boolean {
   const verdict = new Verdict({});
-  if ('list' in span) checkMovable(span, verdict);
+  if ('list' in region) checkMovable(region, verdict);
   return verdict.reasons.length === 0 && commits.stuck.length === 0 && state.steps.some(isPublish);
 }

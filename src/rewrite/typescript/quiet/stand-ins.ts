@@ -46,6 +46,6 @@ export function traceRewritten(
   const statements: readonly ts.Node[] = [fn.body];
   const root = { parent: null, site: null, kind: 'root', fn, statements } as const;
   const steps = new Tracer(code, findings, new Verdict({})).trace(root, { isBounded: false });
-  const span = { fn, statements, isReturned: false };
-  return { code, subject: handler, findings, host: fn, kind: 'handler', span, steps, verdict, edits };
+  const region = { fn, statements, isReturned: false };
+  return { code, subject: handler, findings, host: fn, kind: 'handler', region, steps, verdict, edits };
 }

@@ -4,7 +4,7 @@ import { describeUseless } from '../../engine/questions/protection.js';
 import type { Verdict } from '../../engine/verdict.js';
 import { describe, isUnder, isWrite, levelsOf, type PublishStep } from '../shared/trace/trace.js';
 import type { QuietScope } from './capture.js';
-import type { Part } from './spans.js';
+import type { Part } from './regions.js';
 
 /** Refuses scopes that would save no event: with a gap a crash loses it, and with `withdraw` an outage does. */
 export function refuseUseless(

@@ -22,7 +22,7 @@ import { addedImports, importLines, linesOf, undoImports, type Versions } from '
 import { namesAround, nodeAtLine, ownersOfLines, placeOf } from './places.js';
 
 /** A hunk that takes a part of a rewrite back, and where it is. */
-export interface Part {
+export interface PlacedHunk {
   readonly hunk: Hunk;
   /** The function around it. */
   readonly place: string;
@@ -33,7 +33,7 @@ export interface Part {
 
 /** The hunks that take back the rewrite of one file. `body` is that of the rewritten text. */
 export interface FileUndo extends Versions {
-  readonly parts: readonly Part[];
+  readonly parts: readonly PlacedHunk[];
   readonly body: Body;
 }
 
@@ -49,7 +49,7 @@ export function toFileUndo(versions: Versions): FileUndo {
   const { file, before, after } = versions;
   const body = bodyOf(file, after);
   const source = parse(file, body.text);
-  const parts = findHunks(body, bodyOf(file, before)).map((hunk): Part => {
+  const parts = findHunks(body, bodyOf(file, before)).map((hunk): PlacedHunk => {
     const [above, first] = [hunk.start - 1, hunk.start].map((index) => nodeAtLine(source, body.indexes[index] ?? 0));
     // Removed lines were between two others, and belong to what is around both.
     const enclosesAbove = (each: ts.Node): boolean => each.pos <= (above?.pos ?? 0);

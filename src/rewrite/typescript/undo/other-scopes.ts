@@ -2,8 +2,7 @@
  * Finds the functions that other scopes and handlers still run. If two rewritten handlers share a publisher, the undo
  * of one has to leave the `capture(…)` in that publisher for the other.
  *
- * A scope is a call such as `dualPublish(…)`, or a method with its decorator. A place is a function, named by its
- * file and the names around it, such as `src/events.ts#Events.placed`.
+ * A place is a function, named by its file and the names around it, such as `src/events.ts#Events.placed`.
  */
 import { analyseState } from '../../../analysis/recent.js';
 import type { Config } from '../../../core/config.js';

@@ -15,7 +15,7 @@ import type { Change } from '../../../workspace/sink.js';
 import { filesIn, overlay, type Workspace } from '../../../workspace/workspace.js';
 import { isSource, projectOf } from '../../../editing/project.js';
 import { importsFile, undoEntry } from './entry.js';
-import { isWhole, locate, revert, toFileUndo, type FileUndo, type Part } from './file-undo.js';
+import { isWhole, locate, revert, toFileUndo, type FileUndo, type PlacedHunk } from './file-undo.js';
 import { applyHunks, type Hunk } from '../../engine/hunks.js';
 import { placesInScopes, placesOfNotedSends } from './other-scopes.js';
 import { placeOf } from './places.js';
@@ -40,7 +40,7 @@ import { isEntry } from '../../../workspace/entry.js';
 import { joinPath } from '../../../workspace/paths.js';
 
 /** Returns the hunk by which a part goes; null if it stays. */
-type PartChoice = (part: Part, undo: FileUndo) => Hunk | null;
+type PartChoice = (part: PlacedHunk, undo: FileUndo) => Hunk | null;
 
 /** The new texts by file (null: deleted), and what is still to be taken back. */
 interface UndoOutcome {
@@ -192,7 +192,7 @@ function takeBack(
   workspace: Workspace,
   record: UndoRecord,
   choose: PartChoice,
-  isRequired: (part: Part) => boolean,
+  isRequired: (part: PlacedHunk) => boolean,
 ): UndoOutcome {
   const undos = editedFiles(record);
   const chosen = new Map(undos.flatMap((undo) => undo.parts.map((part) => [part, choose(part, undo)] as const)));
@@ -221,7 +221,7 @@ function revertFiles(
   workspace: Workspace,
   { files }: UndoRecord,
   undos: readonly FileUndo[],
-  hunkOf: (part: Part) => Hunk | null,
+  hunkOf: (part: PlacedHunk) => Hunk | null,
 ): UndoOutcome {
   const texts = new Map<string, string | null>();
   const rest: UndoFile[] = [];

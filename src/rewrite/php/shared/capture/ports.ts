@@ -1,7 +1,7 @@
 /**
  * Checks and rewrites a publish that bypasses Messenger. A scope cannot intercept it, so the call itself is edited to
- * go through the outbox, and the relay repeats it later. A port is the project's own publisher of typed messages, as in
- * `$this->bus->publish($event)`. Where there is none, the arguments of a client's call are stored (client-calls.ts).
+ * go through the outbox, and the relay repeats it later. Where there is no port, the arguments of a client's call are
+ * stored (client-calls.ts).
  */
 import type { Edit } from '../../../../core/edit.js';
 import type { Finding } from '../../../../core/finding.js';

@@ -1,7 +1,6 @@
 /**
  * Edits the tests that build a rewritten class, so that they still run. `new OrderService($em)` becomes
- * `new OrderService($em, new InMemoryOutbox())`, or is followed by a setter call if the class got a setter. A site is
- * one place where a test builds the class.
+ * `new OrderService($em, new InMemoryOutbox())`, or is followed by a setter call if the class got a setter.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { getOrMake } from '../../../../core/memo.js';

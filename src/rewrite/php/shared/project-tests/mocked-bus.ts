@@ -1,7 +1,7 @@
 /**
  * Keeps the tests working that expect a dispatch on a mocked bus, once the handler is at outbox-only and no longer
  * dispatches. `new InMemoryOutbox()` becomes `new InMemoryOutbox($bus)`, which passes each stored message on to the
- * mock. A site is where a test builds the class, and the slot is the name and position of its bus parameter.
+ * mock.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';

@@ -28,7 +28,8 @@ export function checkConnection(plan: ScopePlan): void {
     doubtful.file.path !== plan.subject.file &&
     plan.verdict.answerTo(handlerId) === undefined &&
     writes.every((write) => write.frame.fn === doubtful.frame.fn || !mayUseOtherConnection(code, write));
-  const isInDoubt = doubtful !== undefined || hasOtherMiddleware || (plan.isJoined && hasOtherMappings(code));
+  const isInDoubt =
+    doubtful !== undefined || hasOtherMiddleware || (plan.isAlwaysInTransaction && hasOtherMappings(code));
   if (!isInDoubt) return;
   const id = isShared
     ? questionId('database', doubtful.file.path, nameOf(doubtful.file, doubtful.frame.fn))

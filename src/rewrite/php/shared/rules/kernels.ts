@@ -1,6 +1,6 @@
 /**
  * Checks that each Symfony kernel of a service can still build its container after the rewrite. A kernel's `lack` is
- * what keeps it from having the outbox, such as no Messenger. A port is the project's own publisher class.
+ * what keeps it from having the outbox, such as no Messenger.
  */
 import { entriesOf, valueAt } from '../../../../frontends/symfony/config-value.js';
 import { findResources } from '../../../../frontends/symfony/containers.js';

@@ -24,7 +24,7 @@ export interface ScopePlan extends Plan {
   /** The queries, publishes and other calls that the region runs, in order, also those in its callees. */
   readonly steps: readonly TraceStep[];
   /** Whether the region always runs in a transaction already, so that the scope changes nothing about its writes. */
-  readonly isJoined: boolean;
+  readonly isAlwaysInTransaction: boolean;
   /** Whether the transaction is that of an inbox. */
   readonly isSubscriber: boolean;
   /**

@@ -1,7 +1,7 @@
 /**
- * Moves a region, which is consecutive statements of one block, into a closure: `function () use ($order) { … }`. A PHP
- * closure sees only the variables that its `use` lists, and gets copies unless they have a `&`. This file checks that
- * the statements can move, works out how each variable goes in and comes out, and writes the edits.
+ * Moves a region into a closure: `function () use ($order) { … }`. A PHP closure sees only the variables that its `use`
+ * lists, and gets copies unless they have a `&`. This file checks that the statements can move, works out how each
+ * variable goes in and comes out, and writes the edits.
  */
 import type { Edit } from '../../../../core/edit.js';
 import { groupBy } from '../../../../core/group.js';

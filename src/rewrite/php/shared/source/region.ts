@@ -1,8 +1,4 @@
-/**
- * Finds the run of statements that a scope can wrap without changing where `return`, `break` or `continue` lead. A
- * scope is the outbox's call that runs them as a closure, in a transaction. Anchors are the code that it must hold,
- * such as a flush and a dispatch.
- */
+/** Finds the run of statements that a scope can wrap without changing where `return`, `break` or `continue` lead. */
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import { isBlock, isJump, isTail, jumpTarget, leavesFunction, statementsOf } from './flow.js';

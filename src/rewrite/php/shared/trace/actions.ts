@@ -1,9 +1,8 @@
 /**
  * Classifies each call, throw and assignment of a function for the tracer: `$em->flush()` is a flush,
  * `$http->request(…)` is an external call, and `$this->save()` is a call to follow. Such a node with its effects is an
- * action. It is the same in every trace, so it is worked out once, and the tracer turns it into steps.
- * A scope is the outbox's call around some statements, such as `$outbox->dualPublish(…, function () { … })`. A quiet
- * one is called on `$outbox->quiet(…)`.
+ * action. It is the same in every trace, so it is worked out once, and the tracer turns it into steps. A quiet scope is
+ * called on `$outbox->quiet(…)`.
  */
 import { findBundleWrite, QUERY_SETTER } from '../../../../adapters/symfony-bundles.js';
 import type { ResolvedCall } from '../../../../core/finding.js';

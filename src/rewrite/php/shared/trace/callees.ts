@@ -1,7 +1,7 @@
 /**
  * Tells the tracer which functions of the project a call, a dispatch or a flush runs. The analysis lists the callees
- * for all callers together, and this file narrows them to the current one. A `Level` is a node in one run (frame) of a
- * function, and `frame.self` is the class of `$this` there.
+ * for all callers together, and this file narrows them to the current one. `frame.self` is the class of `$this` in a
+ * frame.
  */
 import type { FunctionRef, ResolvedCall } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';

@@ -1,7 +1,7 @@
 /**
  * Follows boolean arguments into a callee, so that a trace skips the branches which they rule out. After
- * `save($order, flush: false)`, the flush in `if ($flush) { $em->flush(); }` does not count. A frame is one run of a
- * function, and its `flags` are the parameters that are known to be true or false in it.
+ * `save($order, flush: false)`, the flush in `if ($flush) { $em->flush(); }` does not count. A frame's `flags` are the
+ * parameters that are known to be true or false in it.
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';

@@ -1,7 +1,6 @@
 /**
  * Infers the class of the message that a call such as `$bus->dispatch($message)` sends. If `$message` is a parameter,
- * the class comes from the caller, so one helper can send a different class in each of its runs. A `Level` is a node in
- * one run (frame) of a function.
+ * the class comes from the caller, so one helper can send a different class in each of its runs.
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';

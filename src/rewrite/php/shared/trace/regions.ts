@@ -1,9 +1,4 @@
-/**
- * Chooses the statements of a handler that each scope wraps, from the writes and publishes of its findings. A scope is
- * the outbox's transaction, and a region is the statements in it. A finding is one publish with its writes, and an
- * anchor is the handler's call that leads to one of them. The survey is the trace of the whole handler: every step that
- * it runs.
- */
+/** Chooses the statements of a handler that each scope wraps, from the writes and publishes of its findings. */
 import {
   transactionsOf,
   type Finding,

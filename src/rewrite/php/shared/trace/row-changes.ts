@@ -1,8 +1,7 @@
 /**
  * Works out from the source text which rows the flushes and statements of a trace insert or lock. The concurrency rules
- * compare these to find deadlocks: `UPDATE … WHERE id = $from` and then `… id = $to` lock two rows of one table.
- * A key is the source text of what selects a row, such as `$from`. A `Level` is a node in one run (frame) of a
- * function.
+ * compare these to find deadlocks: `UPDATE … WHERE id = $from` and then `… id = $to` lock two rows of one table. A key
+ * is the source text of what selects a row, such as `$from`.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';

@@ -1,9 +1,8 @@
 /**
  * The data that the tracer produces, and the questions that rules ask about it: the order of steps, and the loops and
- * catches around them. A trace lists the steps (queries, publishes and other calls) that a region runs, and a region is
- * the statements that a rewrite wraps.
- * If the region calls `$this->save()`, and that calls `$em->flush()`, the flush is a step with two levels: the call of
- * `save`, which is its root, and the flush itself. "Today" means in the code before the rewrite.
+ * catches around them. A trace lists the steps (queries, publishes and other calls) that a region runs. If the region
+ * calls `$this->save()`, and that calls `$em->flush()`, the flush is a step with two levels: the call of `save`, which
+ * is its root, and the flush itself.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { childrenOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';

@@ -1,8 +1,7 @@
 /**
- * The tracer walks a region and every function that it calls, and lists their writes, publishes and other steps. A
- * region is the statements that a rewrite wraps in a transaction. An action is a call, throw or assignment; its `guard`
- * is the innermost `try`, `catch` or `finally`, and its `runners` are the calls, such as `wrapInTransaction`, that run
- * it in a transaction.
+ * The tracer walks a region and every function that it calls, and lists their writes, publishes and other steps. An
+ * action is a call, throw or assignment; its `guard` is the innermost `try`, `catch` or `finally`, and its `runners`
+ * are the calls, such as `wrapInTransaction`, that run it in a transaction.
  */
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';

@@ -1,7 +1,6 @@
 /**
- * The entry points for tracing, with a cache and a budget. A trace lists the steps, such as flushes and publishes, that
- * some statements (a region) run. A survey is the trace of a function's whole body, and is cached across plans. A plan
- * is the attempt to rewrite one handler. It has its own `PhpCode`, and is refused when its traces cost too much.
+ * The entry points for tracing, with a cache and a budget. Surveys are cached across handlers. The rewrite of each
+ * handler has its own `PhpCode`, and is refused when its traces cost too much.
  */
 import { getOrMake, oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';

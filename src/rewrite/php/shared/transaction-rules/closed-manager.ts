@@ -60,7 +60,7 @@ export function checkClosedManager(plan: ScopePlan): void {
   };
   if (!canKeep) plan.verdict.decide(question);
   // In a transaction that is open already, the owner is asked. Otherwise `keep` is assumed.
-  else if (plan.isJoined) partial.keeps = plan.verdict.decide(question) === PHP_KEEP.value;
+  else if (plan.isAlwaysInTransaction) partial.keeps = plan.verdict.decide(question) === PHP_KEEP.value;
   else partial.keeps = assumeKeep(plan, question, cause);
 }
 

@@ -1,6 +1,6 @@
 /**
  * The entry point of the transaction rules. For a scope that holds all its writes in one transaction, it builds the
- * plan of a region (the statements to wrap), applies every rule to it, and renders the scope's call:
+ * plan of a region, applies every rule to it, and renders the scope's call:
  *   $this->outbox->dualPublish([Placed::class], function () { … }, keep: true);
  */
 import type { Edit } from '../../../../core/edit.js';
@@ -60,8 +60,9 @@ export function toScopePlan(plan: Plan, handler: Located, region: Region, all: r
     steps.some(({ kind, file, node }) => kind === 'publish' && file.path === span.file && node.start === span.start);
   const findings = all.some(isReached) ? all.filter(isReached) : all.filter(isRepeated);
   // Whether a transaction is always open around the region already.
-  const isJoined = isInInbox(region) || hasOuterTransaction(handler, findings, traceBody(plan.code, handler));
-  return { ...plan, region, findings, steps, isJoined, isSubscriber: false };
+  const isAlwaysInTransaction =
+    isInInbox(region) || hasOuterTransaction(handler, findings, traceBody(plan.code, handler));
+  return { ...plan, region, findings, steps, isAlwaysInTransaction, isSubscriber: false };
 }
 
 /** Returns the call of `dualPublish`, and the edits that it needs inside its region. */

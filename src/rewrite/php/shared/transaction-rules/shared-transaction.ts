@@ -32,9 +32,9 @@ import { traceBody } from '../trace/traces.js';
 
 /** Asks about the hazards of a region. Returns whether its transaction has to be READ COMMITTED. */
 export function checkSharedTransaction(plan: ScopePlan): boolean {
-  const { code, steps, isJoined } = plan;
+  const { code, steps, isAlwaysInTransaction } = plan;
   // A transaction is always open around the region already, so they share one today.
-  if (isJoined) return false;
+  if (isAlwaysInTransaction) return false;
   const changes = findRowChanges(code, steps, findPendingChanges(plan));
   const points = plan.partial?.points ?? [];
   const deadlock =

@@ -97,7 +97,7 @@ export function failureAround(step: TraceStep): Level | undefined {
  * the scope's.
  */
 export function outlivesFailure(plan: ScopePlan, publish: TraceStep): boolean {
-  const { code, steps, isJoined } = plan;
+  const { code, steps, isAlwaysInTransaction } = plan;
   const hasOuter = findOuterTransactions(plan).length > 0;
   const clause = failureAround(publish) ?? publish;
   const guarded = { ...clause, node: clause.node.parent ?? clause.node };
@@ -106,7 +106,12 @@ export function outlivesFailure(plan: ScopePlan, publish: TraceStep): boolean {
     step.transactions.length === 0 &&
     isInside(step, guarded) &&
     !isInside(step, clause);
-  return !isJoined && !hasOuter && publish.transactions.length === 0 && (code.isOnMysql || !steps.some(mayAbort));
+  return (
+    !isAlwaysInTransaction &&
+    !hasOuter &&
+    publish.transactions.length === 0 &&
+    (code.isOnMysql || !steps.some(mayAbort))
+  );
 }
 
 /**

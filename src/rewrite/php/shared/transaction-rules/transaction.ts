@@ -31,7 +31,7 @@ export function checkTransaction(plan: ScopePlan): void {
   checkBalance(plan);
   checkExits(plan);
   // A transaction is always open around the region already, so its writes commit when they did before.
-  if (plan.isJoined) return checkClosedManager(plan);
+  if (plan.isAlwaysInTransaction) return checkClosedManager(plan);
   checkLocks(plan);
   checkStatements(plan);
   checkSettings(plan);
@@ -45,7 +45,7 @@ export function checkTransaction(plan: ScopePlan): void {
 }
 
 /** Refuses a region whose `beginTransaction` and `commit` do not pair up, or that acts on the scope's transaction. */
-function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
+function checkBalance({ steps, verdict, isAlwaysInTransaction }: ScopePlan): void {
   const first = (...kinds: readonly string[]): TraceStep | undefined => steps.find(({ kind }) => kinds.includes(kind));
   const [opening, control] = [first('begin'), first('begin', 'commit', 'rollback')];
   const isOpenAtEnd =
@@ -65,7 +65,7 @@ function checkBalance({ steps, verdict, isJoined }: ScopePlan): void {
       'transaction-shape',
       `A branch after ${describe(left)} neither commits nor rolls back, so a transaction around it could not commit. End it in each branch.`,
     );
-  if (isJoined) return;
+  if (isAlwaysInTransaction) return;
   const connection = steps.find((step) => step.kind === 'connection' && !guardsOwnRollback(steps, step));
   if (connection !== undefined)
     verdict.refuse(

@@ -14,7 +14,7 @@ import { guardMovable, isInert, returnsIn } from '../statements.js';
 import { messagesOf, type HandlerCode } from './handler.js';
 
 /** The statements of one list that will run in the transaction. */
-export interface Region {
+export interface ExplicitRegion {
   readonly list: StatementList;
   readonly statements: readonly ts.Statement[];
   readonly first: ts.Statement;
@@ -29,7 +29,7 @@ export interface Region {
  * Returns the statements from the first write to the last one that has an effect before the publish, or before the
  * `try` around it. Refuses if no transaction can hold all writes and end before the publishes.
  */
-export function findRegion(code: HandlerCode): Region {
+export function findExplicitRegion(code: HandlerCode): ExplicitRegion {
   const { fn, writes, publishes } = code;
   const nodes = [...writes.map(({ call }) => call), ...publishes.map(({ statement }) => statement)];
   const holdsAll = (node: ts.Node): node is StatementList =>

@@ -1,19 +1,16 @@
-/**
- * Finds the variables that a new transaction's callback has to return, because later code uses them. The region is the
- * statements that move into that callback.
- */
+/** Finds the variables that a new transaction's callback has to return, because later code uses them. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignedNames, bindingNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
 import { refuse } from '../../../engine/refusal.js';
 import { describe } from '../../shared/trace/trace.js';
-import type { Region } from './region.js';
+import type { ExplicitRegion } from './region.js';
 
 /**
  * Returns the variables of the region that later code uses. Refuses one that cannot become a constant which the
  * callback returns, as in `const { order } = await dataSource.transaction(…)`.
  */
-export function regionVariables({ list, statements, last, moved }: Region): readonly string[] {
+export function regionVariables({ list, statements, last, moved }: ExplicitRegion): readonly string[] {
   const declares = (name: string) => (node: ts.Node) =>
     ts.isVariableDeclaration(node) && bindingNames(node.name).includes(name);
   const behind = list.statements.filter(({ pos }) => pos >= last.end);

@@ -12,7 +12,7 @@ import { methodOf } from '../../shared/trace/external-calls.js';
 import { describe } from '../../shared/trace/trace.js';
 import { usesDatabase } from '../calls.js';
 import { isLogStatement } from '../statements.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
 
 /** The methods that acknowledge or reject a message, in RabbitMQ and Kafka. */
 const SETTLES = /^(?:n?ack(?:All)?|reject|commitOffsets(?:IfNecessary)?|resolveOffset)$/;
@@ -36,14 +36,14 @@ export function withDerived(fn: FunctionNode, handles: readonly string[]): Reado
  * Whether a node is a call that answers the broker: it has a name such as `ack` or takes a handle as an argument, and
  * its result is not kept in a variable or cast.
  */
-function isAcknowledgement({ handles }: Delivery, node: ts.Node): boolean {
+function isAcknowledgement({ handles }: ExplicitDelivery, node: ts.Node): boolean {
   if (!ts.isCallExpression(node)) return false;
   const holder = ts.isAwaitExpression(node.parent) ? node.parent.parent : node.parent;
   if (ts.isVariableDeclaration(holder) || ts.isAsExpression(holder)) return false;
   return SETTLES.test(methodOf(node)) || node.arguments.some((each) => handles.has(each.getText()));
 }
 
-export function acknowledges(delivery: Delivery, root: ts.Node): boolean {
+export function acknowledges(delivery: ExplicitDelivery, root: ts.Node): boolean {
   return findIn(root, (node) => isAcknowledgement(delivery, node)) !== undefined;
 }
 
@@ -51,7 +51,7 @@ export function acknowledges(delivery: Delivery, root: ts.Node): boolean {
  * Whether a statement can stay after the work, where a duplicate runs it too: it only logs, returns, or acknowledges
  * regardless of the work's result. A rejection cannot, since it would ask for a copy that the inbox drops.
  */
-export function isTrailing(code: SubscriberCode, delivery: Delivery, statement: ts.Statement): boolean {
+export function isTrailing(code: SubscriberCode, delivery: ExplicitDelivery, statement: ts.Statement): boolean {
   const isAbsentOrTrailing = (each: ts.Statement | undefined): boolean =>
     each === undefined || isTrailing(code, delivery, each);
   if (code.calls.some(({ call, node }) => usesDatabase(call) && isInside(node, statement))) return false;
@@ -75,7 +75,7 @@ export function isTrailing(code: SubscriberCode, delivery: Delivery, statement: 
  */
 export function guardSkipped(
   { body }: SubscriberCode,
-  delivery: Delivery,
+  delivery: ExplicitDelivery,
   skipped: readonly ts.Statement[],
   { returns = false, removed = [] }: { readonly returns?: boolean; readonly removed?: readonly ts.Node[] } = {},
 ): void {

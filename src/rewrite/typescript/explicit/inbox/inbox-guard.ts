@@ -5,7 +5,7 @@
 import { columns } from '../message/emit.js';
 import { freeName, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
 
 /** What the guard of a subscriber is made of. */
 export interface GuardText {
@@ -20,7 +20,11 @@ export interface GuardText {
  * Returns `if (!(await isFirstDelivery(manager, event, 'billing.onPlaced'))) return;`, with each line indented. If that
  * is too wide, the call gets a constant of its own.
  */
-export function guardText(code: SubscriberCode, delivery: Delivery, { indent, manager, exit }: GuardText): string {
+export function guardText(
+  code: SubscriberCode,
+  delivery: ExplicitDelivery,
+  { indent, manager, exit }: GuardText,
+): string {
   const { style } = code.edits.open(code.file);
   const args = [manager, delivery.message, quoted(style, code.consumer)];
   if (code.messageType !== null) args.push(quoted(style, code.messageType));

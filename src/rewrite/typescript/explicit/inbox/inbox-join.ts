@@ -24,10 +24,14 @@ import {
 } from '../statements.js';
 import { acknowledges, guardSkipped, isTrailing } from './acknowledgements.js';
 import { guardText } from './inbox-guard.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
 
 /** Puts the inbox check in front of the work of a callback transaction that the subscriber has already. */
-export function joinCallbackTransaction(code: SubscriberCode, delivery: Delivery, call: ts.CallExpression): void {
+export function joinCallbackTransaction(
+  code: SubscriberCode,
+  delivery: ExplicitDelivery,
+  call: ts.CallExpression,
+): void {
   const transaction = readCallbackTransaction(call);
   const { body, statement, list } = transaction;
   const manager = managerParameter(transaction);
@@ -55,7 +59,7 @@ export function joinCallbackTransaction(code: SubscriberCode, delivery: Delivery
  */
 function judgeWork(
   code: SubscriberCode,
-  delivery: Delivery,
+  delivery: ExplicitDelivery,
   {
     opening,
     work,
@@ -116,7 +120,7 @@ function statementsBehind(body: ts.Node, node: ts.Node): readonly ts.Statement[]
  */
 function guardOnlyPublishes(
   { calls }: SubscriberCode,
-  delivery: Delivery,
+  delivery: ExplicitDelivery,
   statement: ts.Statement,
   canSkip: boolean,
 ): void {
@@ -159,7 +163,7 @@ function wrapRun(
  * Puts the inbox check after `startTransaction()` of a query runner. A duplicate commits, so that the inbox counts it,
  * and then acknowledges and returns.
  */
-export function joinRunnerTransaction(code: SubscriberCode, delivery: Delivery): void {
+export function joinRunnerTransaction(code: SubscriberCode, delivery: ExplicitDelivery): void {
   const start = readRunnerStatement(code.fn, 'startTransaction');
   const commit = readRunnerStatement(code.fn, 'commitTransaction');
   const next = start.list.statements.find(({ pos }) => pos >= start.statement.end);

@@ -1,7 +1,6 @@
 /**
- * Gives a subscriber without a transaction one that starts with `if (!(await isFirstDelivery(…))) return;`. The work is
- * the statements that a duplicate skips. The acknowledgement stays after the transaction, so that a duplicate runs it
- * too.
+ * Gives a subscriber without a transaction one that starts with `if (!(await isFirstDelivery(…))) return;`. The
+ * acknowledgement stays after the transaction, so that a duplicate runs it too.
  */
 import { ts } from '../../../../core/typescript.js';
 import { isAssignment, findIn } from '../../../../editing/ast.js';
@@ -14,14 +13,14 @@ import { endWithComment, guardMovable, isLogStatement, returnsIn } from '../stat
 import { openTransaction } from '../transaction/open.js';
 import { acknowledges, guardSkipped } from './acknowledgements.js';
 import { guardText } from './inbox-guard.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
 import type { Work } from './work.js';
 
 /**
  * Wraps the work of a subscriber in one new transaction that starts with the inbox check. Returns the notes for the
  * user.
  */
-export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work): readonly string[] {
+export function wrapWork(code: SubscriberCode, delivery: ExplicitDelivery, work: Work): readonly string[] {
   const { edits, file } = code;
   const { list, statements, first, last } = work;
   // Acknowledgements before an early `return`. The one after the transaction takes their place.
@@ -63,7 +62,7 @@ export function wrapWork(code: SubscriberCode, delivery: Delivery, work: Work): 
 }
 
 /** Refuses unless the message's variable has its value before the transaction begins, and is never reassigned. */
-function guardMessage({ body }: SubscriberCode, { message, declaration }: Delivery, { first }: Work): void {
+function guardMessage({ body }: SubscriberCode, { message, declaration }: ExplicitDelivery, { first }: Work): void {
   if (declaration !== null && declaration.pos >= first.pos)
     refuse('subscriber-shape', `${describe(declaration)} reads the message in the middle of the work. Read it before.`);
   const change = findIn(
@@ -85,7 +84,7 @@ function guardMessage({ body }: SubscriberCode, { message, declaration }: Delive
  * Returns the acknowledgement before an early `return`, which can be deleted. That `return` will leave only the
  * callback, so the acknowledgement after the transaction runs anyway. Refuses if the two differ.
  */
-function findRepeated(delivery: Delivery, work: Work, exit: ts.ReturnStatement): readonly ts.Statement[] {
+function findRepeated(delivery: ExplicitDelivery, work: Work, exit: ts.ReturnStatement): readonly ts.Statement[] {
   const behind = work.behind.filter((each) => !isLogStatement(each) && !/^return;?$/.test(each.getText()));
   if (behind.length === 0) return [];
   const before = ts.isBlock(exit.parent) ? exit.parent.statements.filter(({ end }) => end <= exit.pos) : [];

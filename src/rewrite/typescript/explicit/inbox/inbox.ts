@@ -1,7 +1,7 @@
 /**
  * Adds the inbox check, `isFirstDelivery(manager, message, consumer)`, to a subscriber in the explicit form, which
- * spells its transaction out. The work is the statements that a duplicate skips. An ambient transaction is that of
- * `@Transactional()`, whose manager is not passed as an argument.
+ * spells its transaction out. An ambient transaction is that of `@Transactional()`, whose manager is not passed as an
+ * argument.
  */
 import type { Subscriber } from '../../../../core/finding.js';
 import { shellWord } from '../../../../core/invocation.js';
@@ -24,14 +24,14 @@ import { guardSkipped } from './acknowledgements.js';
 import { guardText } from './inbox-guard.js';
 import { joinCallbackTransaction, joinRunnerTransaction } from './inbox-join.js';
 import { wrapWork } from './inbox-wrap.js';
-import { readSubscriber, type Delivery, type SubscriberCode } from './subscriber.js';
+import { readSubscriber, type ExplicitDelivery, type SubscriberCode } from './subscriber.js';
 import { findWork } from './work.js';
 
 /** Plans the inbox of a subscriber: joins the transaction that does its work, or wraps the work in one. */
 export function planSubscriber(
   subscriber: Subscriber,
   context: CodemodContext,
-  readDelivery: (code: SubscriberCode) => Delivery,
+  readDelivery: (code: SubscriberCode) => ExplicitDelivery,
 ): CodemodResult {
   const code = readSubscriber(subscriber, context);
   const delivery = readDelivery(code);
@@ -43,7 +43,7 @@ export function planSubscriber(
 }
 
 /** Writes the inbox check into the subscriber's transaction, or into a new one. Returns the notes for the user. */
-function placeInboxCheck(code: SubscriberCode, delivery: Delivery): readonly string[] {
+function placeInboxCheck(code: SubscriberCode, delivery: ExplicitDelivery): readonly string[] {
   const ambient = ambientDecorator(code);
   if (ambient !== null) return joinAmbientTransaction(code, delivery, ambient);
   const openers = code.calls.filter(
@@ -123,7 +123,7 @@ function guardNoState({ fn, context }: SubscriberCode): void {
  */
 function joinAmbientTransaction(
   code: SubscriberCode,
-  delivery: Delivery,
+  delivery: ExplicitDelivery,
   ambient: AmbientDecorator,
 ): readonly string[] {
   if (ambient.library === '@nestjs-cls/transactional')

@@ -10,7 +10,7 @@ import { refuse } from '../../../engine/refusal.js';
 import { parameterDecorator, findStrippedClass } from '../../shared/subscriber-rules/stripped-id.js';
 import { describe } from '../../shared/trace/trace.js';
 import { withDerived } from './acknowledgements.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
 
 /**
  * Returns the name of the parameter that holds the whole message. Refuses unless it is an object that still has its
@@ -63,7 +63,11 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
  * Returns how a Nest method gets its message. `decorator` marks that parameter, and all others count as ways to
  * acknowledge.
  */
-export function readNestDelivery(code: SubscriberCode, decorator: string, followUps: readonly GivenNote[]): Delivery {
+export function readNestDelivery(
+  code: SubscriberCode,
+  decorator: string,
+  followUps: readonly GivenNote[],
+): ExplicitDelivery {
   const { fn } = code;
   if (decoratorNames(fn).some((name) => name === 'MessagePattern' || name === 'RabbitRPC'))
     refuse(

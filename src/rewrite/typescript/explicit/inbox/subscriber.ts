@@ -28,7 +28,7 @@ export interface SubscriberCode extends EditedFunction {
 }
 
 /** How a subscriber gets its message, and by what it acknowledges it. */
-export interface Delivery {
+export interface ExplicitDelivery {
   /** Variable that holds the message. */
   readonly message: string;
   /** Statement that declares it; null: it is a parameter. */

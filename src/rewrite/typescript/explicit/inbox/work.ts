@@ -9,7 +9,7 @@ import { describe } from '../../shared/trace/trace.js';
 import { usesDatabase } from '../calls.js';
 import { isLogStatement } from '../statements.js';
 import { acknowledges, isTrailing } from './acknowledgements.js';
-import type { Delivery, SubscriberCode } from './subscriber.js';
+import type { ExplicitDelivery, SubscriberCode } from './subscriber.js';
 
 /** The statements of a subscriber that do the work, and what runs behind them. */
 export interface Work {
@@ -25,7 +25,7 @@ export interface Work {
  * Finds the work of a subscriber: all of a block, except the leading and trailing statements. If that is a single `try`
  * or `if`, the work may be inside it.
  */
-export function findWork(code: SubscriberCode, delivery: Delivery, list = code.body): Work {
+export function findWork(code: SubscriberCode, delivery: ExplicitDelivery, list = code.body): Work {
   const all = [...list.statements];
   const end = all.findLastIndex((each) => !isTrailing(code, delivery, each));
   const start = all.findIndex((each, index) => index === end || !isLeading(code, delivery, each));
@@ -56,7 +56,7 @@ export function findWork(code: SubscriberCode, delivery: Delivery, list = code.b
  * Returns the block of a statement in which to look for the work: that of a `try`, whose `catch` must stay outside the
  * transaction, or that of an `if` that reads or acknowledges the message.
  */
-function innerBlock(delivery: Delivery, statement: ts.Statement): ts.Block | null {
+function innerBlock(delivery: ExplicitDelivery, statement: ts.Statement): ts.Block | null {
   if (ts.isTryStatement(statement)) return statement.tryBlock;
   if (!ts.isIfStatement(statement) || !ts.isBlock(statement.thenStatement)) return null;
   const read = delivery.declaration ?? delivery.inline;
@@ -70,7 +70,7 @@ function databaseCallIn({ calls }: SubscriberCode, root: ts.Node, except?: ts.No
 }
 
 /** Whether a statement prepares the work: it declares variables, logs, or leaves early. */
-function isLeading(code: SubscriberCode, delivery: Delivery, statement: ts.Statement): boolean {
+function isLeading(code: SubscriberCode, delivery: ExplicitDelivery, statement: ts.Statement): boolean {
   const isWork = (node: ts.Node): boolean => {
     if (ts.isAwaitExpression(node)) return !acknowledges(delivery, node);
     if (ts.isReturnStatement(node) && enclosingFunction(node) === code.fn)

@@ -1,7 +1,4 @@
-/**
- * Finds an aggregate's id among the fields of a message, such as `orderId` in `{ orderId: order.id }`. The aggregate is
- * the entity that an event is about.
- */
+/** Finds an aggregate's id among the fields of a message, such as `orderId` in `{ orderId: order.id }`. */
 import { ts } from '../../../../core/typescript.js';
 import { unwrap } from '../../../../editing/ast.js';
 import type { CodemodContext } from '../../../engine/codemod.js';

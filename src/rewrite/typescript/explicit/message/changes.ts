@@ -11,7 +11,7 @@ import { methodOf } from '../../shared/trace/external-calls.js';
 import { calleeFunctions } from '../../shared/trace/origins.js';
 import { findChain } from '../../shared/trace/queries.js';
 
-export interface Change {
+export interface Mutation {
   readonly node: ts.Node;
   /** What gets a new value. `*` stands for any field. */
   readonly path: readonly string[];
@@ -25,8 +25,8 @@ const ASSIGNERS = /^(?:assign(?:In)?|merge(?:With)?|defaults(?:Deep)?|extend|def
 const MAX_DEPTH = 4;
 
 /** Returns the changes below a node. Those of a function that it calls are reported at that call. */
-export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Change[] {
-  const found: Change[] = [];
+export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Mutation[] {
+  const found: Mutation[] = [];
   walk(root, (node) => {
     const target = isAssignment(node) ? node.forEachChild((child) => child) : undefined;
     if (target !== undefined) found.push({ node, path: ts.isIdentifier(target) ? [target.text] : pathOf(target) });
@@ -38,7 +38,7 @@ export function changesIn(code: Code, root: ts.Node, depth = 0): readonly Change
 }
 
 /** Returns the paths that a call changes, as its caller names them. Unknown code is judged by its method's name. */
-function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly Change['path'][] {
+function changedBy(code: Code, call: ts.CallExpression, depth: number): readonly Mutation['path'][] {
   const callee = unwrap(call.expression);
   const receiver = ts.isPropertyAccessExpression(callee) ? pathOf(callee.expression) : [];
   const functions = depth < MAX_DEPTH ? calleeFunctions(code, call).filter(isFunctionNode) : [];
@@ -101,8 +101,8 @@ function originOf(variable: ts.VariableDeclaration | ts.ParameterDeclaration | t
 }
 
 /** Returns the paths of the objects that an expression may hold: those that it names, and those that went into them. */
-export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Change['path'][] {
-  const held: Change['path'][] = [];
+export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Mutation['path'][] {
+  const held: Mutation['path'][] = [];
   // `findIn` only walks here: its callbacks never match.
   findIn(root, (node) => {
     const isThis = node.kind === ts.SyntaxKind.ThisKeyword;
@@ -130,7 +130,7 @@ export function heldBy(root: ts.Node, seen = new Set<ts.Node>()): readonly Chang
 }
 
 /** Whether `start` is a prefix of `path`, or equal to it. `*` matches any field. */
-export function startsWith(path: Change['path'], start: Change['path']): boolean {
+export function startsWith(path: Mutation['path'], start: Mutation['path']): boolean {
   const matches = (name: string, at: number): boolean =>
     name === path[at] || (at > 0 && (name === '*' || path[at] === '*'));
   return start.length > 0 && start.length <= path.length && start.every(matches);

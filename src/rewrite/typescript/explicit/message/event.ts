@@ -1,7 +1,4 @@
-/**
- * Works out what the outbox records of an event: its message type, its aggregate, and its entry in `routes.ts`. The
- * aggregate is the entity that the event is about, such as the `Order` of 'order.placed'.
- */
+/** Works out what the outbox records of an event: its message type, its aggregate, and its entry in `routes.ts`. */
 import { ts } from '../../../../core/typescript.js';
 import { carriedAggregate, nouns } from './aggregate-in-message.js';
 import type { Finding, PublishRoute, Write } from '../../../../core/finding.js';

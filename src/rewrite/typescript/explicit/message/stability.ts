@@ -16,13 +16,13 @@ import { describe, fileOf } from '../../shared/trace/trace.js';
 import { useOf } from '../../shared/trace/uses.js';
 import { callsOf } from '../calls.js';
 import { fieldOf } from '../transaction/members.js';
-import { changesIn, heldBy, pathOf, startsWith, type Change } from './changes.js';
+import { changesIn, heldBy, pathOf, startsWith, type Mutation } from './changes.js';
 import { fieldsOfValue, nameOf } from './fields.js';
 import type { PublishSite } from './publish.js';
 import { publishersOf } from './publishers.js';
 
 /** Returns the first change to a field of an object that the message holds. Paths are as written: `order.items`. */
-function findChangeOfMessage({ message }: PublishSite, changes: readonly Change[]): Change | undefined {
+function findChangeOfMessage({ message }: PublishSite, changes: readonly Mutation[]): Mutation | undefined {
   const held = heldBy(message.node);
   return changes.find(({ path }) => held.some((each) => startsWith(path.slice(0, -1), each)));
 }
@@ -46,7 +46,7 @@ export function guardUnchangedUntil(fn: FunctionNode, site: PublishSite, end: nu
 }
 
 /** Returns a change for each object that is passed to a function outside the project, which may do anything with it. */
-function handedOutIn(code: Code, fn: FunctionNode): readonly Change[] {
+function handedOutIn(code: Code, fn: FunctionNode): readonly Mutation[] {
   return callsOf([fn], code.context)
     .filter(
       ({ call, node }) => call.callee.kind !== 'project' && !call.effects.publish && findChain(code, node) === null,
@@ -61,7 +61,7 @@ function handedOutIn(code: Code, fn: FunctionNode): readonly Change[] {
  */
 export function guardUnchangedBehind(fn: FunctionNode, site: PublishSite, context: CodemodContext): void {
   if (isEncoded(site, context)) return;
-  const isInNextRound = ({ node, path: [name = ''] }: Change): boolean => {
+  const isInNextRound = ({ node, path: [name = ''] }: Mutation): boolean => {
     const loop = ts.findAncestor(node, (each) => ts.isIterationStatement(each, false) && isInside(site.call, each));
     return loop !== undefined && !isInside(findVariable(node, name) ?? fn, loop);
   };

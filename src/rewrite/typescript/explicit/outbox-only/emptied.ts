@@ -1,6 +1,6 @@
 /**
  * Finds the statements that go when legacy publishes are removed, including each `if`, `try` or loop that is left
- * empty. A legacy publish is the handler's own call of the broker, which the relay replaces at the stage outbox-only.
+ * empty.
  */
 import { ts } from '../../../../core/typescript.js';
 import {

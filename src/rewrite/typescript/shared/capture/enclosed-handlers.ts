@@ -8,12 +8,12 @@ import { isForOutbox, type Finding } from '../../../../core/finding.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { leadsTo } from '../trace/background.js';
 
-export function checkCallers({ code, subject, span, kind, verdict }: ScopeState): void {
+export function checkCallers({ code, subject, region, kind, verdict }: ScopeState): void {
   if (kind !== 'handler') return;
   const isEnclosed = ({ handler, publish, writes, stage }: Finding): boolean =>
     stage === 'legacy' &&
     (handler.file !== subject.file || handler.name !== subject.name) &&
-    [publish, ...writes].every((effect) => span.statements.some((each) => leadsTo(each, effect)));
+    [publish, ...writes].every((effect) => region.statements.some((each) => leadsTo(each, effect)));
   const enclosed = code.context.analysis.result.findings.filter(isForOutbox).find(isEnclosed);
   if (enclosed !== undefined)
     verdict.refuse(

@@ -2,8 +2,7 @@
  * Reads from the source where a publish sends its messages, and derives the names of their event types. Both go into
  * the event's route, which lists the destinations that recovery and the relay may send to.
  *
- * A destination is a pattern in which `*` (`ANY_STRING`) stands for a part that is computed at run time. A `Bound` is
- * an expression together with the call frame that gives its parameters their values.
+ * A destination is a pattern in which `*` (`ANY_STRING`) stands for a part that is computed at run time.
  */
 import { findEventName, type Finding } from '../../../../core/finding.js';
 import { isSameSpan } from '../../../../core/place.js';

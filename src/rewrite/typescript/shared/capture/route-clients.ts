@@ -1,7 +1,7 @@
 /**
  * Decides how the relay gets the client for a route, so that it sends to the same broker as the publish did.
  *
- * A route is the generated file that says where events of one type go. It has at most one of these fields:
+ * It has at most one of these fields:
  *
  * - `client`: a Nest injection token.
  * - `findClient`: code that returns the client.
@@ -57,9 +57,9 @@ function chooseRelayConnection(state: PlanState, step: PublishStep, origin: ts.E
 
 /** The runtime has no bus for this publish, so the relay repeats the call on the same object. */
 function locateCalledObject(state: PlanState, step: PublishStep, origin: ts.Expression): RouteClient {
-  const { code, verdict, span } = state;
+  const { code, verdict, region } = state;
   const object = calledObject(code, step);
-  const source = findClientSource(code, object, fileOf(span.fn));
+  const source = findClientSource(code, object, fileOf(region.fn));
   const isFunction = isPlainFunction(step);
   if (source !== null) {
     if (isFunction) return { findClient: { ...source, text: `({ ${step.method} })` } };
@@ -80,7 +80,7 @@ function locateInjectedClient(
   receiver: Bound,
   origin: ts.Expression,
 ): RouteClient {
-  const { code, verdict, span } = state;
+  const { code, verdict, region } = state;
   const tokenPerClass = findTokens(code, receiver).map((token) => toRouteToken(code, token));
   const known = tokenPerClass.filter((token): token is RouteToken => token !== 'unknown');
   const [first, other] = new Map(known.map((token) => [token.text, token] as const)).values();
@@ -94,7 +94,7 @@ function locateInjectedClient(
   // If the token of some class is unknown, only the field's own `@Inject` counts.
   const client = tokenPerClass.includes('unknown') ? toRouteToken(code, findInjectedToken(origin)) : first;
   if (client !== undefined && client !== 'unknown') return { client };
-  const source = findClientSource(code, receiver.node, fileOf(span.fn));
+  const source = findClientSource(code, receiver.node, fileOf(region.fn));
   if (source !== null) return { findClient: source };
   if (isLongLived(origin)) return askForClient(state, step, origin);
   verdict.refuse(

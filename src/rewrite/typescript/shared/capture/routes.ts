@@ -1,8 +1,6 @@
 /**
  * Groups the publishes of a scope into routes, and gives each route a type and a file, or reuses one of an earlier
  * rewrite.
- *
- * A route is a generated file that gives an event type its transport, its client and the destinations that it allows.
  */
 import { groupBy } from '../../../../core/group.js';
 import { findSpecifiers } from '../../../../core/import-specifiers.js';
@@ -33,7 +31,7 @@ const routesByScope = new WeakMap<PlanState['steps'], readonly RoutedPublishes[]
 /** The new route files of one rewrite, which can have several scopes. */
 const plannedFiles = oncePerObject<Verdict, Map<string, string>>(() => new Map());
 
-/** Returns one event for each route of the span. `separateModes` has given the publishes of a route one mode. */
+/** Returns one event for each route of the region. `separateModes` has given the publishes of a route one mode. */
 export function planEvents(state: PlanState, modes: ReadonlyMap<PublishStep, SendMode>): readonly ScopeEvent[] {
   return planRoutes(state, [...modes.keys()]).map((routed) => ({
     ...routed,

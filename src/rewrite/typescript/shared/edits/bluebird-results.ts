@@ -12,8 +12,8 @@ import { isIterationName, readMethodCall } from '../trace/bluebird.js';
 import { importOf } from '../trace/client-source.js';
 import type { Code } from '../trace/code.js';
 import { isInSources } from '../trace/sources.js';
-import type { StatementSpan } from '../trace/span.js';
-import type { ExpressionSpan } from '../trace/sync-span.js';
+import type { StatementRegion } from '../trace/region.js';
+import type { ExpressionRegion } from '../trace/sync-region.js';
 import { describe, isPublish, levelsOf, type PublishStep } from '../trace/trace.js';
 import type { ScopeState } from './scope-edits.js';
 
@@ -27,7 +27,7 @@ const MAX_DEPTH = 6;
 /** Returns the class whose `resolve` has to wrap the scope's promise, or null. Refuses if one is needed and none is in reach. */
 export function keepBluebird(
   { code, verdict, steps }: ScopeState,
-  span: StatementSpan | ExpressionSpan,
+  region: StatementRegion | ExpressionRegion,
 ): string | null {
   for (const link of steps.filter(isPublish).flatMap((step) => findLinkAfterSend(step) ?? []))
     verdict.refuse(
@@ -35,9 +35,9 @@ export function keepBluebird(
       `${describe(link)} needs a promise of Bluebird, and a captured send returns a native one. Pass the send to Bluebird's 'resolve' first.`,
     );
   // Only a function that is not async, and returns the scope's promise, hands its callers another kind than before.
-  if (isAsync(span.fn) || !span.isReturned || span.callbacks !== undefined) return null;
-  const name = findBluebirdName(code, span.fn.getSourceFile());
-  const link = name === null ? findLinkOfCallers(code, span.fn, 0) : undefined;
+  if (isAsync(region.fn) || !region.isReturned || region.callbacks !== undefined) return null;
+  const name = findBluebirdName(code, region.fn.getSourceFile());
+  const link = name === null ? findLinkOfCallers(code, region.fn, 0) : undefined;
   if (link !== undefined)
     verdict.refuse(
       'not-async',

@@ -2,7 +2,7 @@
  * Writes a scope as a decorator, such as `@DualPublish(…)`, on a Nest method, if it would hold the method's whole body anyway.
  *
  * That keeps the patch small, since the body is not indented. It is done only where both forms are certain to behave
- * alike. The span is the statements that the scope has to hold.
+ * alike.
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
@@ -15,19 +15,19 @@ import { outboxLanguage } from '../../../../scaffold/common/language.js';
 import { layoutOf } from '../../../../scaffold/legacy/layouts.js';
 import { importOf, NEST_CLASSES } from '../trace/client-source.js';
 import type { Code } from '../trace/code.js';
-import { covers, type StatementSpan } from '../trace/span.js';
+import { covers, type StatementRegion } from '../trace/region.js';
 import { fileOf, rangeOf } from '../trace/trace.js';
 import { findTrailingReturn } from './trailing-return.js';
 import { hasHarmlessMetadata } from './type-metadata.js';
 
-/** Whether the decorator `name` on the span's function is certain to do what a call around the span does. */
-export function canDecorate(code: Code, span: StatementSpan, name: string): boolean {
+/** Whether the decorator `name` on the region's function is certain to do what a call around the region does. */
+export function canDecorate(code: Code, region: StatementRegion, name: string): boolean {
   const { workspace, service } = code.context;
-  const { fn } = span;
+  const { fn } = region;
   return (
     layoutOf(service).hasEntry &&
     ts.isMethodDeclaration(fn) &&
-    isWholeBody(span) &&
+    isWholeBody(region) &&
     isNestMethod(code, fn) &&
     outboxLanguage(workspace, service) === 'ts' &&
     hasRoomAbove(fn) &&
@@ -45,20 +45,20 @@ export function decorate(edits: EditSet, method: ts.Node, call: string): void {
 }
 
 /**
- * True if the span is all of the body, apart from leading constants without effects and a trailing `return`. The
+ * True if the region is all of the body, apart from leading constants without effects and a trailing `return`. The
  * decorator also evaluates the parameters inside the scope, so they must have no effects either.
  */
-function isWholeBody(span: StatementSpan): boolean {
-  const { fn, list, statements, exits } = span;
+function isWholeBody(region: StatementRegion): boolean {
+  const { fn, list, statements, exits } = region;
   const isInert = (node: ts.Node): boolean =>
     findIn(node, (each) => ts.isExpression(each) && hasEffect(each)) === undefined;
   const isLeadingConstant = (each: ts.Statement): boolean =>
     each.end <= statements[0].pos && each.getText().startsWith('const ') && isInert(each);
-  const last = findTrailingReturn(span);
+  const last = findTrailingReturn(region);
   return (
     list === fn.body &&
     exits === undefined &&
-    list.statements.every((each) => covers(span, each) || each === last || isLeadingConstant(each)) &&
+    list.statements.every((each) => covers(region, each) || each === last || isLeadingConstant(each)) &&
     fn.parameters.every(({ name, initializer }) => isInert(name) && isInert(initializer ?? name))
   );
 }

@@ -4,8 +4,6 @@
  *
  *   const exit = await withOutbox(…, async () => { … return 'break'; … });
  *   if (exit === 'break') break;
- *
- * The span is the statements that move.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, hasEffect, isStatementList, unwrap } from '../../../../editing/ast.js';
@@ -13,10 +11,10 @@ import type { EditSet } from '../../../../editing/edits.js';
 import { freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
 import { alwaysExits, targetOf, type Exit } from '../trace/exits.js';
-import type { StatementSpan } from '../trace/span.js';
+import type { StatementRegion } from '../trace/region.js';
 import { fileOf } from '../trace/trace.js';
 
-/** How the result of a scope's callback gets to the code after the span. The statements have no semicolons. */
+/** How the result of a scope's callback gets to the code after the region. The statements have no semicolons. */
 export interface Handover {
   /** What stands before the call of the scope. */
   readonly head: string;
@@ -26,20 +24,20 @@ export interface Handover {
   readonly after: readonly string[];
 }
 
-/** The variables of a span that later code uses. */
+/** The variables of a region that later code uses. */
 export interface Results {
   readonly names: readonly string[];
   readonly keyword: 'let' | 'const';
 }
 
-/** Makes each exit of a span return its name from the callback. The exit itself follows the scope. */
-export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyword }: Results): Handover {
-  const { fn, statements, exits = [] } = span;
+/** Makes each exit of a region return its name from the callback. The exit itself follows the scope. */
+export function handOverExits(edits: EditSet, region: StatementRegion, { names, keyword }: Results): Handover {
+  const { fn, statements, exits = [] } = region;
   const file = fileOf(fn);
   const { style } = edits.open(file);
   const replace = (exit: Exit, text: string): void =>
     edits.replace(file, { start: exit.getStart(), end: exit.getStart() + textOf(exit).length }, text);
-  if (exits.every((exit) => onlyEndsRound(span, exit))) {
+  if (exits.every((exit) => onlyEndsRound(region, exit))) {
     for (const exit of exits) replace(exit, 'return');
     return { head: 'await ', last: null, after: [] };
   }
@@ -64,7 +62,7 @@ export function handOverExits(edits: EditSet, span: StatementSpan, { names, keyw
     nameByStatement.set(statement, name);
     if (value === null) replace(exit, toResult(name));
     else {
-      const [before, after] = aroundValue(span, exit, value);
+      const [before, after] = aroundValue(region, exit, value);
       const start = exit.getStart();
       const end = start + (/^return[ \t]*/.exec(exit.getText())?.[0].length ?? 0);
       edits.replace(file, { start, end }, `return { ${tagOf(name)}, value: ${before}`);
@@ -91,8 +89,8 @@ function textOf(exit: Exit): string {
   return exit.getText().replace(/\s*;$/, '');
 }
 
-/** Whether a `continue` skips nothing but the rest of the span. */
-function onlyEndsRound({ list, statements }: StatementSpan, exit: Exit): boolean {
+/** Whether a `continue` skips nothing but the rest of the region. */
+function onlyEndsRound({ list, statements }: StatementRegion, exit: Exit): boolean {
   if (!ts.isContinueStatement(exit) || exit.label !== undefined) return false;
   const loop = targetOf(exit);
   for (let node: ts.Node = statements.at(-1) ?? list; node.parent !== loop; node = node.parent) {
@@ -124,7 +122,7 @@ function valueOf(exit: Exit): ts.Expression | null {
  * Returns the text before and after a returned value that moves into a field. A promise gets an `await`, and a literal a type
  * assertion: in a field, it would be widened beyond the declared return type.
  */
-function aroundValue({ fn, promises = [] }: StatementSpan, exit: Exit, value: ts.Expression): readonly string[] {
+function aroundValue({ fn, promises = [] }: StatementRegion, exit: Exit, value: ts.Expression): readonly string[] {
   const isOperand = ts.isLeftHandSideExpression(value);
   if (promises.includes(exit)) return isOperand ? ['await ', ''] : ['await (', ')'];
   const type = /^Promise<(.+)>$/.exec(fn.type?.getText() ?? '')?.[1];

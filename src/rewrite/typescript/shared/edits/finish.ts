@@ -2,8 +2,7 @@
  * The last step of a handler's rewrite. Returns the refusals and questions if there are any, and otherwise writes the
  * scopes, their imports and the route files. Also has the notes about an id in a message's body.
  *
- * A scope's span is the code that it wraps: statements (`'list' in span`), or the body
- * of an arrow function without braces.
+ * A region has statements (`'list' in region`), or the body of an arrow function without braces.
  */
 import type { Finding } from '../../../../core/finding.js';
 import { note, type GivenNote, type Note } from '../../../../core/note.js';
@@ -18,21 +17,21 @@ import { findBareBody, hasOnlyBody } from '../rules/bare-body.js';
 import { payloadNotes } from '../rules/payload.js';
 import { checkOutbox } from '../rules/service-rules.js';
 import type { Code } from '../trace/code.js';
-import type { StatementSpan } from '../trace/span.js';
-import type { ExpressionSpan } from '../trace/sync-span.js';
+import type { StatementRegion } from '../trace/region.js';
+import type { ExpressionRegion } from '../trace/sync-region.js';
 import { describe } from '../trace/trace.js';
 import { keepBluebird } from './bluebird-results.js';
 import { canDecorate, decorate } from './decorate.js';
 import type { ScopeEvent, ScopeState } from './scope-edits.js';
 import { renderSnippet } from './snippet.js';
 import { withTrailingReturn } from './trailing-return.js';
-import { wrapSpan } from './wrap.js';
+import { wrapRegion } from './wrap.js';
 
 const DECORATORS = { dualPublish: 'DualPublish', withOutbox: 'WithOutbox' } as const;
 
 export interface FinishedScope {
   readonly state: ScopeState;
-  readonly span: StatementSpan | ExpressionSpan;
+  readonly region: StatementRegion | ExpressionRegion;
   readonly events: readonly ScopeEvent[];
   /** The callback that gets an error of the scope. */
   readonly onError: string | null;
@@ -43,7 +42,7 @@ export interface FinishedScope {
 
 type Rewrite = Pick<ScopeState, 'code' | 'verdict' | 'edits'> & { readonly findings: HandlerFindings };
 
-export function refuseSpan([{ handler }]: HandlerFindings, verdict: Verdict): void {
+export function refuseRegion([{ handler }]: HandlerFindings, verdict: Verdict): void {
   verdict.refuse(
     'publish-not-found',
     `The write and the publish of '${handler.name}' (${handler.file}:${handler.line}) are not statements of one function body. Put them into one async function.`,
@@ -59,13 +58,13 @@ export function finishScopes(
 ): CodemodResult {
   const { context } = code;
   const placed = scopes.map((scope) => {
-    const { state, span, events, onError, callee } = scope;
+    const { state, region, events, onError, callee } = scope;
     const isDecorated =
-      state.kind === 'handler' && onError === null && 'list' in span && canDecorate(code, span, DECORATORS[callee]);
-    edits.needFunction(span.fn, isDecorated ? DECORATORS[callee] : callee);
-    edits.loadForLibraries(span.fn, state.steps);
-    for (const event of events) edits.needRoute(span.fn, event);
-    return { ...scope, isDecorated, bluebird: keepBluebird(state, span) };
+      state.kind === 'handler' && onError === null && 'list' in region && canDecorate(code, region, DECORATORS[callee]);
+    edits.needFunction(region.fn, isDecorated ? DECORATORS[callee] : callee);
+    edits.loadForLibraries(region.fn, state.steps);
+    for (const event of events) edits.needRoute(region.fn, event);
+    return { ...scope, isDecorated, bluebird: keepBluebird(state, region) };
   });
   if (verdict.reasons.length === 0) checkOutbox(context, verdict);
   const { reasons, questions, answered: answers } = verdict;
@@ -77,17 +76,17 @@ export function finishScopes(
   if (readRecovery(context.workspace, context.service) !== null) addToRecovery(scopes, routes);
   if (findCodeFile(context.workspace, context.service, 'relay/relay') !== null && routes.size > 0)
     verdict.notes.add(note('task', "Run 'outboxify relay --write' to add the new route to the relay's whitelist."));
-  for (const { span, callee, renderOptions, onError, isDecorated, bluebird } of placed) {
+  for (const { region, callee, renderOptions, onError, isDecorated, bluebird } of placed) {
     const options = renderOptions(isDecorated);
     const toCall = (work: string): string => {
       const call = `${callee}(${options}, ${work})`;
       const scope = onError === null ? call : `${call}.catch(${onError})`;
       return bluebird === null ? scope : `${bluebird}.resolve(${scope})`;
     };
-    if (isDecorated) decorate(edits.set, span.fn, `${DECORATORS[callee]}(${options})`);
+    if (isDecorated) decorate(edits.set, region.fn, `${DECORATORS[callee]}(${options})`);
     else {
-      const wrapped = 'list' in span && onError === null ? withTrailingReturn(span) : span;
-      wrapSpan(edits.set, wrapped, toCall, edits.isQuiet);
+      const wrapped = 'list' in region && onError === null ? withTrailingReturn(region) : region;
+      wrapRegion(edits.set, wrapped, toCall, edits.isQuiet);
     }
   }
   return {

@@ -5,7 +5,6 @@
  * - A stem is the path of a generated file in the outbox folder, without extension.
  * - The owner of such a folder is the service, or a shared library, whose functions forward to those of the service.
  * - The entry is the generated file that re-exports the others.
- * - `code.isJoined`: the service passes its pool to `joinPool`, so queries join the open transaction without an edit.
  */
 import path from 'node:path';
 import type { ServiceConfig } from '../../../../core/config.js';
@@ -35,7 +34,7 @@ import { canImportOutbox, findLibrary, packageOf } from '../../../../workspace/l
 import { isInFolder } from '../../../../workspace/paths.js';
 import { sharedPoolOf } from '../../../../workspace/shared-pools.js';
 import type { Verdict } from '../../../engine/verdict.js';
-import type { PlanState, SendMode, SpanEdits, Statements } from '../rules/plan-state.js';
+import type { PlanState, SendMode, RegionEdits, Statements } from '../rules/plan-state.js';
 import { importOf } from '../trace/client-source.js';
 import { oncePerView, type Code } from '../trace/code.js';
 import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
@@ -81,7 +80,7 @@ export interface ScopeState extends PlanState {
 }
 
 /** The edits of one captured rewrite, with the imports of generated code that they need. */
-export class ScopeEdits implements SpanEdits {
+export class ScopeEdits implements RegionEdits {
   readonly set: EditSet;
   private readonly wrapped = new Set<string>();
   /** The generated files that are imported, by their folder. */

@@ -1,22 +1,18 @@
-/**
- * Moves a `return order;` that follows a span into its scope, so that the code reads `return withOutbox(…)`.
- *
- * The span is the statements that move into the callback of a scope (`withOutbox` or `withInbox`).
- */
+/** Moves a `return order;` that follows a region into its scope, so that the code reads `return withOutbox(…)`. */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, unwrap } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
-import type { StatementSpan } from '../trace/span.js';
+import type { StatementRegion } from '../trace/region.js';
 
-/** Returns the `return` right after a span, if its value is the same before the commit as after it, and cannot throw. */
-export function findTrailingReturn(span: StatementSpan): ts.ReturnStatement | null {
-  const { fn, list, statements, isReturned } = span;
+/** Returns the `return` right after a region, if its value is the same before the commit as after it, and cannot throw. */
+export function findTrailingReturn(region: StatementRegion): ts.ReturnStatement | null {
+  const { fn, list, statements, isReturned } = region;
   const last = list.statements.at(-1);
   if (isReturned || !isAsync(fn) || !ts.isBlock(list) || list.statements.at(-2) !== statements.at(-1)) return null;
   if (last === undefined || !ts.isReturnStatement(last)) return null;
   const isFixed = (given: ts.Expression): boolean => {
     const node = unwrap(given);
-    if (ts.isIdentifier(node)) return isDeclaredIn(span, node) || !assignedNames(fn.getSourceFile()).has(node.text);
+    if (ts.isIdentifier(node)) return isDeclaredIn(region, node) || !assignedNames(fn.getSourceFile()).has(node.text);
     if (ts.isArrayLiteralExpression(node)) return node.elements.every(isFixed);
     if (!ts.isObjectLiteralExpression(node))
       return ts.isLiteralExpression(node) || /^(?:true|false|null)$/.test(node.getText());
@@ -27,26 +23,26 @@ export function findTrailingReturn(span: StatementSpan): ts.ReturnStatement | nu
   };
   if (last.expression === undefined) return last;
   const value = unwrap(last.expression);
-  // A variable from before the span may hold a promise, for which the transaction would then wait.
-  if (isFixed(value) && (!ts.isIdentifier(value) || isDeclaredIn(span, value))) return last;
+  // A variable from before the region may hold a promise, for which the transaction would then wait.
+  if (isFixed(value) && (!ts.isIdentifier(value) || isDeclaredIn(region, value))) return last;
   return null;
 }
 
-/** Takes in a `return` of the span's own variables, which would otherwise be declared and returned twice. */
-export function withTrailingReturn(span: StatementSpan): StatementSpan {
-  const last = findTrailingReturn(span);
-  if (last === null) return span;
-  if (!identifiersIn(last).some((name) => isDeclaredIn(span, name))) return span;
-  if (releasesOnReturn(span)) return span;
-  return { ...span, statements: [...span.statements, last], isReturned: true };
+/** Takes in a `return` of the region's own variables, which would otherwise be declared and returned twice. */
+export function withTrailingReturn(region: StatementRegion): StatementRegion {
+  const last = findTrailingReturn(region);
+  if (last === null) return region;
+  if (!identifiersIn(last).some((name) => isDeclaredIn(region, name))) return region;
+  if (releasesOnReturn(region)) return region;
+  return { ...region, statements: [...region.statements, last], isReturned: true };
 }
 
-function isDeclaredIn({ statements }: StatementSpan, { text }: ts.Identifier): boolean {
+function isDeclaredIn({ statements }: StatementRegion, { text }: ts.Identifier): boolean {
   return statements.flatMap(declaredNames).includes(text);
 }
 
 /** A `return` closes an iterator and disposes of a `using` without waiting for the returned promise. */
-function releasesOnReturn({ fn, list }: StatementSpan): boolean {
+function releasesOnReturn({ fn, list }: StatementRegion): boolean {
   const isUsing = (node: ts.Node): boolean =>
     ts.isVariableDeclarationList(node) && (node.flags & ts.NodeFlags.Using) !== 0;
   return ts.findAncestor(list, ts.isForOfStatement) !== undefined || findIn(fn, isUsing) !== undefined;

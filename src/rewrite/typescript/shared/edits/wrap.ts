@@ -1,9 +1,9 @@
 /**
- * Checks that the statements of a span can move into the callback of a scope, and moves them there.
+ * Checks that the statements of a region can move into the callback of a scope, and moves them there.
  *
- * A scope is a call of `withOutbox` or `withInbox`, and the span is the code that it wraps. In a function that is not
- * async, a span may be part of a promise chain (`span.chain`), or report to a callback parameter (`span.callbacks`).
- * `span.exits` are its `return`, `break` and `continue` statements that have to be repeated after the scope.
+ * In a function that is not async, a region may be part of a promise chain (`region.chain`), or report to a callback
+ * parameter (`region.callbacks`). `region.exits` are its `return`, `break` and `continue` statements that have to be
+ * repeated after the scope.
  */
 import { ts } from '../../../../core/typescript.js';
 import {
@@ -32,35 +32,35 @@ import { questionId, type Verdict } from '../../../engine/verdict.js';
 import { onlyLogs } from '../rules/deferral.js';
 import { isPromise } from '../trace/bluebird.js';
 import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
-import { covers, endsFunction, hasNext, type StatementSpan } from '../trace/span.js';
-import type { CallbackWork, ExpressionSpan } from '../trace/sync-span.js';
+import { covers, endsFunction, hasNext, type StatementRegion } from '../trace/region.js';
+import type { CallbackWork, ExpressionRegion } from '../trace/sync-region.js';
 import { describe, fileOf, rangeOf } from '../trace/trace.js';
 import { isTail } from '../trace/uses.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
 
 /**
- * Refuses a span whose meaning would change if it moved into a callback. `canMakeAsync`: the caller will add `async` to
+ * Refuses a region whose meaning would change if it moved into a callback. `canMakeAsync`: the caller will add `async` to
  * its function.
  */
-export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
-  const { fn, statements } = span;
+export function checkMovable(region: StatementRegion, verdict: Verdict, canMakeAsync = false): void {
+  const { fn, statements } = region;
   const isInSameFunction = (node: ts.Node): boolean => enclosingFunction(node) === fn;
-  const findInSpan = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
+  const findInRegion = (test: (node: ts.Node) => boolean): readonly ts.Node[] =>
     statements.flatMap((statement) => findIn(statement, (node) => isInSameFunction(node) && test(node)) ?? []);
-  const isChained = span.chain !== undefined || span.callbacks !== undefined;
-  if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(span))
+  const isChained = region.chain !== undefined || region.callbacks !== undefined;
+  if (!isChained && !isAsync(fn) && !canMakeAsync && !returnsItsWork(region))
     verdict.refuse('not-async', {
       cause: `The function around ${describe(statements[0])} is not async, so it cannot await a transaction.`,
       advice: 'Make it async, and await its writes.',
     });
-  if (span.callbacks === undefined) checkExits(span, verdict);
-  for (const node of findInSpan((inner) => isHoisted(inner) && isUsedOutside(span, inner)))
+  if (region.callbacks === undefined) checkExits(region, verdict);
+  for (const node of findInRegion((inner) => isHoisted(inner) && isUsedOutside(region, inner)))
     verdict.refuse('declaration-in-span', {
       cause: `${describe(node)} is declared between the write and the publish, and used outside.`,
       advice: 'Declare it before the write.',
     });
-  const useBeforeDeclaration = identifiersIn(span.list).find(
-    (name) => name.end <= statements[0].pos && covers(span, findVariable(name, name.text) ?? name),
+  const useBeforeDeclaration = identifiersIn(region.list).find(
+    (name) => name.end <= statements[0].pos && covers(region, findVariable(name, name.text) ?? name),
   );
   if (useBeforeDeclaration !== undefined && ts.findAncestor(useBeforeDeclaration, ts.isFunctionLike) !== fn)
     verdict.refuse('declaration-in-span', {
@@ -69,23 +69,23 @@ export function checkMovable(span: StatementSpan, verdict: Verdict, canMakeAsync
     });
 }
 
-/** Tells the owner if an error that the span throws at once will arrive later. */
-export function noteLateError(span: StatementSpan, verdict: Verdict, canMakeAsync = false): void {
-  const { fn, statements } = span;
-  if (span.chain !== undefined || span.callbacks !== undefined) {
-    const way = span.chain === undefined ? 'to the callback' : 'down the chain of promises';
+/** Tells the owner if an error that the region throws at once will arrive later. */
+export function noteLateError(region: StatementRegion, verdict: Verdict, canMakeAsync = false): void {
+  const { fn, statements } = region;
+  if (region.chain !== undefined || region.callbacks !== undefined) {
+    const way = region.chain === undefined ? 'to the callback' : 'down the chain of promises';
     verdict.notes.add(`An error that ${describe(statements[0])} throws at once now goes ${way}, like a later one.`);
-  } else if (!isAsync(fn) && !canMakeAsync && statements.length > 1 && returnsItsWork(span))
+  } else if (!isAsync(fn) && !canMakeAsync && statements.length > 1 && returnsItsWork(region))
     verdict.notes.add(
       `An error that ${describe(statements[0])} or the code after it throws now rejects the returned promise.`,
     );
 }
 
 /**
- * True if the span ends by returning a promise. Its function can then return the scope's promise instead, and need not
+ * True if the region ends by returning a promise. Its function can then return the scope's promise instead, and need not
  * be async.
  */
-function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean {
+function returnsItsWork({ fn, statements, isReturned }: StatementRegion): boolean {
   const [first] = statements;
   if (statements.length === 1 && ts.isReturnStatement(first)) return true;
   const returnsPromise = (exit: Exit): boolean =>
@@ -99,8 +99,8 @@ function returnsItsWork({ fn, statements, isReturned }: StatementSpan): boolean 
  * Refuses a `return`, `break` or `continue` that cannot be repeated after the scope, and checks returned promises that
  * a `try` would newly await.
  */
-function checkExits(span: StatementSpan, verdict: Verdict): void {
-  const { fn, statements, isReturned, exits, promises = [] } = span;
+function checkExits(region: StatementRegion, verdict: Verdict): void {
+  const { fn, statements, isReturned, exits, promises = [] } = region;
   // A scope whose error goes to `next` has no result to go on from.
   const canHandOver = exits !== undefined && !(hasNext(fn) && isTail(statements.at(-1) ?? fn, fn));
   const unhandled = canHandOver ? [] : findExits(fn, statements);
@@ -110,7 +110,7 @@ function checkExits(span: StatementSpan, verdict: Verdict): void {
         cause: `${describe(exit)} leaves a loop or switch between the write and the publish.`,
         advice: "Use an 'if' around the rest instead.",
       });
-    else if (isReturned && (exits !== undefined || !endsFunction(span)))
+    else if (isReturned && (exits !== undefined || !endsFunction(region)))
       verdict.refuse('exit-in-span', {
         cause: `${describe(exit)} leaves the function between the write and the publish, and more code follows the block.`,
         advice: 'Move the block into a function of its own.',
@@ -168,29 +168,30 @@ function isHoisted(node: ts.Node): boolean {
   );
 }
 
-function isUsedOutside(span: StatementSpan, declaration: ts.Node): boolean {
+function isUsedOutside(region: StatementRegion, declaration: ts.Node): boolean {
   const isList = ts.isVariableDeclarationList(declaration);
   const declarations = isList ? declaration.declarations : [declaration as ts.NamedDeclaration];
   const names = declarations.flatMap(({ name }) => name?.getText().match(/[\w$]+/g) ?? []);
   return (
-    findIn(span.fn, (node) => ts.isIdentifier(node) && names.includes(node.text) && !covers(span, node)) !== undefined
+    findIn(region.fn, (node) => ts.isIdentifier(node) && names.includes(node.text) && !covers(region, node)) !==
+    undefined
   );
 }
 
 /**
- * Moves the span into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it.
- * With `staysSync`, the callback is async only if the span's function is.
+ * Moves the region into a callback, for which `toCall` gives the call. The variables that later code uses are returned from it.
+ * With `staysSync`, the callback is async only if the region's function is.
  */
-export function wrapSpan(
+export function wrapRegion(
   edits: EditSet,
-  span: StatementSpan | ExpressionSpan,
+  region: StatementRegion | ExpressionRegion,
   toCall: (work: string) => string,
   staysSync = false,
 ): void {
-  const arrow = staysSync && !isAsync(span.fn) ? '() =>' : 'async () =>';
-  if (!('list' in span)) return wrapExpression(edits, span.chain, toCall, arrow);
-  if (span.chain !== undefined) return wrapExpression(edits, span.chain, toCall, arrow);
-  const { fn, list, statements } = span;
+  const arrow = staysSync && !isAsync(region.fn) ? '() =>' : 'async () =>';
+  if (!('list' in region)) return wrapExpression(edits, region.chain, toCall, arrow);
+  if (region.chain !== undefined) return wrapExpression(edits, region.chain, toCall, arrow);
+  const { fn, list, statements } = region;
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
   const { end } = statements.at(-1) ?? statements[0];
@@ -204,10 +205,10 @@ export function wrapSpan(
   const isReassigned = later.some((statement) => names.some((name) => assignedNames(statement).has(name)));
   const results: Results = { names, keyword: isReassigned ? 'let' : 'const' };
   const { head, last, after } =
-    span.exits === undefined ? handOverResult(span, results) : handOverExits(edits, span, results);
+    region.exits === undefined ? handOverResult(region, results) : handOverExits(edits, region, results);
   const indent = indentAt(text, range.start);
   const line = `${style.eol}${indent}`;
-  const promise = span.callbacks === undefined ? null : settleByCallback(edits, fn, span.callbacks);
+  const promise = region.callbacks === undefined ? null : settleByCallback(edits, fn, region.callbacks);
   const directives = findDirectives(text, statements[0]);
   const body = [
     ...directives.map(({ pos, end }) => text.slice(pos, end)),
@@ -229,7 +230,7 @@ export function wrapSpan(
 }
 
 /** Returns the statements that share their variables with a list. All clauses of a `switch` do. */
-function statementsInScope(list: StatementSpan['list']): readonly ts.Statement[] {
+function statementsInScope(list: StatementRegion['list']): readonly ts.Statement[] {
   if (ts.isCaseOrDefaultClause(list)) return list.parent.clauses.flatMap((clause) => [...clause.statements]);
   return list.statements;
 }
@@ -255,10 +256,10 @@ function settleByCallback(
 }
 
 /**
- * For a span without exits to repeat: returns its result, or passes out the variables that later code uses, as in
+ * For a region without exits to repeat: returns its result, or passes out the variables that later code uses, as in
  * `const order = await withOutbox(…)`.
  */
-function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, keyword }: Results): Handover {
+function handOverResult({ fn, statements, isReturned }: StatementRegion, { names, keyword }: Results): Handover {
   const isAwaited = isInTry(statements[0]) && (isAsync(fn) || statements.length > 1);
   if (isReturned) return { head: isAwaited ? 'return await ' : 'return ', last: null, after: [] };
   if (names.length === 0) return { head: 'await ', last: null, after: [] };
@@ -266,7 +267,7 @@ function handOverResult({ fn, statements, isReturned }: StatementSpan, { names, 
   return { head: `${keyword} ${value} = await `, last: `return ${value}`, after: [] };
 }
 
-/** Like `wrapSpan`, for the expression that is the body of an arrow function. */
+/** Like `wrapRegion`, for the expression that is the body of an arrow function. */
 export function wrapExpression(
   edits: EditSet,
   body: ts.Node,

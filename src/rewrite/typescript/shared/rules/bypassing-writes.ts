@@ -4,7 +4,6 @@
  *   await db.transaction(async (tx) => { await db.insert(…); });  // `db`, not `tx`
  *
  * Today it commits on its own and survives a rollback. After the rewrite it would share the transaction's connection.
- * `code.isJoined` means that the pool sends every query to the scope's transaction.
  */
 import { isWithin } from '../../../../core/place.js';
 import { bypassQuestion } from '../../../engine/questions/databases.js';

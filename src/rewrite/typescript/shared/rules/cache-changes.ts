@@ -18,7 +18,7 @@ import { findChain } from '../trace/queries.js';
 import { isInSources } from '../trace/sources.js';
 import { isWrite, levelsOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
-import type { Change } from './state-sites.js';
+import type { StateChange } from './state-sites.js';
 
 /** Returns the outermost calls, `delete` expressions and assignments inside a node. */
 const actionsBelow = outlineOf(
@@ -26,7 +26,7 @@ const actionsBelow = outlineOf(
 );
 
 /** Returns the nodes that evict from an in-memory cache after a write, or store a written row in one. */
-export function findCacheChanges(state: PlanState): readonly Change[] {
+export function findCacheChanges(state: PlanState): readonly StateChange[] {
   const changes = [...findChangesAfterWrite(state)]
     .filter(([node]) => changesCache(state.code, node))
     .map(([node, calls]) => ({ node, calls }));

@@ -3,8 +3,6 @@
  *
  *   notify(order.status);  // if this is deferred, it sends 'paid'
  *   order.status = 'paid';
- *
- * A `Level` is a node in one call frame; `levelsOf` adds the calls that lead to it.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, isFunctionNode, callsIn, enclosingFunction, isAssignment } from '../../../../editing/ast.js';

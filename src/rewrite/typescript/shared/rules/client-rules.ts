@@ -3,8 +3,7 @@
  * HTTP driver, a single shared connection, or MikroORM's global entity manager.
  *
  * The rewrite is refused if the queries provably use such a client, and asks if the client cannot be traced. A client's
- * origin is the nodes that its value may come from. `code.isJoined` means that the pool is passed to `joinPool`, so its
- * queries enter the scope's transaction without an edit.
+ * origin is the nodes that its value may come from.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
@@ -217,7 +216,7 @@ function isOnTransaction(call: ts.CallExpression): boolean {
 
 /** Refuses or asks if queries may start from different Kysely objects: the scope would take each for a separate pool. */
 function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): void {
-  const { code, verdict, kind, span } = state;
+  const { code, verdict, kind, region } = state;
   const places = findDerivedKysely(code, null);
   if (places.length === 0) return;
   // A raw query takes its database last: `.execute(db)`.
@@ -231,7 +230,7 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
   });
   // Queries that all name the same object are safe, unless that object may be created again between them.
   const isMadeOnce = (place: ts.Node): boolean =>
-    !runsPerElement(place) && (!isInMethod(place) || (kind !== 'subscriber' && enclosingFunction(place) === span.fn));
+    !runsPerElement(place) && (!isInMethod(place) || (kind !== 'subscriber' && enclosingFunction(place) === region.fn));
   const origins: readonly Origin[] = roots.map((root) => originOf(code, root));
   const used = places.filter((place) => origins.some(({ nodes }) => nodes.has(place)));
   const isOneObject = new Set(roots.map((root) => `${fileOf(root)} ${bare(root).getText()}`)).size <= 1;
@@ -244,7 +243,7 @@ function checkDerivedKysely(state: PlanState, queries: readonly QueryStep[]): vo
   else if (!isOneObject && !origins.every(({ isComplete }) => isComplete))
     verdict.decide({
       id: handlerQuestionId(state, 'kysely-object'),
-      ...kyselyObjectQuestion(describe(places[0] ?? span.fn), describeClients(queries)),
+      ...kyselyObjectQuestion(describe(places[0] ?? region.fn), describeClients(queries)),
     });
 }
 

@@ -110,19 +110,19 @@ export function readsChangingVariable({ node, frame }: Level): boolean {
   );
 }
 
-/** Whether a call may change an object that the span goes on to use, or reads a variable that has changed by the commit. */
-export function sharesState({ span }: PlanState, step: ExternalStep): boolean {
+/** Whether a call may change an object that the region goes on to use, or reads a variable that has changed by the commit. */
+export function sharesState({ region }: PlanState, step: ExternalStep): boolean {
   if (readsChangingVariable(step)) return true;
   const { node, frame } = step;
   const names = localsIn(node);
   const receiver = names.find(({ name }) => name.getStart() === node.getStart())?.name.text;
-  const region = frame.parent === null ? span.statements : [frame.fn];
+  const nodes = frame.parent === null ? region.statements : [frame.fn];
   // In a loop, code before the call also runs after it.
   const loop = ancestorsOf({ frame, node }).findLast((each) => ts.isIterationStatement(each, false));
   const isPerLoop = names.some(({ name, declaration }) => name.text === receiver && isInside(declaration, loop));
   const isLater = (name: ts.Node): boolean =>
     name.pos >= node.end || (!isPerLoop && isInside(name, loop) && !isInside(name, node));
-  return region.flatMap(identifiersIn).some((name) => name.text === receiver && isLater(name));
+  return nodes.flatMap(identifiersIn).some((name) => name.text === receiver && isLater(name));
 }
 
 /** True if code does nothing but log, for each element of a list or under a condition. */

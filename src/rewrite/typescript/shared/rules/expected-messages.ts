@@ -12,7 +12,7 @@ import { cannotFollow } from '../trace/branches.js';
 import { oncePerView, type Code } from '../trace/code.js';
 import { methodOf } from '../trace/external-calls.js';
 import { calleeFunctions, endsOf, keyOf, propertiesOf } from '../trace/origins.js';
-import { covers } from '../trace/span.js';
+import { covers } from '../trace/region.js';
 import { indexOf } from '../trace/step-index.js';
 import { describe, type TraceFrame, levelsOf } from '../trace/trace.js';
 import type { PlanState } from './plan-state.js';
@@ -34,11 +34,11 @@ const READERS: readonly (readonly [module: RegExp, method: RegExp])[] = [
 const MAX_DEPTH = 4;
 
 /** Refuses the rewrite if code expects a message in the broker before the commit, as in `queue.add(…); queue.getJob(id)`. */
-export function checkExpectations({ code, span, steps, verdict }: PlanState): void {
+export function checkExpectations({ code, region, steps, verdict }: PlanState): void {
   for (const step of indexOf(steps).publishes.all) {
     const levels = levelsOf({ frame: step.frame, node: step.call });
     const isInScope = (call: ts.Node): boolean =>
-      covers(span, call) || levels.some(({ frame }) => frame.parent !== null && isInside(call, frame.fn));
+      covers(region, call) || levels.some(({ frame }) => frame.parent !== null && isInside(call, frame.fn));
     const reason = findExpectation(
       code,
       levels.map(({ node }) => node),

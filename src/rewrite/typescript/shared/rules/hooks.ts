@@ -3,8 +3,7 @@
  * `schema.pre('save', fn)`.
  *
  * A hook runs without a call in the source, so the tracer does not see it, and yet it runs inside the transaction of a
- * scope (`withOutbox` or `withInbox`). Hooks are found by name, with a pattern for each ORM. The span is the code that
- * the scope wraps.
+ * scope (`withOutbox` or `withInbox`). Hooks are found by name, with a pattern for each ORM.
  */
 import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -24,7 +23,7 @@ import type { PlanState } from './plan-state.js';
 const FOR_ANY_MODEL =
   /Subscriber|\$use|\$allOperations|[(=]\s*schema\s*(?:[:,)]|=>)|\bsequelize\.(?:addHook|after|before)/;
 
-/** Returns the entity hooks that the writes of a span may run. */
+/** Returns the entity hooks that the writes of a region may run. */
 export function findHooks({ code, findings, kind }: PlanState, { hooks }: OrmRewriter): readonly FunctionNode[] {
   if (hooks === undefined) return [];
   const targets = findings.flatMap(({ writes }) => writes.map(({ target }) => target?.toLowerCase() ?? ''));

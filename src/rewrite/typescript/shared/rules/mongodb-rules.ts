@@ -31,7 +31,7 @@ export function checkReplicaSet({ code, verdict }: PlanState): void {
     );
 }
 
-/** Checks that no write of the span goes to a capped or time series collection. */
+/** Checks that no write of the region goes to a capped or time series collection. */
 export function checkCollections(state: PlanState): void {
   for (const write of state.steps.filter(isWrite)) checkCollection(state, write);
 }

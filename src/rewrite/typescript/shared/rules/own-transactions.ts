@@ -1,11 +1,10 @@
 /**
  * Checks the transactions and connections that the user's code opens or is given, such as `db.transaction((tx) => …)`.
  *
- * A scope (`withOutbox` or `withInbox`) puts all queries of its span, the code that it wraps, on one connection. The
- * user's transactions must still commit and roll back the same work as before, or the rewrite is refused.
+ * A scope (`withOutbox` or `withInbox`) puts all queries of its region on one connection. The user's transactions must
+ * still commit and roll back the same work as before, or the rewrite is refused.
  *
  * - A handle is a value that stands for one connection or transaction, such as `tx`.
- * - `code.isJoined`: the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  * - A query's `enlistment` is `session` on a dedicated connection, `needed` if its client has to be wrapped in
  *   `enlist(…)`, and `present` if it is already. Its `action` is `session` if it takes such a connection from the pool.
  * - A state's `kind` says whose code the scope wraps: a handler's, a subscriber's, or that of a handler's caller.
@@ -38,7 +37,7 @@ import { useOf } from '../trace/uses.js';
 import { checkBypass } from './bypassing-writes.js';
 import { type PlanState, publishesAfter, followsWrite } from './plan-state.js';
 
-/** Checks that the queries of a span can share one connection, and that its transactions keep their meaning there. */
+/** Checks that the queries of a region can share one connection, and that its transactions keep their meaning there. */
 export function checkSharedConnection(state: PlanState): void {
   const queries = state.steps.filter(isQuery).filter((step) => isRelevant(state, step));
   // `false`: no query is treated as one whose error is caught.
@@ -67,7 +66,7 @@ export function checkCommit(state: PlanState): void {
   // Every known caller gives a transaction. For any other, the scope holds the new one, which no outside call may see.
   const isUnused = (step: QueryStep): boolean =>
     runsWithoutGivenTransaction(step.node) && indexOf(state.steps).externals.after(step).length === 0;
-  const boundaries = state.span.isInTransaction === true ? state.steps.filter(isQuery).filter(isBoundary) : [];
+  const boundaries = state.region.isInTransaction === true ? state.steps.filter(isQuery).filter(isBoundary) : [];
   const boundary = boundaries.find((step) => !isUnused(step));
   if (boundary !== undefined)
     state.verdict.refuse('transaction-shape', {
@@ -164,7 +163,7 @@ export function isUndoneWith({ steps }: Pick<PlanState, 'steps'>, write: TraceSt
   return [step, ...controls.after(step)].some((each) => isQuery(each) && each.action === 'commit');
 }
 
-/** Refuses a query on an explicit connection or transaction, unless the span opens that handle. */
+/** Refuses a query on an explicit connection or transaction, unless the region opens that handle. */
 export function checkHandle(state: PlanState, step: QueryStep, isCaught: boolean): void {
   const { steps, verdict, code } = state;
   if (step.enlistment !== 'session' || (code.isJoined && isInCallersTransaction(state, step))) return;
@@ -197,7 +196,7 @@ function isInCallersTransaction({ findings, kind }: PlanState, { orm, node }: Qu
   return kind !== 'subscriber' && relevant.flatMap(transactionsOf).every((each) => each !== null);
 }
 
-/** Checks that each write that the scan reports is a traced query, and refuses or notes transactions that the span does not open. */
+/** Checks that each write that the scan reports is a traced query, and refuses or notes transactions that the region does not open. */
 export function checkCovered(state: PlanState): void {
   const { findings, steps, verdict, kind, code } = state;
   const queries = steps.filter(isQuery);
@@ -228,11 +227,11 @@ export function checkCovered(state: PlanState): void {
       if (bypass !== undefined) checkBypass(state, bypass, (step) => isUndoneWith(state, step, bypass));
       continue;
     }
-    // The write's transaction is opened outside the span, such as by a caller of the handler.
+    // The write's transaction is opened outside the region, such as by a caller of the handler.
     const isOuter = kind !== 'caller' && !queries.some(({ node }) => isWithin(transaction.span, rangeOf(node)));
     if (!isOuter) continue;
     if (code.isJoined && kind !== 'subscriber') checkOuter({ findings, verdict }, write);
-    // A joined subscriber passes if each of these writes is in a transaction callback within its span.
+    // A joined subscriber passes if each of these writes is in a transaction callback within its region.
     else if (!code.isJoined || !matching.every(isInTransactionCallback))
       verdict.refuse('transaction-handed-in', {
         cause: `The write at ${file}:${line} runs in a transaction that '${transaction.function}' opens, and not every caller of the handler is known to hand in one of its own.`,
@@ -259,7 +258,7 @@ function bypassesTransaction(state: PlanState, step: QueryStep): boolean {
 }
 
 /** Notes or refuses a transaction that callers pass in, such as a parameter `trx` or `options.transaction`. */
-function checkPassedHandle({ code, host, kind, span, verdict }: PlanState): void {
+function checkPassedHandle({ code, host, kind, region, verdict }: PlanState): void {
   const parameterNames = host.parameters.map(({ name }) => name.getText());
   const isPassedHandle = (node: ts.Node): boolean => {
     if (!ts.isIdentifier(node) && !ts.isPropertyAccessExpression(node)) return false;
@@ -275,7 +274,7 @@ function checkPassedHandle({ code, host, kind, span, verdict }: PlanState): void
       !/^req/.test(names[0] ?? '')
     );
   };
-  const passedHandle = span.statements.flatMap((statement) => findIn(statement, isPassedHandle) ?? [])[0];
+  const passedHandle = region.statements.flatMap((statement) => findIn(statement, isPassedHandle) ?? [])[0];
   if (passedHandle !== undefined && code.isJoined) verdict.notes.add(OUTER_TRANSACTION_NOTE);
   else if (passedHandle !== undefined && kind !== 'subscriber')
     verdict.refuse('transaction-handed-in', {

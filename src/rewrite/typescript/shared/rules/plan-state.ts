@@ -1,9 +1,8 @@
 /**
  * Defines `PlanState`, which every rule receives, with look-ups in its steps and the ids of its questions.
  *
- * The rewrite wraps some statements (the span) in a scope: `withOutbox` or `withInbox`. A rule that cannot decide by
- * itself asks the user, who answers with `--answer <id>=<choice>`. An id is made of file and function names, so that it
- * survives edits to the code.
+ * A rule that cannot decide by itself asks the user, who answers with `--answer <id>=<choice>`. An id is made of file
+ * and function names, so that it survives edits to the code.
  */
 import type { Finding } from '../../../../core/finding.js';
 import { oncePerObject } from '../../../../core/memo.js';
@@ -15,7 +14,7 @@ import { supports } from '../../../../scaffold/api-level.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
 import { cannotFollow } from '../trace/branches.js';
 import type { Code } from '../trace/code.js';
-import type { Region } from '../trace/span.js';
+import type { Region } from '../trace/region.js';
 import { indexOf } from '../trace/step-index.js';
 import { fileOf, rangeOf, sharesLoop, type TraceStep, type QueryStep } from '../trace/trace.js';
 
@@ -24,24 +23,24 @@ export interface PlanState {
   readonly code: Code;
   /** The handler or subscriber. */
   readonly subject: { readonly file: string; readonly name: string; readonly span: Span };
-  /** The dual writes in the span. */
+  /** The dual writes in the region. */
   readonly findings: readonly Finding[];
   /** The function that gets the scope: the handler, or a caller whose transaction it runs in. */
   readonly host: FunctionNode;
   /** What `host` is. In a subscriber's scope the transaction is open from the start. */
   readonly kind: 'handler' | 'caller' | 'subscriber';
-  readonly span: Region;
-  /** The span's queries, publishes and external calls, including those of its callees, in execution order. */
+  readonly region: Region;
+  /** The region's queries, publishes and external calls, including those of its callees, in execution order. */
   readonly steps: readonly TraceStep[];
   /** Collects refusals, questions for the user and notes. */
   readonly verdict: Verdict;
-  readonly edits: SpanEdits;
+  readonly edits: RegionEdits;
 }
 
 export type Statements = readonly [ts.Statement, ...ts.Statement[]];
 
 /** The edits that rules can request. Each form (style of rewrite) implements them. */
-export interface SpanEdits {
+export interface RegionEdits {
   /** Wraps a node: `enlist(db)` puts a query into the transaction, and `waitFor(promise)` delays the commit for unawaited work. */
   wrap(node: ts.Node, name: 'enlist' | 'waitFor'): void;
   /** Defers a call until after the commit. */
@@ -82,9 +81,9 @@ export function publishesAfter({ steps }: PlanState, step: TraceStep): readonly 
 export function canCommitSoFar({
   code,
   kind,
-  span,
-}: Pick<PlanState, 'code' | 'kind'> & { readonly span?: Region }): boolean {
-  return span?.isInTransaction !== true && kind !== 'caller' && code.isJoined && supportsCommitSoFar(code);
+  region,
+}: Pick<PlanState, 'code' | 'kind'> & { readonly region?: Region }): boolean {
+  return region?.isInTransaction !== true && kind !== 'caller' && code.isJoined && supportsCommitSoFar(code);
 }
 
 const supportsCommitSoFar = oncePerObject(({ context }: Code): boolean =>

@@ -28,14 +28,14 @@ import { rootOf } from './client-rules.js';
 import type { PlanState } from './plan-state.js';
 
 /** True if the source proves that all these queries use the joined pool. `hasRival`: another pool also looks like the main one. */
-export function areOnJoinedPool({ code, span }: PlanState, queries: readonly QueryStep[]): boolean {
+export function areOnJoinedPool({ code, region }: PlanState, queries: readonly QueryStep[]): boolean {
   const { chosen, others, isSingle, isProven, hasRival } = choosePool(code);
   // Mongoose's `useDb` switches to another database without creating a pool.
   if (chosen.length === 0 || !isSingle || hasRival || isInSources(code, '.useDb(')) return false;
   if (others.length === 0) return true;
   // A hand-written `joinPool` call may join any of the pools.
   if (!chosen.some(isPassedToJoin) && isInSources(code, 'joinPool(')) return false;
-  const callers = pathsTo(code, span.statements[0] ?? span.fn);
+  const callers = pathsTo(code, region.statements[0] ?? region.fn);
   // True for a replica's pool, or one that stays local to a function that does not lead to the handler.
   const isUnrelated = ({ at, name, lifetime }: PoolInstance): boolean =>
     namesReplica(name) ||
@@ -85,15 +85,15 @@ const findForeignScopes = oncePerService((code, _: null) =>
 );
 
 /** Refuses nesting with a scope from another generated folder: the inner one would commit separately and could deadlock. */
-export function checkForeignScopes({ code, span, verdict }: PlanState): void {
+export function checkForeignScopes({ code, region, verdict }: PlanState): void {
   const { service } = code.context;
   const foreign = findForeignScopes(code, null);
-  const ownPaths = foreign.length === 0 ? [] : [...pathsTo(code, span.statements[0] ?? span.fn)];
+  const ownPaths = foreign.length === 0 ? [] : [...pathsTo(code, region.statements[0] ?? region.fn)];
   const leadsFrom = (paths: readonly ts.Node[], outer: ts.Node): boolean =>
     paths.some((node) => fileOf(node) === fileOf(outer) && isInside(node, outer));
   const nested = foreign.find(
     ({ scope, paths }) =>
-      leadsFrom(ownPaths, scope) || span.statements.some((statement) => leadsFrom(paths, statement)),
+      leadsFrom(ownPaths, scope) || region.statements.some((statement) => leadsFrom(paths, statement)),
   );
   if (nested === undefined) return;
   const place = ts.isCallExpression(nested.scope) ? nested.scope.expression : nested.scope.parent;

@@ -1,9 +1,6 @@
 /**
  * Checks that the service's database, ORM and connections allow one transaction for the writes and the outbox. It
  * refuses, for example, SQLite, a handler that writes through two ORMs, and one that uses two named connections.
- *
- * The span is the code that becomes that transaction. `code.isJoined` means that the pool is passed to `joinPool`, so
- * its queries take part unchanged.
  */
 import { transactionsOf } from '../../../../core/finding.js';
 import { hasScope, upgradeCommand } from '../../../../scaffold/node/delivery.js';

@@ -20,18 +20,18 @@ import {
   sitesIn,
   sitesOfFunction,
   WRITE,
-  type Change,
+  type StateChange,
   type Event,
   type Site,
 } from './state-sites.js';
 
 export interface SharedChanges {
   /** The releases of locks. */
-  readonly releases: readonly Change[];
+  readonly releases: readonly StateChange[];
   /** Progress recorded outside the database, such as `seen.add(id)`. It survives a rollback, so a retry would skip the write. */
-  readonly marks: readonly Change[];
+  readonly marks: readonly StateChange[];
   /** Calls whose names suggest that they record progress. They matter only if they leave the process. */
-  readonly markingCalls: readonly Change[];
+  readonly markingCalls: readonly StateChange[];
 }
 
 const MAX_DEPTH = 12;
@@ -53,7 +53,7 @@ export function findSharedChanges(
   const isShared = (event: Event): boolean =>
     event.kind !== 'access' || event.access.owner === null || event.access.owner !== host;
   const seen = reader.read(nodesBefore(first)).flatMap((event) => (event.kind === 'access' ? [event.access] : []));
-  const [releases, marks, markingCalls]: [Change[], Change[], Change[]] = [[], [], []];
+  const [releases, marks, markingCalls]: [StateChange[], StateChange[], StateChange[]] = [[], [], []];
   /** The state accesses before the latest write. Null until the first write. */
   let beforeWrite: readonly StateAccess[] | null = null;
   for (const event of reader.read(roots).filter(isShared)) {

@@ -12,7 +12,7 @@ import { findChain, isInvocation } from '../trace/queries.js';
 import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
 
 /** A node that changes state outside the database, such as `lock.release()`. */
-export interface Change {
+export interface StateChange {
   readonly node: ts.Node;
   /** The calls that lead to `node`, outermost first. */
   readonly calls: readonly ts.Node[];
@@ -21,8 +21,8 @@ export interface Change {
 /** A database write, a lock release, a call named as if it records progress (`mark`), or an access to a shared set, flag or key. */
 export type Event =
   | { readonly kind: 'write' }
-  | (Change & { readonly kind: 'release' | 'mark' })
-  | (Change & { readonly kind: 'access'; readonly access: StateAccess });
+  | (StateChange & { readonly kind: 'release' | 'mark' })
+  | (StateChange & { readonly kind: 'access'; readonly access: StateAccess });
 
 export const WRITE: Event = { kind: 'write' };
 /** A call of a callback parameter that writes for some callers of the function. Told from `WRITE` by identity. */

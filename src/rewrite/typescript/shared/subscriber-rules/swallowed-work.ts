@@ -1,11 +1,10 @@
 /**
- * Checks a subscriber that swallows its errors, and defines which steps are its work, the part that a duplicate skips.
+ * Checks a subscriber that swallows its errors, and defines which steps are its work.
  *
  *   try { await save(a); await save(b); } catch (error) { log(error); }
  *
  * Today `a` stays if `b` fails. An inbox would roll both back, and since the error is swallowed, no redelivery repeats
- * them. A step is a query, publish or external call in the subscriber or its callees. The span is the code that
- * `withInbox` wraps.
+ * them.
  */
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
@@ -20,18 +19,18 @@ import { findFailureRecord, keepChoice } from '../transaction-rules/failure-rule
  * committed anyway.
  */
 export function checkSwallowedWork(state: PlanState): boolean {
-  const { span, steps, verdict } = state;
+  const { region, steps, verdict } = state;
   const canKeep = canCommitSoFar(state);
   // A subscriber that records its failure, as in `catch { await markFailed() }`, is left to the rules of failure-rules.ts.
   if (findFailureRecord(state) !== undefined) return false;
-  const [first = span.fn] = span.statements;
+  const [first = region.fn] = region.statements;
   const swallows = (node: ts.Node): node is ts.TryStatement =>
     ts.isTryStatement(node) &&
     isInside(first, node.tryBlock) &&
     node.catchClause !== undefined &&
     findIn(node.catchClause, rejectsMessage) === undefined;
   const clause = ts.findAncestor(first, swallows)?.catchClause;
-  if (clause === undefined || !isInside(clause, span.fn)) return false;
+  if (clause === undefined || !isInside(clause, region.fn)) return false;
   const failing = steps.filter(mayFail).find((query) => {
     // In a loop, a write also follows itself.
     const earlier = [...writesBefore(state, query), ...(isWrite(query) && sharesLoop(query, query) ? [query] : [])];

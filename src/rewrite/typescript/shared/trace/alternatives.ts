@@ -5,7 +5,7 @@
  *     const topic = isPaid ? 'orders.paid' : `orders.${state}`;   // 'orders.paid' and 'orders.*'
  *
  * constants.ts resolves an expression to one value. This file adds branches, concatenation, `let` variables and more
- * ways to define a constant. A `Bound` is an expression with the call frame that binds its parameters to arguments.
+ * ways to define a constant.
  */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';

@@ -5,7 +5,7 @@
  *     void rebuildReport();        // still runs when the transaction has ended
  *
  * The tracer records such a call as one outside call with the role 'background', so that the rewrite can keep it out of
- * the transaction. A `Level` is a syntax node in one call frame.
+ * the transaction.
  */
 import type { Finding, Publish, Write } from '../../../../core/finding.js';
 import { isWithin } from '../../../../core/place.js';

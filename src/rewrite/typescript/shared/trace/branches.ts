@@ -4,8 +4,6 @@
  *
  *     if (isDraft) return drafts.insert(order);
  *     await queue.add('placed', order);          // never follows that insert
- *
- * A `Level` is a syntax node together with the call frame in which it runs.
  */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';

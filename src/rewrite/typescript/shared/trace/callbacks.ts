@@ -5,9 +5,6 @@
  *     promise.then(save);   // 'then': the call returns the callback's promise
  *     orders.map(save);     // 'map': it returns them all
  *     orders.forEach(save); // 'for-each': it drops them
- *
- * `code.isJoined` means that the service's pool is passed to `joinPool`, so that its queries join the open transaction
- * without an edit.
  */
 import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';

@@ -15,7 +15,7 @@ import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { HandlerFindings } from '../../../engine/codemod.js';
 import type { Code } from './code.js';
 import { findChain } from './queries.js';
-import { holdsSession } from './span.js';
+import { holdsSession } from './region.js';
 import { fileOf } from './trace.js';
 
 /** A caller that opens a transaction and hands it to the handler, directly or through other functions. */

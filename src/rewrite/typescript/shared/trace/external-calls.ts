@@ -274,8 +274,8 @@ export function resolvesCallerPromise({ expression }: ts.CallExpression, frame: 
   const parameter = findVariable(expression, expression.text);
   if (parameter === null || !ts.isParameter(parameter) || parameter.parent.parameters[0] !== parameter) return false;
   const creation = parameter.parent.parent;
-  const isInSpan = levelsOf({ frame, node: expression }).some((level) => level.frame.site === creation);
-  return isNewPromise(creation) && !isInSpan;
+  const isInRegion = levelsOf({ frame, node: expression }).some((level) => level.frame.site === creation);
+  return isNewPromise(creation) && !isInRegion;
 }
 
 export function isTelemetry({ expression }: ts.CallExpression): boolean {

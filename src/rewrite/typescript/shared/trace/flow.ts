@@ -5,8 +5,8 @@
  *
  *     orders.forEach(async (order) => { await save(order); });   // `forEach` drops the callback's promise
  *
- * The walk ends at the span, the statements that the rewrite wraps. A `Level` is a syntax node in one call frame.
- * `waitFor(promise)` is the generated function that makes the transaction wait for a promise.
+ * The walk ends at the region. `waitFor(promise)` is the generated function that makes the transaction wait for a
+ * promise.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
@@ -28,7 +28,7 @@ export interface Detached extends Level {
   readonly callback?: ts.Node;
 }
 
-/** How a step's promise, error and result propagate up the call stack to the span. */
+/** How a step's promise, error and result propagate up the call stack to the region. */
 export interface Flow {
   /**
    * Unawaited calls that `waitFor` can make the transaction wait for, by wrapping the call, its `forEach` or `map`
@@ -128,7 +128,7 @@ function followFlow(step: Level, startsAsPromise: boolean): Flow {
   return { detached, lost, isUnawaited, swallowers, reader };
 }
 
-/** Returns where the span awaits the list that a callback of `forEach` fills with promises, or null. */
+/** Returns where the region awaits the list that a callback of `forEach` fills with promises, or null. */
 function findUseOfPromiseList({ fn, site, parent }: TraceFrame, use: Use): Use | null {
   if (site === null || parent === null) return null;
   if (fn.parent !== site) return null;
@@ -184,11 +184,11 @@ function cutAtChainEnd(chain: ts.Node | undefined, use: Use): Use {
 }
 
 /**
- * Returns a use's kind, corrected for the frame: 'value' if the use is outside the span, 'returned' if it resolves the
+ * Returns a use's kind, corrected for the frame: 'value' if the use is outside the region, 'returned' if it resolves the
  * executor's promise.
  */
 function useKindInFrame(frame: TraceFrame, use: Use): Use['kind'] {
-  // The promise is kept in a variable, and awaited only after the span.
+  // The promise is kept in a variable, and awaited only after the region.
   if (frame.statements?.some((statement) => isInside(use.node, statement)) === false) return 'value';
   const executor = use.kind === 'discarded' ? findExecutor(frame) : null;
   if (executor === null) return use.kind;

@@ -1,9 +1,7 @@
 /**
  * Limits the work that checking one handler may take. Past a limit, the rewrite is refused as 'span-too-large'.
  *
- * A span is the statements that a rewrite wraps in a scope, and its steps are the queries, publishes and calls that
- * they run. Only work that no cache can skip is counted, so a handler gets the same result whichever was planned before
- * it.
+ * Only work that no cache can skip is counted, so a handler gets the same result whichever was planned before it.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { Refusal } from '../../../../editing/refusal.js';
@@ -11,12 +9,12 @@ import type { HandlerFindings } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
 import { describe, type TraceFrame, type TraceStep } from './trace.js';
 
-/** Publishes of one handler. Each is compared with each of its writes before any span is traced. */
+/** Publishes of one handler. Each is compared with each of its writes before any region is traced. */
 const MAX_PUBLISHES = 200;
 /** Calls, `await`s and `throw`s, each counted once per call path. */
 const MAX_ACTIONS = 50_000;
 /**
- * Steps in a span that keeps a write uncommitted. A longer span nearly always has an outside call between the write and
+ * Steps in a region that keeps a write uncommitted. A longer region nearly always has an outside call between the write and
  * the publish (a gap), and the scope then begins later anyway.
  */
 const MAX_HELD_STEPS = 3_000;
@@ -35,12 +33,12 @@ export function checkPublishCount(findings: HandlerFindings): void {
 }
 
 export function checkActionCount(count: number, frame: TraceFrame): void {
-  if (count > MAX_ACTIONS) refuseSpan(rootOf(frame), 'runs too many statements');
+  if (count > MAX_ACTIONS) refuseRegion(rootOf(frame), 'runs too many statements');
 }
 
 export function checkHeldSteps(steps: readonly TraceStep[]): void {
   const beyond = steps[MAX_HELD_STEPS];
-  if (beyond !== undefined) refuseSpan(rootOf(beyond.frame), 'runs too many statements');
+  if (beyond !== undefined) refuseRegion(rootOf(beyond.frame), 'runs too many statements');
 }
 
 export function isTooLarge(error: unknown): error is Refusal {
@@ -51,7 +49,7 @@ export function isTooLarge(error: unknown): error is Refusal {
 export function countComparison(frame: TraceFrame): void {
   const root = rootOf(frame);
   if ((countersOf(root).comparisons += 1) > MAX_COMPARISONS)
-    refuseSpan(root, 'has too many branches with queries and calls');
+    refuseRegion(root, 'has too many branches with queries and calls');
 }
 
 /** Restarts the count when a cached trace is reused, so that each plan gets the whole limit. */
@@ -65,7 +63,7 @@ function rootOf(frame: TraceFrame): TraceFrame {
   return root;
 }
 
-function refuseSpan({ statements, fn }: TraceFrame, fault: string): never {
+function refuseRegion({ statements, fn }: TraceFrame, fault: string): never {
   refuse(
     'span-too-large',
     `The work that starts at ${describe(statements?.[0] ?? fn)} ${fault} to check it. Split it into smaller handlers, or move each write next to its publish.`,

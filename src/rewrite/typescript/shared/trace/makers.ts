@@ -4,8 +4,6 @@
  *
  *     constructor() { this.queue = new Queue('mail'); }   // the maker of `this.queue`
  *     send(job) { return this.queue.add('send', job); }
- *
- * A `Bound` is an expression with the call frame that binds its parameters to arguments.
  */
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';

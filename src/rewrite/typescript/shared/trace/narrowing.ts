@@ -4,8 +4,8 @@
  *     if (!order.user) return;
  *     await withOutbox(options, async () => { await save(order.user.id); });   // `order.user` may be null again
  *
- * The span, the statements that move, then has to grow to include the guard. This works on syntax, without a type
- * checker. A path is the text of a variable or a property chain, such as `order.user`.
+ * The region then has to grow to include the guard. This works on syntax, without a type checker. A path is the text of
+ * a variable or a property chain, such as `order.user`.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isStatementList, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
@@ -13,17 +13,17 @@ import { assignedNames, bindingNames, declaredNames, isReference } from '../../.
 import { directoriesUp } from '../../../../editing/style.js';
 import type { Code } from './code.js';
 import { alwaysExits } from './exits.js';
-import type { StatementSpan } from './span.js';
+import type { StatementRegion } from './region.js';
 import { fileOf } from './trace.js';
 
 /**
- * Returns the nodes that must move into the callback along with the span's statements, because TypeScript keeps no
- * narrowing across the edge of a callback: earlier guards and assignments that the span relies on, and later code that
- * relies on the span's narrowings.
+ * Returns the nodes that must move into the callback along with the region's statements, because TypeScript keeps no
+ * narrowing across the edge of a callback: earlier guards and assignments that the region relies on, and later code that
+ * relies on the region's narrowings.
  */
-export function findNarrowings(code: Code, span: StatementSpan): readonly ts.Node[] {
-  if (!hasStrictNullChecks(code, fileOf(span.fn))) return [];
-  return [...narrowingsBefore(code, span), ...usesAfter(span)];
+export function findNarrowings(code: Code, region: StatementRegion): readonly ts.Node[] {
+  if (!hasStrictNullChecks(code, fileOf(region.fn))) return [];
+  return [...narrowingsBefore(code, region), ...usesAfter(region)];
 }
 
 /** True if a node uses a property whose type an earlier check has narrowed, which it would lose in a callback. */
@@ -67,10 +67,10 @@ function narrowingsBefore(
 }
 
 /**
- * Returns the later uses of paths that the span narrows. Its own variables are returned with their narrowed types, but
+ * Returns the later uses of paths that the region narrows. Its own variables are returned with their narrowed types, but
  * their properties are not.
  */
-function usesAfter({ list, statements }: StatementSpan): readonly ts.Node[] {
+function usesAfter({ list, statements }: StatementRegion): readonly ts.Node[] {
   const later = list.statements.filter(({ pos }) => pos >= (statements.at(-1) ?? list).end);
   const declared = statements.flatMap(declaredNames);
   const isGuard = (node: ts.Node): boolean => !ts.isIfStatement(node) || alwaysExits(node.thenStatement);

@@ -4,8 +4,8 @@
  *
  *     db.insert(orders).values(order)   // a chain of two links, with the receiver `db` and the action 'write'
  *
- * The scope is the `withOutbox(…)` or `withInbox(…)` that holds the transaction. If the service's pool is passed to
- * `joinPool` (`code.isJoined`), queries join it without an edit. Otherwise their root has to be wrapped: `enlist(db)`.
+ * If the service's pool is passed to `joinPool` (`code.isJoined`), queries join the scope unedited. Otherwise their
+ * root has to be wrapped: `enlist(db)`.
  */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
 import type { ResolvedCall } from '../../../../core/finding.js';

@@ -4,7 +4,7 @@
  *     for (const order of orders) { await save(order); await publish(order); }
  *
  * Each round commits by itself today. It therefore gets a scope of its own, separate from the code before and after the
- * loop. A finding is one publish with the writes that it announces.
+ * loop.
  */
 import { transactionsOf, type Finding, type Publish, type Write } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';

@@ -1,6 +1,6 @@
 /**
- * Indexes over a finished trace, the list of queries, publishes and outside calls that a handler runs. A trace can have
- * thousands of steps, and rules ask for each of them questions such as "which writes precede this one?":
+ * Indexes over a finished trace. A trace can have thousands of steps, and rules ask for each of them questions such as
+ * "which writes precede this one?":
  *
  *     indexOf(steps).writes.before(publish)
  */

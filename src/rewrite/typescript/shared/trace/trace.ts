@@ -1,9 +1,9 @@
 /**
  * The data model of a trace, which tracer.ts builds and the rules read.
  *
- * A span is the statements that a rewrite wraps in a scope. Its trace is a flat list of steps in execution order: the
- * queries, publishes, outside calls, `await`s and `throw`s of the span and of every project function that it calls.
- * Each step has a frame, and the chain of a frame's parents is the call stack that leads to the step.
+ * A region's trace is a flat list of steps in execution order: the queries, publishes, outside calls, `await`s and
+ * `throw`s of the region and of every project function that it calls. Each step has a frame, and the chain of a frame's
+ * parents is the call stack that leads to the step.
  */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
@@ -12,10 +12,10 @@ import { isInside, lineOf, statementOf, unwrap, type FunctionNode } from '../../
 import type { Repeated } from '../stacks/repeated-clients.js';
 import type { BusRewriter, OrmRewriter } from '../stacks/seams.js';
 
-/** One call frame on the stack from the span down to a step. */
+/** One call frame on the stack from the region down to a step. */
 export interface TraceFrame {
   readonly parent: TraceFrame | null;
-  /** The function that runs. For the root, the one that contains the span. */
+  /** The function that runs. For the root, the one that contains the region. */
   readonly fn: FunctionNode;
   /** The call in the parent frame that runs `fn`. Null for the root. */
   readonly site: ts.Expression | null;
@@ -24,19 +24,19 @@ export interface TraceFrame {
   readonly argument?: ts.Expression;
   /** Set when `fn` turns out to call itself, so that its steps repeat as in a loop. */
   isRecursive?: boolean;
-  /** For the root: the statements of the span. */
+  /** For the root: the statements of the region. */
   readonly statements?: readonly ts.Node[];
   /**
    * For the root: the start of a promise chain, such as `save().then(publish)`, which the transaction's callback
    * returns.
    */
   readonly chain?: ts.Node;
-  /** For the root: the span lies inside a transaction of the handler's own. */
+  /** For the root: the region lies inside a transaction of the handler's own. */
   readonly isInTransaction?: boolean;
 }
 
 export type FrameKind =
-  /** The function that contains the span. */
+  /** The function that contains the region. */
   | 'root'
   /** A function that is called directly, or a callback that behaves like one. */
   | 'call'
@@ -76,7 +76,7 @@ export interface QueryStep extends Level {
   readonly root: ts.Expression;
   /**
    * How the query enters the transaction. `needed`: `root` must be wrapped in `enlist`; `present`: it already is.
-   * `handle`: it uses a transaction of the span. `session`: it uses a dedicated connection. `pool`: it has no root, and
+   * `handle`: it uses a transaction of the region. `session`: it uses a dedicated connection. `pool`: it has no root, and
    * takes part only through `joinPool`.
    */
   readonly enlistment: 'needed' | 'present' | 'handle' | 'session' | 'pool';
@@ -122,7 +122,7 @@ export interface ControlStep extends Level {
   readonly kind: 'throw' | 'await';
 }
 
-/** Something that the span does, in the order in which it runs. */
+/** Something that the region does, in the order in which it runs. */
 export type TraceStep = QueryStep | PublishStep | ExternalStep | ControlStep;
 
 export function isQuery(step: TraceStep): step is QueryStep {
@@ -145,18 +145,18 @@ export function levelsOf(step: Level): readonly Level[] {
   return levels;
 }
 
-/** Returns the nodes around a level's node, innermost first, up to its function or the span. */
+/** Returns the nodes around a level's node, innermost first, up to its function or the region. */
 export function ancestorsOf({ frame: { fn, statements }, node }: Level): readonly ts.Node[] {
   if (statements === undefined) return ancestorsInFunction(fn, node);
-  return getOrMake(ancestorsInSpan(statements), node, () => listAncestors(fn, node, statements));
+  return getOrMake(ancestorsInRegion(statements), node, () => listAncestors(fn, node, statements));
 }
 
 const ancestorsInFunction = oncePerPair((fn: ts.Node, node: ts.Node) => listAncestors(fn, node, []));
-const ancestorsInSpan = oncePerObject((_: readonly ts.Node[]) => new Map<ts.Node, readonly ts.Node[]>());
+const ancestorsInRegion = oncePerObject((_: readonly ts.Node[]) => new Map<ts.Node, readonly ts.Node[]>());
 
-function listAncestors(fn: ts.Node, node: ts.Node, spanStatements: readonly ts.Node[]): readonly ts.Node[] {
+function listAncestors(fn: ts.Node, node: ts.Node, regionStatements: readonly ts.Node[]): readonly ts.Node[] {
   const ancestors: ts.Node[] = [];
-  for (let each = node; each !== fn && !spanStatements.includes(each) && each.parent !== fn; each = each.parent)
+  for (let each = node; each !== fn && !regionStatements.includes(each) && each.parent !== fn; each = each.parent)
     ancestors.push(each.parent);
   return ancestors;
 }
@@ -192,8 +192,8 @@ export function isInFrame(step: Level, frame: TraceFrame): boolean {
 export function isBeforeThrow({ node, frame }: Level): boolean {
   const place = statementOf(node);
   if (place === null) return false;
-  const isInSpan = frame.statements === undefined || frame.statements.some((top) => top.pos <= place.list.pos);
-  return isInSpan && place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each));
+  const isInRegion = frame.statements === undefined || frame.statements.some((top) => top.pos <= place.list.pos);
+  return isInRegion && place.list.statements.some((each) => each.pos >= node.end && ts.isThrowStatement(each));
 }
 
 /** Whether a step runs only after a failure, or in a `finally`. */

@@ -1,6 +1,6 @@
 /**
- * The tracer walks the span, the statements that a rewrite will wrap in a scope, and lists what they do in execution
- * order. It enters every project function and callback that they run, once for each call path:
+ * The tracer walks the region and lists what they do in execution order. It enters every project function and callback
+ * that they run, once for each call path:
  *
  *     await this.orders.create(input);   // a query step inside `create`, then an await step
  *     await this.events.placed(order);   // a publish step inside `placed`, then an await step
@@ -65,9 +65,7 @@ const MAX_UNBOUNDED_CALLS = 50_000;
 type FindingsTest = (findings: readonly Finding[]) => boolean;
 
 /**
- * Builds one trace. `findings` are the handler's publishes, each with the writes that it announces. `code.isJoined`
- * means that the service's pool is passed to `joinPool`, so that every query joins the scope's transaction without an
- * edit.
+ * Builds one trace. `findings` are the handler's publishes, each with the writes that it announces.
  */
 export class Tracer {
   /** A subscriber's writes to a database other than the service's. They are recorded as `external` steps. */
@@ -108,7 +106,7 @@ export class Tracer {
     return this;
   }
 
-  /** Returns the steps of `root`. Refuses a span with too many statements, unless `isBounded` is false. */
+  /** Returns the steps of `root`. Refuses a region with too many statements, unless `isBounded` is false. */
   trace(root: TraceFrame, { isBounded = true } = {}): readonly TraceStep[] {
     this.isBounded = isBounded;
     for (const statement of root.statements ?? []) this.visit(statement, root);
@@ -331,7 +329,7 @@ export class Tracer {
     if (isBatch) for (const argument of given) this.visit(argument, frame);
     const before = this.steps.length;
     const queryCallback = callbackOfQuery(this.code, chain);
-    // If the span starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced
+    // If the region starts at this query, `db.query(sql, (error, rows) => …)`, the callback's statements are traced
     // separately.
     if (queryCallback !== null && frame.chain === chain.node) return;
     if (queryCallback !== null && settlesPromise(queryCallback, frame))

@@ -1,6 +1,6 @@
 /**
- * Checks code that follows a publish in the span, the statements that become one transaction. After the rewrite, it
- * runs before the message is sent, so this loop would wait forever for the subscriber:
+ * Checks code that follows a publish in a region that becomes one transaction. After the rewrite, it runs before the
+ * message is sent, so this loop would wait forever for the subscriber:
  *
  *   await queue.add('export', { id });
  *   while (!(await exports.findDone(id))) await sleep(100);

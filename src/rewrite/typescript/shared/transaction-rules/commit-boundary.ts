@@ -38,12 +38,12 @@ export function findEarlyCommit(
   block: GuardedBlock | undefined,
   lookups: readonly Level[],
 ): ts.Node | null {
-  const { steps, span } = state;
+  const { steps, region } = state;
   // The node in the handler's own body that leads to the call.
   const top = levelsOf(step).at(-1) ?? step;
   const statement = block?.frame === top.frame ? block.statements[0] : statementOf(top.node)?.statement;
   if (!canCommitSoFar(state) || state.edits.commitBefore === undefined || statement === undefined) return null;
-  if (enclosingFunction(statement) !== span.fn || !isAsync(span.fn)) return null;
+  if (enclosingFunction(statement) !== region.fn || !isAsync(region.fn)) return null;
   const place = { frame: top.frame, node: statement };
   // The reads that guard the call must also run after the commit.
   if (block === undefined && !lookups.every((each) => isUnder(each, place))) return null;

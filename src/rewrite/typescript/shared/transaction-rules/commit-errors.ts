@@ -1,7 +1,7 @@
 /**
- * Checks error handling in a span, the statements that become one transaction. There are two hazards:
+ * Checks error handling in a region that becomes one transaction. There are two hazards:
  *
- * - The commit follows the span, so a `catch` inside it that handled failed writes misses a failed commit.
+ * - The commit follows the region, so a `catch` inside it that handled failed writes misses a failed commit.
  * - A publish that reports a failure, as in `catch (error) { await publish('failed'); throw error; }`, would be
  *   discarded by the rollback.
  */
@@ -23,21 +23,21 @@ import {
 import { isTail } from '../trace/uses.js';
 
 /**
- * Handles a span whose writes are all inside a `try`. Returns 'next' if that callback can take the commit's error.
+ * Handles a region whose writes are all inside a `try`. Returns 'next' if that callback can take the commit's error.
  * Otherwise returns null, and asks if the error would go unhandled.
  */
 export function checkCommitError(state: PlanState): string | null {
-  const { steps, span, verdict, kind } = state;
+  const { steps, region, verdict, kind } = state;
   const writes = steps.filter((step) => isWrite(step) && !(kind === 'subscriber' && isInFailurePath(step)));
   // `frame.parent === null`: the `try` is in the handler itself, and not in a function that it calls.
   const isGuarded = (write: TraceStep): boolean => catchesOf(write, true).some(({ frame }) => frame.parent === null);
-  const [first] = span.statements;
+  const [first] = region.statements;
   const [write] = writes;
-  // A `try` around the whole span also catches the commit's error.
+  // A `try` around the whole region also catches the commit's error.
   if (write === undefined || !writes.every(isGuarded) || first === undefined || isInTry(first)) return null;
   // As in an Express route, `(req, res, next) => …`.
-  const hasNext = span.fn.parameters.some(({ name }) => name.getText() === 'next');
-  if (hasNext && kind !== 'subscriber' && isTail(span.statements.at(-1) ?? first, span.fn)) return 'next';
+  const hasNext = region.fn.parameters.some(({ name }) => name.getText() === 'next');
+  if (hasNext && kind !== 'subscriber' && isTail(region.statements.at(-1) ?? first, region.fn)) return 'next';
   verdict.decide({ id: handlerQuestionId(state, 'commit'), ...commitQuestion(describe(write.node)) });
   return null;
 }

@@ -1,10 +1,9 @@
 /**
- * Finds the external calls whose place is clear without asking the user, once the span (the code around them) becomes
- * one transaction.
+ * Finds the external calls whose place is clear without asking the user, once the region becomes one transaction.
  *
  * A call stays inside if it is already in the user's own transaction, or only reads. In a subscriber, it moves behind
  * the commit if the code cannot tell, as with an unawaited call or a cache eviction. A notice is mail, SMS, push, chat,
- * analytics or a broadcast to browsers. A `Level` is a node in one call frame. "Today" means before the rewrite.
+ * analytics or a broadcast to browsers.
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf } from '../../../../editing/ast.js';
@@ -187,7 +186,7 @@ function isAllSettled(node: ts.Node): boolean {
   return ts.isCallExpression(node) && methodOf(node) === 'allSettled';
 }
 
-/** True if a `catch` or a retry in the span would receive an error thrown at `place`. */
+/** True if a `catch` or a retry in the region would receive an error thrown at `place`. */
 export function isErrorCaught(place: Level): boolean {
   const catches = (level: Level): boolean =>
     ancestorsOf(level).some((node) => {
@@ -197,13 +196,13 @@ export function isErrorCaught(place: Level): boolean {
   return levelsOf(place).some((level) => level.frame.kind === 'retry' || catches(level));
 }
 
-/** True if the span later reads a cache that `calls` change. With the calls deferred, it would get the old entry. */
+/** True if the region later reads a cache that `calls` change. With the calls deferred, it would get the old entry. */
 function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]): boolean {
   const change = calls.find((call) => usesCache(code, call) && !isReadEffect(mainEffectOf(code, call)));
   if (change === undefined) return false;
   const { externals } = indexOf(steps);
   const later = [...externals.after(change), ...externals.before(change).filter((each) => sharesLoop(each, change))];
-  const readsCacheForSpan = (each: ExternalStep): boolean =>
+  const readsCacheForRegion = (each: ExternalStep): boolean =>
     !calls.includes(each) && usesCache(code, each) && flowOf(each, true).reader !== null && !isOnlyGuard(each.node);
   // Reads of an in-memory cache are synchronous, so the trace has no steps for them.
   const isSyncCacheRead = (node: ts.Node): boolean =>
@@ -212,7 +211,7 @@ function isReadBack({ code, steps }: PlanState, calls: readonly ExternalStep[]):
   const reaches = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
     (isSyncCacheRead(node) || calleeFunctions(code, node).some((fn) => findIn(fn, isSyncCacheRead) !== undefined));
-  return later.some(readsCacheForSpan) || levelsOf(change).some((level) => findLater(level, reaches) !== undefined);
+  return later.some(readsCacheForRegion) || levelsOf(change).some((level) => findLater(level, reaches) !== undefined);
 }
 
 /** True for the read in `if (await cache.get(key)) await cache.del(key)`. */
@@ -226,7 +225,7 @@ function isOnlyGuard(read: ts.Node): boolean {
   );
 }
 
-/** True if a call may synchronously mutate something that the span uses later. Only a call of unknown code with no such sign gives false. */
+/** True if a call may synchronously mutate something that the region uses later. Only a call of unknown code with no such sign gives false. */
 function mayChangeData({ code }: PlanState, step: ExternalStep): boolean {
   const { node, frame } = step;
   if (!ts.isCallExpression(node)) return true;

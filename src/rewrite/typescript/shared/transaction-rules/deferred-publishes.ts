@@ -3,7 +3,7 @@
  *
  * To capture a publish is to wrap it, as in `capture(bus, queue).add(…)`, so that the scope (`withOutbox` or
  * `withInbox`) stores its message and delays its send. A publish's block is the statements that belong to its send,
- * such as `connect()`, and wait with it. The span is the code that the scope wraps.
+ * such as `connect()`, and wait with it.
  */
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, isSameSpan } from '../../../../core/place.js';
@@ -47,7 +47,7 @@ export interface Captured {
   readonly deferred: ReadonlySet<TraceStep>;
 }
 
-/** Captures every publish of the span. */
+/** Captures every publish of the region. */
 export function capturePublishes(state: ScopeState): Captured {
   const { steps, edits, verdict } = state;
   const modes = new Map<PublishStep, SendMode>();

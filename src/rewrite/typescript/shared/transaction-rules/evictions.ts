@@ -29,8 +29,8 @@ export function checkEvictions(state: PlanState): void {
       id: handlerQuestionId(state, 'cache', eviction),
       ...evictionQuestion(describe(eviction)),
     };
-    const isReadInSpan = state.steps.flatMap(levelsOf).some(({ frame }) => fillers.includes(frame.fn));
-    const statement = fillers.length === 0 || isReadInSpan ? null : findMovable(state, eviction, calls);
+    const isReadInRegion = state.steps.flatMap(levelsOf).some(({ frame }) => fillers.includes(frame.fn));
+    const statement = fillers.length === 0 || isReadInRegion ? null : findMovable(state, eviction, calls);
     const note = `${describe(eviction)} clears a cache in memory, so it runs after the commit.`;
     if (statement === null) state.verdict.decide(question);
     else if (state.verdict.assume(question, 'after', note) === 'after')

@@ -8,8 +8,7 @@
  *
  * For each call, the places that would keep the code working are collected. The user chooses, unless one is a safe
  * default; with none, the rewrite is refused. A block is a call with the reads that decide whether it runs, as in
- * `if (await cache.get(key)) await cache.del(key)`, and moves as a whole. `code.isJoined` means that the pool is passed
- * to `joinPool`, so its queries enter the scope's transaction without an edit.
+ * `if (await cache.get(key)) await cache.del(key)`, and moves as a whole.
  */
 import { ts } from '../../../../core/typescript.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../../engine/questions/calls.js';
@@ -212,10 +211,10 @@ function unplaceableMessage({ node, role }: ExternalStep): string {
 }
 
 /** Refuses a lock that is released before the commit. Returns the external calls that record progress and so must wait for the commit. */
-function checkSharedState({ code, kind, span, steps, verdict }: PlanState): ReadonlyMap<TraceStep, ts.Node> {
+function checkSharedState({ code, kind, region, steps, verdict }: PlanState): ReadonlyMap<TraceStep, ts.Node> {
   const { releases, marks, markingCalls } = findSharedChanges(
     code,
-    span.statements,
+    region.statements,
     new Set(steps.filter(isWrite).map(({ node }) => node)),
     backgroundCalls(steps),
   );

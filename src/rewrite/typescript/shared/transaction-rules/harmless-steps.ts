@@ -9,7 +9,7 @@ import { findSharedChanges } from '../rules/shared-state.js';
 import type { Code } from '../trace/code.js';
 import { isLogging, methodOf } from '../trace/external-calls.js';
 import { findPackage } from '../trace/outside-effects.js';
-import type { Region } from '../trace/span.js';
+import type { Region } from '../trace/region.js';
 import { isWrite, type ExternalStep, type TraceStep } from '../trace/trace.js';
 
 /** An acknowledgement, a loader and the like have rules of their own, whatever function they stand in. */

@@ -16,14 +16,15 @@ import { alwaysFails, hasExit } from '../trace/uses.js';
  * then make or lead to an external call, such as a refund. Nor may the work acknowledge, as the duplicate would do so again.
  */
 export function canCommitInboxBefore(state: PlanState, statement: ts.Node): boolean {
-  const { steps, span } = state;
+  const { steps, region } = state;
   if (!duplicateRunsRest(state, statement)) return false;
   const calls = steps.filter((step) => step.kind === 'external');
   if (calls.some(({ role }) => role === 'answer')) return false;
-  const isInSpan = (node: ts.Node): boolean => span.statements.some((each) => isInside(node, each));
+  const isInRegion = (node: ts.Node): boolean => region.statements.some((each) => isInside(node, each));
   const tryAround = ts.findAncestor(
     statement,
-    (node): node is ts.TryStatement => ts.isTryStatement(node) && isInside(statement, node.tryBlock) && isInSpan(node),
+    (node): node is ts.TryStatement =>
+      ts.isTryStatement(node) && isInside(statement, node.tryBlock) && isInRegion(node),
   );
   if (tryAround === undefined) return true;
   const followsTryBlock = (step: TraceStep): boolean =>
@@ -35,9 +36,9 @@ export function canCommitInboxBefore(state: PlanState, statement: ts.Node): bool
  * True if a duplicate delivery would also run the code from `statement` on. If it saw the committed part, as in `if (!claimed) return`,
  * and exited or branched, it would record the message as handled, and the first delivery would then stop as the duplicate.
  */
-function duplicateRunsRest({ steps, span }: PlanState, statement: ts.Node): boolean {
-  const earlier: ts.Node[] = span.statements.filter(({ end }) => end <= statement.pos);
-  for (let node = statement; !span.statements.includes(node); node = node.parent) {
+function duplicateRunsRest({ steps, region }: PlanState, statement: ts.Node): boolean {
+  const earlier: ts.Node[] = region.statements.filter(({ end }) => end <= statement.pos);
+  for (let node = statement; !region.statements.includes(node); node = node.parent) {
     const { parent } = node;
     const passesErrors =
       ts.isTryStatement(parent) &&
@@ -57,7 +58,7 @@ function duplicateRunsRest({ steps, span }: PlanState, statement: ts.Node): bool
     const condition = findCondition(node);
     return condition !== null && node.pos >= statement.pos && readsResult(condition);
   };
-  return !earlier.some(hasExit) && span.statements.every((each) => findIn(each, branchesOnResult) === undefined);
+  return !earlier.some(hasExit) && region.statements.every((each) => findIn(each, branchesOnResult) === undefined);
 }
 
 /** Returns the expression that decides which branch runs, or how often a `for…of` loop does. */

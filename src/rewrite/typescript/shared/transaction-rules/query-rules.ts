@@ -1,10 +1,9 @@
 /**
- * Puts the queries of the span (the statements that `withOutbox` or `withInbox` wraps) into that scope's transaction.
+ * Puts the queries of the region into its scope's transaction.
  *
  * With a joined pool (`code.isJoined`), queries enter it unchanged; otherwise each becomes `enlist(db).insert(…)`. Two
  * kinds of query need more. One that nothing awaits could outlast the transaction, so the commit waits for it. One
- * whose error is caught could abort the whole transaction, so the scope gets savepoints. "Today" means before the
- * rewrite.
+ * whose error is caught could abort the whole transaction, so the scope gets savepoints.
  */
 import { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
@@ -42,7 +41,7 @@ import {
 import { hasExit, useOf } from '../trace/uses.js';
 import { decideWait, waitedNode, isAwaitedFromField, isUnaffectedRead } from './unawaited-work.js';
 
-/** Puts every query of the span into the transaction. Returns whether the scope needs savepoints. */
+/** Puts every query of the region into the transaction. Returns whether the scope needs savepoints. */
 export function enlistQueries(state: PlanState): boolean {
   const { steps, verdict, edits, code } = state;
   const queries = steps.filter(isQuery).filter((step) => isRelevant(state, step));
@@ -69,7 +68,7 @@ export function enlistQueries(state: PlanState): boolean {
   checkCovered(state);
   checkCommit(state);
   // The code's own transaction treats a failed query as it did before.
-  if (state.span.isInTransaction === true) return false;
+  if (state.region.isInTransaction === true) return false;
   const { database } = code.context.service;
   // On MongoDB, the question about the other caught errors covers these too.
   if ((database === 'mongodb' && caught.length > 0) || keepsWrite(state, skipping, caught.length > 0))
@@ -194,7 +193,7 @@ export function skipsPublish(state: PlanState, step: TraceStep, { swallowers }: 
   const earlier = indexOf(state.steps).writes.before(step);
   const publishes = publishesAfter(state, step);
   if (publishes.length === 0 || earlier.every((write) => isUndoneWith(state, write, step))) return false;
-  const isConditional = state.span.isReturned || publishes.some((publish) => levelsOf(publish).some(isInBranch));
+  const isConditional = state.region.isReturned || publishes.some((publish) => levelsOf(publish).some(isInBranch));
   // Only the innermost `try` or `.catch(…)` that swallows the error gets to see it.
   return swallowers.slice(0, 1).some((swallower) => {
     const { node } = swallower;

@@ -37,7 +37,7 @@ const MAX_DEPTH = 4;
  * Returns false when unsure.
  */
 export function isRepeatable(state: PlanState): boolean {
-  const { code, steps, span, findings } = state;
+  const { code, steps, region, findings } = state;
   const queries = steps.filter(isQuery);
   const hasOuterTransaction = findings.some(({ writes }) =>
     writes.some(({ transaction }) => transaction !== null && !queries.some(({ action }) => action === 'transaction')),
@@ -84,7 +84,7 @@ export function isRepeatable(state: PlanState): boolean {
     };
     return roots.some((root) => findIn(root, isEffect) !== undefined);
   };
-  return !hasEffect(span.statements, 0);
+  return !hasEffect(region.statements, 0);
 }
 
 /** True if the query can be repeated. `entity.save()` cannot: the entity is marked as saved, so a retry would skip the write. */

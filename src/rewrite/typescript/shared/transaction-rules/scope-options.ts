@@ -2,9 +2,6 @@
  * Runs the rules for a scope that is one transaction, derives the options that it needs, and prints them:
  *
  *   { …, savepoints: true, isolation: 'read-committed', retry: true, keep: true, idleMs: 60000 }
- *
- * The span is the code that the rewrite wraps in the scope (`withOutbox` or `withInbox`). `code.isJoined` means that
- * the pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  */
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 import { supports } from '../../../../scaffold/api-level.js';
@@ -22,7 +19,7 @@ import { enlistQueries } from './query-rules.js';
 import { checkSharedTransaction, type Remedies } from './shared-transaction.js';
 import { findQueryingValidators } from './validators.js';
 
-/** What a span needs of its transaction. */
+/** What a region needs of its transaction. */
 export interface TransactionNeeds extends Remedies {
   /** A failed query must not abort the transaction, because the code catches its error or the scope keeps its work. */
   readonly savepoints: boolean;
@@ -33,7 +30,7 @@ export interface TransactionNeeds extends Remedies {
 }
 
 /**
- * Puts the span's queries into the transaction, and returns the options that it needs. `isKept`: another rule has
+ * Puts the region's queries into the transaction, and returns the options that it needs. `isKept`: another rule has
  * already chosen `keep: true`.
  */
 export function planTransaction(state: ScopeState, isKept = false): TransactionNeeds {

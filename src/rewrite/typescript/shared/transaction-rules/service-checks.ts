@@ -1,9 +1,6 @@
 /**
- * Checks that the service can run all work of a span in one transaction: its database, its ORM hooks and validators,
+ * Checks that the service can run all work of a region in one transaction: its database, its ORM hooks and validators,
  * and on MongoDB the write conflicts that a transaction brings.
- *
- * The span is the code that the rewrite wraps in a scope (`withOutbox` or `withInbox`). `code.isJoined` means that the
- * pool is passed to `joinPool`, so its queries enter the scope's transaction without an edit.
  */
 import { ts } from '../../../../core/typescript.js';
 import { conflictQuestion } from '../../../engine/questions/databases.js';
@@ -19,7 +16,7 @@ import { checkHooks } from './hook-rules.js';
 import { isRepeatable } from './repeatable.js';
 import { checkValidators } from './validators.js';
 
-/** Checks the database of a span that becomes one transaction, and the hooks and validators that run with its queries. */
+/** Checks the database of a region that becomes one transaction, and the hooks and validators that run with its queries. */
 export function checkService(initial: PlanState): void {
   const found = checkDatabase(initial);
   if (found === null) return;
@@ -30,10 +27,10 @@ export function checkService(initial: PlanState): void {
   if (state.code.context.service.database === 'mongodb') checkMongodb(state);
 }
 
-/** Runs the MongoDB checks on the span, the statements that become the transaction. */
+/** Runs the MongoDB checks on the region, the statements that become the transaction. */
 function checkMongodb(state: PlanState): void {
   // The handler's own transaction already holds the writes, so nothing changes.
-  if (state.span.isInTransaction === true) return;
+  if (state.region.isInTransaction === true) return;
   checkReplicaSet(state);
   checkCollections(state);
   checkConflicts(state);
@@ -59,7 +56,7 @@ function checkConflicts(state: PlanState): void {
     });
 }
 
-/** True if the span has a MongoDB write other than an insert, which can conflict with a concurrent writer. */
+/** True if the region has a MongoDB write other than an insert, which can conflict with a concurrent writer. */
 export function mayConflict({ code, steps }: PlanState): boolean {
   return code.context.service.database === 'mongodb' && steps.filter(isWrite).some((write) => !isInsert(code, write));
 }

@@ -5,8 +5,7 @@
  *
  * Otherwise that work's queries could run after the commit. Waiting slows the handler down, so the user is usually
  * asked. Such a call is `Detached`; its `callback` is set for `list.forEach(async …)`. The tests for shared tables,
- * which tell whether a query is independent of the transaction, are here too. `code.isJoined` means that the pool is
- * passed to `joinPool`, so its queries enter the scope's transaction without an edit.
+ * which tell whether a query is independent of the transaction, are here too.
  */
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';

@@ -1,8 +1,6 @@
 /**
- * Finds for each publish the writes that it announces, and the statements that its quiet scope goes around.
- * A span is one publish with the writes that it may be about; a region is the statements that one scope wraps. The
- * scope holds its last write uncommitted until the message is stored. A barrier is a step, such as an HTTP call, before
- * which the held write has to commit. `isJoined` means that a transaction is always open around the code already.
+ * Finds for each publish the writes that it announces, and the statements that its quiet scope goes around. The scope
+ * holds its last write uncommitted until the message is stored.
  */
 import type { Finding } from '../../../core/finding.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
@@ -46,7 +44,7 @@ import { isOnOtherBranch } from './other-branches.js';
  */
 export type Position = 'behind' | 'ahead' | 'between' | 'inside';
 
-export interface Span {
+export interface Pairing {
   readonly publish: TraceStep;
   readonly findings: readonly Finding[];
   readonly position: Position;
@@ -56,36 +54,36 @@ export interface Span {
   readonly later: readonly TraceStep[];
 }
 
-/** Returns a span for each traced publish of a finding. `plan` has the steps of the whole handler. */
-export function findSpans(plan: ScopePlan, handler: Located): readonly Span[] {
+/** Returns a pairing for each traced publish of a finding. `plan` has the steps of the whole handler. */
+export function findPairings(plan: ScopePlan, handler: Located): readonly Pairing[] {
   const { code, steps } = plan;
   const anchors = new Map(plan.findings.map((each) => [each, publishAnchors(code, handler, each, steps)]));
   const findingsAt = (step: TraceStep): readonly Finding[] =>
     plan.findings.filter((each) => anchors.get(each)?.includes(rootOf(step).node));
   const found = steps.filter((step) => step.kind === 'publish' && findingsAt(step).length > 0);
   const writes = findRowWrites(steps);
-  const spans: Span[] = [];
+  const pairings: Pairing[] = [];
   for (const publish of found) {
     const before = writes.filter((write) => leadsTo(write, publish));
-    const mayBeAbout = (other: Span, write: TraceStep): boolean =>
+    const mayBeAbout = (other: Pairing, write: TraceStep): boolean =>
       other.position === 'ahead' ? other.later.includes(write) : alwaysFollows(other.publish, write);
     // An earlier publish accounts for a write only if this one always has a newer write of its own.
-    const announces = (other: Span, write: TraceStep): boolean =>
+    const announces = (other: Pairing, write: TraceStep): boolean =>
       mayBeAbout(other, write) &&
       before.some((next) => leadsTo(write, next) && leadsTo(other.publish, next) && alwaysPrecedes(next, publish));
-    const span = {
+    const pairing = {
       publish,
       findings: findingsAt(publish),
-      earlier: before.filter((write) => !spans.some((other) => announces(other, write))),
+      earlier: before.filter((write) => !pairings.some((other) => announces(other, write))),
       later: findLaterWrites(writes, publish),
     };
-    spans.push({ ...span, position: positionOf(plan, span) });
+    pairings.push({ ...pairing, position: positionOf(plan, pairing) });
   }
-  return spans;
+  return pairings;
 }
 
 /** Whether a publish commits the held write and leaves the process, unless its scope sends all messages together. */
-export function sendsInPlace(plan: ScopePlan, { publish, position }: Span): boolean {
+export function sendsInPlace(plan: ScopePlan, { publish, position }: Pairing): boolean {
   return (
     position !== 'ahead' &&
     position !== 'inside' &&
@@ -107,40 +105,40 @@ function findLaterWrites(writes: readonly TraceStep[], publish: TraceStep): read
  */
 export function withClearPositions(
   plan: ScopePlan,
-  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
+  { pairings, barriers }: { readonly pairings: readonly Pairing[]; readonly barriers: readonly TraceStep[] },
   regions: readonly Region[],
-): readonly Span[] {
-  const regionOf = ({ publish }: Pick<Span, 'publish'>): Region | undefined =>
+): readonly Pairing[] {
+  const regionOf = ({ publish }: Pick<Pairing, 'publish'>): Region | undefined =>
     regions.find((region) => contains(region, rootOf(publish).node));
-  const isAmbiguous = (span: Span): boolean =>
-    barriers.some((publish) => publish.kind === 'publish' && regionOf({ publish }) === regionOf(span)) ||
-    spans.some(
+  const isAmbiguous = (pairing: Pairing): boolean =>
+    barriers.some((publish) => publish.kind === 'publish' && regionOf({ publish }) === regionOf(pairing)) ||
+    pairings.some(
       (other) =>
         /^(?:behind|between)$/.test(other.position) &&
-        regionOf(other) === regionOf(span) &&
-        mayShareClass(plan, span, other),
+        regionOf(other) === regionOf(pairing) &&
+        mayShareClass(plan, pairing, other),
     );
-  return spans.map((span) =>
-    span.position === 'ahead' && isAmbiguous(span) ? { ...span, position: 'between' } : span,
+  return pairings.map((pairing) =>
+    pairing.position === 'ahead' && isAmbiguous(pairing) ? { ...pairing, position: 'between' } : pairing,
   );
 }
 
 /** Stands for a message whose class is not known, and so may be any. */
 const UNKNOWN_CLASS = '';
 
-function mayShareClass({ code }: ScopePlan, one: Span, other: Span): boolean {
-  const classesOf = ({ findings }: Span): readonly string[] =>
+function mayShareClass({ code }: ScopePlan, one: Pairing, other: Pairing): boolean {
+  const classesOf = ({ findings }: Pairing): readonly string[] =>
     findings.flatMap(({ publish }) => publish.messageClasses ?? UNKNOWN_CLASS);
   const isKindOf = (a: string, b: string): boolean => a === UNKNOWN_CLASS || code.project.lineage(a).includes(b);
   return classesOf(one).some((a) => classesOf(other).some((b) => isKindOf(a, b) || isKindOf(b, a)));
 }
 
 /** Decides whether a publish is about the writes before it or those after it; `between` if that cannot be told. */
-function positionOf(plan: ScopePlan, span: Omit<Span, 'position'>): Position {
-  const { steps, isJoined } = plan;
-  const { publish, findings, earlier, later } = span;
+function positionOf(plan: ScopePlan, pairing: Omit<Pairing, 'position'>): Position {
+  const { steps, isAlwaysInTransaction } = plan;
+  const { publish, findings, earlier, later } = pairing;
   const isInside = publish.transactions.length > 0;
-  if (isJoined || (isInside && later.some((write) => isSameUnit(write, publish)))) return 'inside';
+  if (isAlwaysInTransaction || (isInside && later.some((write) => isSameUnit(write, publish)))) return 'inside';
   const usual = isInside ? 'inside' : 'behind';
   const [next] = later;
   if (next === undefined) return usual;
@@ -189,30 +187,30 @@ export function isHeldAt(write: TraceStep, barrier: TraceStep): boolean {
   return barrier.transactions.length === 0 && mayPrecede(write, barrier);
 }
 
-/** Returns one region for each group of spans that overlap, or null if some span cannot be wrapped. */
+/** Returns one region for each group of pairings that overlap, or null if some pairing cannot be wrapped. */
 export function findQuietRegions(
   plan: ScopePlan,
   handler: Located,
-  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
+  { pairings, barriers }: { readonly pairings: readonly Pairing[]; readonly barriers: readonly TraceStep[] },
 ): readonly Region[] | null {
   const { code, steps, findings } = plan;
   const regionAround = (publish: PhpNode, writes: readonly PhpNode[]): Region | null =>
     findRegion(handler.file, withOwnTransactions(handler, [publish, ...writes], steps), publish);
-  // A publish that the tracer could not reach has no span, so its region comes from the finding alone.
+  // A publish that the tracer could not reach has no pairing, so its region comes from the finding alone.
   const unseen = findings
-    .filter((finding) => !spans.some((span) => span.findings.includes(finding)))
+    .filter((finding) => !pairings.some((pairing) => pairing.findings.includes(finding)))
     .map(({ publish, writes }) => {
       const anchor = anchorOf(code, handler, publish);
-      const others = plan.isJoined ? [] : writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
+      const others = plan.isAlwaysInTransaction ? [] : writes.flatMap((write) => anchorOf(code, handler, write) ?? []);
       if (anchor === undefined) return null;
       return regionAround(anchor, others);
     });
   const regions = [
     ...unseen,
-    ...spans.map((span) => {
-      const writes = plan.isJoined ? [] : findHeldWrites(plan, handler, span, { spans, barriers });
-      const root = rootOf(span.publish).node;
-      return regionAround(root, [...writes.map((write) => rootOf(write).node), ...findIdReads(plan, handler, span)]);
+    ...pairings.map((pairing) => {
+      const writes = plan.isAlwaysInTransaction ? [] : findHeldWrites(plan, handler, pairing, { pairings, barriers });
+      const root = rootOf(pairing.publish).node;
+      return regionAround(root, [...writes.map((write) => rootOf(write).node), ...findIdReads(plan, handler, pairing)]);
     }),
   ];
   if (!regions.every((region) => region !== null)) return null;
@@ -223,7 +221,11 @@ export function findQuietRegions(
  * Returns the calls of `lastInsertId()` after a publish, which the scope has to include. On MySQL, the insert of the
  * message resets that value, and only the scope remembers it.
  */
-function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish, later }: Span): readonly PhpNode[] {
+function findIdReads(
+  { code }: ScopePlan,
+  { file, node: fn }: Located,
+  { publish, later }: Pairing,
+): readonly PhpNode[] {
   const from = rootOf(publish).node.end;
   const to = later[0] === undefined ? fn.end : rootOf(later[0]).node.start;
   const isRead = (node: PhpNode): boolean => isCall(node) && nameOf(file, node) === 'lastInsertId';
@@ -232,17 +234,17 @@ function findIdReads({ code }: ScopePlan, { file, node: fn }: Located, { publish
 }
 
 /**
- * Returns the writes that the scope of a span has to include. A scope begins after a barrier, unless that runs only now
+ * Returns the writes that the scope of a pairing has to include. A scope begins after a barrier, unless that runs only now
  * and then and a commit can go before it.
  */
 function findHeldWrites(
   plan: ScopePlan,
   handler: Located,
-  span: Span,
-  { spans, barriers }: { readonly spans: readonly Span[]; readonly barriers: readonly TraceStep[] },
+  pairing: Pairing,
+  { pairings, barriers }: { readonly pairings: readonly Pairing[]; readonly barriers: readonly TraceStep[] },
 ): readonly TraceStep[] {
   const { code } = plan;
-  const { publish, findings, position, earlier, later } = span;
+  const { publish, findings, position, earlier, later } = pairing;
   const anchors = findings.flatMap(({ writes }) => writes.map((write) => anchorOf(code, handler, write)));
   // The scan reports the write and this publish as one dual write.
   const isPaired = (write: TraceStep): boolean => anchors.includes(rootOf(write).node);
@@ -258,7 +260,7 @@ function findHeldWrites(
         isHeldAt(write, barrier) &&
         leadsTo(write, barrier) &&
         leadsTo(barrier, publish) &&
-        !isOnOtherBranch(barrier, span) &&
+        !isOnOtherBranch(barrier, pairing) &&
         (barrier.kind === 'lock' ||
           alwaysPrecedes(barrier, publish) ||
           contains(statementOf(barrier, fn) ?? handler.node, rootOf(write).node)),
@@ -267,7 +269,7 @@ function findHeldWrites(
   const isCommittedFirst = (write: TraceStep): boolean =>
     position === 'inside' && earlier.some((own) => isSameUnit(own, publish)) && !isSameUnit(write, publish);
   // An earlier message that cannot wait for this one commits the write, in a scope of its own.
-  const senders = spans
+  const senders = pairings
     .filter((other) => sendsInPlace(plan, other))
     .map((other) => other.publish)
     .filter((sender) => barriers.some((barrier) => leadsTo(sender, barrier) && leadsTo(barrier, publish)));

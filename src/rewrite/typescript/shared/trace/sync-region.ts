@@ -1,12 +1,12 @@
 /**
- * Finds and traces the span (the code that a rewrite wraps in a scope) in a function that is not `async`, and so cannot
- * await the scope. Two styles are supported:
+ * Finds and traces the region in a function that is not `async`, and so cannot await the scope. Two styles are
+ * supported:
  *
- *     save(order).then(publish).catch(next);                    // a promise chain, which becomes the span's `chain`
+ *     save(order).then(publish).catch(next);                    // a promise chain, which becomes the region's `chain`
  *     pool.query(sql, (error) => { if (error) return done(error); … });   // error-first callbacks: its `callbacks`
  *
- * `anchors` are the calls that lead to the writes and publishes, which the span must contain. `traceSpan` traces every
- * kind of span, that of an async function too.
+ * `anchors` are the calls that lead to the writes and publishes, which the region must contain. `traceRegion` traces every
+ * kind of region, that of an async function too.
  */
 import { CALLBACK_PARAMETER } from '../../../../analysis/heuristics/control-flow.js';
 import { ts } from '../../../../core/typescript.js';
@@ -18,7 +18,7 @@ import { findExits } from './exits.js';
 import { methodOf } from './external-calls.js';
 import { findChain } from './queries.js';
 import { callbackOfQuery } from './query-callbacks.js';
-import { hasNext, type Region, type StatementSpan } from './span.js';
+import { hasNext, type Region, type StatementRegion } from './region.js';
 import type { TraceFrame, TraceStep } from './trace.js';
 import type { Tracer } from './tracer.js';
 
@@ -36,27 +36,27 @@ export interface CallbackWork {
   readonly successes: readonly ts.CallExpression[];
 }
 
-/** Adds `chain` or `callbacks` to the span of a non-async function that uses a promise chain or callback style. */
-export function toSyncSpan(code: Code, span: StatementSpan, anchors: readonly ts.Node[]): StatementSpan {
-  if (isAsync(span.fn)) return span;
-  const chain = findDiscardedChain(span, anchors);
-  if (chain !== null) return { ...span, chain };
-  const [first] = span.statements;
-  const statements = [first, ...span.list.statements.filter(({ pos }) => pos >= first.end)] as const;
+/** Adds `chain` or `callbacks` to the region of a non-async function that uses a promise chain or callback style. */
+export function toSyncRegion(code: Code, region: StatementRegion, anchors: readonly ts.Node[]): StatementRegion {
+  if (isAsync(region.fn)) return region;
+  const chain = findDiscardedChain(region, anchors);
+  if (chain !== null) return { ...region, chain };
+  const [first] = region.statements;
+  const statements = [first, ...region.list.statements.filter(({ pos }) => pos >= first.end)] as const;
   // Code that throws in a callback never calls back. Only with `joinPool` does its transaction still end.
-  const canWait = code.isJoined && span.list === span.fn.body && !hasNext(span.fn);
-  const callbacks = canWait ? readCallbackWork(code, span.fn, statements) : null;
-  return callbacks === null ? span : { ...span, statements, isReturned: true, callbacks };
+  const canWait = code.isJoined && region.list === region.fn.body && !hasNext(region.fn);
+  const callbacks = canWait ? readCallbackWork(code, region.fn, statements) : null;
+  return callbacks === null ? region : { ...region, statements, isReturned: true, callbacks };
 }
 
 /** The body of an arrow function without braces. */
-export interface ExpressionSpan extends Region {
+export interface ExpressionRegion extends Region {
   readonly chain: ts.Expression;
   readonly callbacks?: undefined;
 }
 
 /** In `(order) => save(order).then(publish).catch(report)`, returns the calls up to the last write or publish. */
-export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionSpan | null {
+export function findExpressionRegion(fn: FunctionNode, anchors: readonly ts.Node[]): ExpressionRegion | null {
   if (fn.body === undefined || ts.isBlock(fn.body) || anchors.length === 0) return null;
   const link = linksAround(fn.body, anchors).at(-1);
   if (link === undefined && !isAsync(fn) && !isPromise(fn.body)) return null;
@@ -64,10 +64,10 @@ export function findExpressionSpan(fn: FunctionNode, anchors: readonly ts.Node[]
   return { fn, statements: [chain], isReturned: true, chain };
 }
 
-/** Returns the steps of a span, such as its queries and publishes, in execution order. */
-export function traceSpan(
+/** Returns the steps of a region, such as its queries and publishes, in execution order. */
+export function traceRegion(
   newTracer: () => Tracer,
-  { fn, statements, chain, callbacks, isInTransaction = false }: StatementSpan | ExpressionSpan,
+  { fn, statements, chain, callbacks, isInTransaction = false }: StatementRegion | ExpressionRegion,
 ): readonly TraceStep[] {
   if (chain !== undefined) return newTracer().trace({ ...rootFrame(fn, [chain]), chain });
   return (callbacks?.parts ?? [{ ...rootFrame(fn, statements), isInTransaction }]).flatMap(
@@ -81,7 +81,7 @@ function rootFrame(fn: FunctionNode, statements: readonly ts.Node[]): TraceFrame
 }
 
 /** In `save().then(publish).then(answer).catch(next);`, returns the calls up to the last write or publish. */
-function findDiscardedChain({ statements }: StatementSpan, anchors: readonly ts.Node[]): ts.Expression | null {
+function findDiscardedChain({ statements }: StatementRegion, anchors: readonly ts.Node[]): ts.Expression | null {
   const [statement] = statements;
   if (statements.length > 1 || !ts.isExpressionStatement(statement)) return null;
   const { expression } = statement;

@@ -1,12 +1,12 @@
 /**
- * Chooses the span of one quiet scope: the statements that the scope wraps.
+ * Chooses the region of one quiet scope: the statements that the scope wraps.
  *
- * It prefers one span around all writes, if that needs no commit inside. Otherwise it begins at the last write before
- * the publish, and moves back only while some path to a publish has no write in the span. If no write can be held (kept
+ * It prefers one region around all writes, if that needs no commit inside. Otherwise it begins at the last write before
+ * the publish, and moves back only while some path to a publish has no write in the region. If no write can be held (kept
  * uncommitted until the message is stored), it wraps the publishes alone. That leaves a gap, in which a crash loses the
  * event.
  *
- * A draft is the plan for one candidate span, and a start is the source offset of the write at which it begins.
+ * A start is the source offset of the write at which it begins.
  */
 import { transactionsOf, type Finding, type TransactionSite, type Write } from '../../../core/finding.js';
 import type { Protection } from '../../../core/outcome.js';
@@ -19,7 +19,7 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
 import type { Code } from '../shared/trace/code.js';
 import { isTooLarge } from '../shared/trace/limits.js';
-import { anchorsOf, covers, findPassingOf } from '../shared/trace/span.js';
+import { anchorsOf, covers, findPassingOf } from '../shared/trace/region.js';
 import { rangeOf, type PublishStep } from '../shared/trace/trace.js';
 import { draftScope, type Draft } from './draft.js';
 import { explainGaps, type Gap } from './gaps.js';
@@ -71,7 +71,7 @@ export function chooseProtectedPart(code: Code, fn: FunctionNode, findings: Hand
 }
 
 /**
- * Builds a part from a draft. The draft knows only the writes inside its span, so `held` lowers its protection if there
+ * Builds a part from a draft. The draft knows only the writes inside its region, so `held` lowers its protection if there
  * are others.
  */
 export function toPart(findings: HandlerFindings, draft: Draft, held: Held, obstacle: string | null): Part {
@@ -93,7 +93,7 @@ export function toList([first, ...rest]: readonly Finding[]): readonly HandlerFi
   return [[first, ...rest]];
 }
 
-export function overlap({ draft: { span: one } }: Part, { draft: { span: other } }: Part): boolean {
+export function overlap({ draft: { region: one } }: Part, { draft: { region: other } }: Part): boolean {
   return one.statements.some((each) => covers(other, each)) || other.statements.some((each) => covers(one, each));
 }
 
@@ -107,7 +107,7 @@ export function tryWhole(code: Code, fn: FunctionNode, findings: HandlerFindings
   return toPart(findings, draft, 'all', null);
 }
 
-/** Checks only the queries of the span: an earlier write on another pool does not matter to a scope that begins after it. */
+/** Checks only the queries of the region: an earlier write on another pool does not matter to a scope that begins after it. */
 export function isOnOneDatabase({ state }: Draft): boolean {
   const verdict = new Verdict(state.code.context.answers);
   checkDatabase({ ...state, verdict });
@@ -126,7 +126,7 @@ interface Holding {
   readonly obstacle: string | null;
 }
 
-/** Moves the start of the span back, write by write, until each publish follows a write of the span on every path. */
+/** Moves the start of the region back, write by write, until each publish follows a write of the region on every path. */
 function holdLastWrites(code: Code, fn: FunctionNode, findings: HandlerFindings): Holding {
   const starts = startsOf(code, fn, findings);
   const whole = starts.length > 1 ? tryWhole(code, fn, findings) : null;
@@ -153,12 +153,12 @@ export function withoutWrites(findings: HandlerFindings): HandlerFindings {
   return withWrites(findings, () => false);
 }
 
-/** True if the draft's span covers a finding's publish and all writes before it. */
+/** True if the draft's region covers a finding's publish and all writes before it. */
 function holdsAll(code: Code, fn: FunctionNode, finding: Finding, draft: Draft | null): boolean {
   return anchorsOf(
     fn,
     withWrites([finding], (write) => isEarlier(code, fn, write, finding)),
-  ).every((node) => draft !== null && covers(draft.span, node));
+  ).every((node) => draft !== null && covers(draft.region, node));
 }
 
 /** Drafts a scope that holds the writes from the offset `start` on. */

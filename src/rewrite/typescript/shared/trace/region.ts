@@ -1,12 +1,11 @@
 /**
- * Chooses the span: the consecutive statements that move into the callback of a scope.
+ * Chooses the region: the consecutive statements that move into the callback of a scope.
  *
- *     const order = await orders.save(input);   // ┐ the span, which becomes
+ *     const order = await orders.save(input);   // ┐ the region, which becomes
  *     await queue.add('placed', order);         // ┘ await withOutbox(options, async () => { … })
  *
- * It starts as the smallest run of statements that contains the anchors: the calls that lead to the writes and the
- * publish. It then grows until it can move without breaking anything, such as an early exit, a connection that is
- * released later, or a type narrowing. (The type `Span` is unrelated: it is a range in a file.)
+ * It starts as the smallest run of statements that contains the anchors. It then grows until it can move without
+ * breaking anything, such as an early exit, a connection that is released later, or a type narrowing.
  */
 import { transactionsOf, type Finding, type ResolvedCall, type Write } from '../../../../core/finding.js';
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
@@ -31,7 +30,7 @@ import { oncePerView, type Code } from './code.js';
 import { alwaysExits, findExits, returnsPromise, targetOf, type Exit } from './exits.js';
 import { findNarrowings, isNarrowable } from './narrowing.js';
 import { findChain, isInvocation, sessionOf } from './queries.js';
-import type { CallbackWork } from './sync-span.js';
+import type { CallbackWork } from './sync-region.js';
 import { fileOf, rangeOf } from './trace.js';
 import { isTail, useOf } from './uses.js';
 
@@ -45,7 +44,7 @@ export interface Region {
   readonly isInTransaction?: boolean;
 }
 
-export interface StatementSpan extends Region {
+export interface StatementRegion extends Region {
   readonly list: StatementList;
   readonly statements: readonly [ts.Statement, ...ts.Statement[]];
   /**
@@ -62,16 +61,16 @@ export interface StatementSpan extends Region {
 }
 
 /**
- * Returns the smallest span around some nodes of a function that can move into a callback. Null if no block holds them
+ * Returns the smallest region around some nodes of a function that can move into a callback. Null if no block holds them
  * all.
  */
-export function findSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
-  const small = growSpan(code, handler, nodes, () => []);
+export function findRegion(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementRegion | null {
+  const small = growRegion(code, handler, nodes, () => []);
   if (small?.isReturned !== true) return small;
-  // The span can exit early. Prefer extending it to the end of its block, so that the function can just
+  // The region can exit early. Prefer extending it to the end of its block, so that the function can just
   // `return withOutbox(…)`.
-  const whole = growSpan(code, handler, nodes, ({ list }) => lastStatementsOf(list)) ?? small;
-  if (!isAsync(whole.fn) || (endsFunction(whole) && !prefersSmallSpan(small, whole))) return whole;
+  const whole = growRegion(code, handler, nodes, ({ list }) => lastStatementsOf(list)) ?? small;
+  if (!isAsync(whole.fn) || (endsFunction(whole) && !prefersSmallRegion(small, whole))) return whole;
   return { ...small, exits: findExits(small.fn, small.statements) };
 }
 
@@ -80,12 +79,12 @@ function lastStatementsOf({ statements }: StatementList): readonly ts.Statement[
   return statements.filter((each) => !ts.isFunctionDeclaration(each)).slice(-1);
 }
 
-/** Like `findSpan`, but inside the transaction that holds all writes and publishes. Returns null if there is none. */
-export function findSpanInTransaction(
+/** Like `findRegion`, but inside the transaction that holds all writes and publishes. Returns null if there is none. */
+export function findRegionInTransaction(
   code: Code,
   handler: FunctionNode,
   findings: readonly Finding[],
-): StatementSpan | null {
+): StatementRegion | null {
   const isInsideTransaction = ({ kind, writes }: Finding): boolean =>
     kind === 'phantom-event' && !writes.flatMap(transactionsOf).includes(null);
   // A phantom event is sent before its transaction commits. `isJoined`: the service's pool is passed to `joinPool`.
@@ -100,30 +99,30 @@ export function findSpanInTransaction(
       if (innermost === undefined) return [];
       return findNode(handler.getSourceFile(), innermost) ?? [];
     });
-  // `true` is `isInTransaction`: the handler's connection is taken and released outside the span.
-  const span = growSpan(code, handler, anchors, () => [], true);
-  if (span === null || !isAsync(span.fn)) return null;
-  if (!span.isReturned || endsFunction(span)) return span;
-  return { ...span, exits: findExits(span.fn, span.statements) };
+  // `true` is `isInTransaction`: the handler's connection is taken and released outside the region.
+  const region = growRegion(code, handler, anchors, () => [], true);
+  if (region === null || !isAsync(region.fn)) return null;
+  if (!region.isReturned || endsFunction(region)) return region;
+  return { ...region, exits: findExits(region.fn, region.statements) };
 }
 
 /**
- * Like `findSpan`, for a callback that may be skipped and then has no result. The span grows to cover the code that its
+ * Like `findRegion`, for a callback that may be skipped and then has no result. The region grows to cover the code that its
  * exits skip.
  */
-export function findClosedSpan(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementSpan | null {
-  return growSpan(code, handler, nodes, (span) => {
-    const { fn, list, statements } = span;
+export function findClosedRegion(code: Code, handler: FunctionNode, nodes: readonly ts.Node[]): StatementRegion | null {
+  return growRegion(code, handler, nodes, (region) => {
+    const { fn, list, statements } = region;
     const targets = findExits(fn, statements).flatMap((exit) => (ts.isReturnStatement(exit) ? [] : targetOf(exit)));
     if (targets.length > 0) return targets;
     if (statements.at(-1) !== list.statements.at(-1)) return list.statements.slice(-1);
-    if (endsFunction(span)) return [];
+    if (endsFunction(region)) return [];
     return [list];
   });
 }
 
-/** True if nothing of the function runs after the span, so that it can return the callback's result. */
-export function endsFunction({ fn, statements }: StatementSpan): boolean {
+/** True if nothing of the function runs after the region, so that it can return the callback's result. */
+export function endsFunction({ fn, statements }: StatementRegion): boolean {
   const last = statements.at(-1) ?? statements[0];
   return findExits(fn, statements).every(ts.isReturnStatement) && (alwaysExits(last) || isTail(last, fn));
 }
@@ -132,7 +131,7 @@ export function endsFunction({ fn, statements }: StatementSpan): boolean {
  * True if extending `small` to the block's end would hold the transaction across another `await`, or await a returned
  * promise in a `try`.
  */
-function prefersSmallSpan(small: StatementSpan, { fn, statements, promises = [] }: StatementSpan): boolean {
+function prefersSmallRegion(small: StatementRegion, { fn, statements, promises = [] }: StatementRegion): boolean {
   if (isInTry(statements[0]) && promises.some((exit) => !covers(small, exit))) return true;
   const waits = (node: ts.Node): boolean =>
     ts.isAwaitExpression(node) && enclosingFunction(node) === fn && !covers(small, node);
@@ -145,32 +144,32 @@ export function hasNext({ parameters }: FunctionNode): boolean {
 }
 
 /**
- * Grows a span around `nodes` to a fixed point. `withExits` returns the extra nodes needed if the span can exit early.
+ * Grows a region around `nodes` to a fixed point. `withExits` returns the extra nodes needed if the region can exit early.
  */
-function growSpan(
+function growRegion(
   code: Code,
   handler: FunctionNode,
   nodes: readonly ts.Node[],
-  withExits: (span: StatementSpan) => readonly ts.Node[],
+  withExits: (region: StatementRegion) => readonly ts.Node[],
   isInTransaction = false,
-): StatementSpan | null {
+): StatementRegion | null {
   const anchors = new Set(nodes);
   for (;;) {
-    const found = spanAround(code, [...anchors], handler);
+    const found = regionAround(code, [...anchors], handler);
     if (found === null) return null;
-    const span = { ...found, isInTransaction };
+    const region = { ...found, isInTransaction };
     const missing = [
-      ...(span.isReturned ? withExits(span) : []),
-      ...requiredWith(code, span),
-      ...nodes.flatMap((node) => laterAwaitsOf(node, span)),
-    ].filter((node) => !covers(span, node) && !anchors.has(node));
-    if (missing.length === 0) return span;
+      ...(region.isReturned ? withExits(region) : []),
+      ...requiredWith(code, region),
+      ...nodes.flatMap((node) => laterAwaitsOf(node, region)),
+    ].filter((node) => !covers(region, node) && !anchors.has(node));
+    if (missing.length === 0) return region;
     for (const node of missing) anchors.add(node);
   }
 }
 
 /** Returns where the promise of a call, or a list with it, is awaited after it has been kept in a variable. */
-function laterAwaitsOf(anchor: ts.Node, { fn }: StatementSpan): readonly ts.Node[] {
+function laterAwaitsOf(anchor: ts.Node, { fn }: StatementRegion): readonly ts.Node[] {
   const call = ts.findAncestor(anchor, (each) => ts.isCallExpression(each) && enclosingFunction(each) === fn);
   const use = call === undefined ? null : useOf(call);
   if (use?.kind === 'awaited' || (use?.kind === 'returned' && use.isStarted)) return [use.node];
@@ -183,7 +182,7 @@ export function covers({ statements }: Region, node: ts.Node): boolean {
 }
 
 /**
- * Returns the nodes that the span must cover: the handler's calls that lead to a write or a publish, or open a write's
+ * Returns the nodes that the region must cover: the handler's calls that lead to a write or a publish, or open a write's
  * transaction.
  */
 export function anchorsOf(handler: FunctionNode, findings: readonly Finding[]): readonly ts.Node[] {
@@ -260,7 +259,7 @@ export function openersOf(code: Code, handler: FunctionNode, findings: readonly 
 const MAX_OPENER_DEPTH = 4;
 
 /** Returns the statements from the first anchor to the last, in the innermost block that holds them all, or null. */
-function spanAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNode): StatementSpan | null {
+function regionAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNode): StatementRegion | null {
   const holdsAll = (node: ts.Node): node is StatementList =>
     isStatementList(node) && anchors.every((anchor) => anchor !== node && isInside(anchor, node));
   const list = anchors[0] === undefined ? undefined : ts.findAncestor(anchors[0], holdsAll);
@@ -274,12 +273,12 @@ function spanAround(code: Code, anchors: readonly ts.Node[], handler: FunctionNo
   return { fn, list, statements: [first, ...rest], isReturned: exits.length > 0, promises };
 }
 
-/** Returns the nodes that have to be in the callback together with a span. */
-function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
-  const { fn, list, statements } = span;
+/** Returns the nodes that have to be in the callback together with a region. */
+function requiredWith(code: Code, region: StatementRegion): readonly ts.Node[] {
+  const { fn, list, statements } = region;
   const required: ts.Node[] = [];
   const loop = ts.findAncestor(list, (node) => (node === fn ? 'quit' : ts.isIterationStatement(node, false)));
-  // A counter declared before the loop need not move into the span. Moving it would put all iterations into one
+  // A counter declared before the loop need not move into the region. Moving it would put all iterations into one
   // transaction.
   const isCounter = (node: ts.Node): boolean => loop !== undefined && !isInside(node, loop) && !isNarrowable(node);
   const isTyped = /\.[cm]?tsx?$/.test(fileOf(fn));
@@ -287,7 +286,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
   for (const name of statements.flatMap(identifiersIn)) {
     const declaration = findVariable(name, name.text);
     if (declaration === null || enclosingFunction(declaration) !== fn || ts.isParameter(declaration)) continue;
-    if (span.isInTransaction === true && holdsSession(code, declaration)) continue;
+    if (region.isInTransaction === true && holdsSession(code, declaration)) continue;
     // A connection is taken and released inside the scope. A type that was narrowed by an assignment ends at a
     // callback.
     if (holdsSession(code, declaration))
@@ -300,7 +299,7 @@ function requiredWith(code: Code, span: StatementSpan): readonly ts.Node[] {
     )
       required.push(declaration);
   }
-  return isTyped ? [...required, ...findNarrowings(code, span)] : required;
+  return isTyped ? [...required, ...findNarrowings(code, region)] : required;
 }
 
 /**
