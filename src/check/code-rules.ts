@@ -13,7 +13,7 @@ export const newDualWrite: CodeRule = {
   id: 'new-dual-write',
   title: 'A dual write is not in the baseline',
   severity: 'error',
-  problem: 'A handler writes and publishes without one transaction over both.',
+  problem: 'A handler writes and publishes without a transaction that covers both.',
   solution:
     'Store the event in the outbox: `outboxify rewrite <handler> --to dual-publish`. Or accept it with `outboxify check --update-baseline`.',
 };
@@ -23,7 +23,7 @@ export const stageRegression: CodeRule = {
   title: 'A handler no longer stores its event',
   severity: 'error',
   problem:
-    'The baseline knows the handler as dual-publish or outbox-only, and the code is legacy again or has a new gap: its event can be lost.',
+    'The baseline knows the handler as dual-publish or outbox-only, and the code is back at the stage legacy or has a new gap: its event can be lost.',
   solution:
     'Restore the scope or the call of `store`. If the step back is intended, accept it with `outboxify check --update-baseline`.',
 };
@@ -41,7 +41,7 @@ export const fileNotRead: CodeRule = {
   title: 'A file could not be read',
   severity: 'error',
   problem:
-    "The file does not parse, as with the marks of a merge conflict, or can't be opened, or the analysis of one of its functions failed. What it writes and publishes is unknown, so the check says nothing about it.",
+    "The file does not parse, for example because of conflict markers, or can't be opened, or the analysis of one of its functions failed. What it writes and publishes is unknown, so the check says nothing about it.",
   solution: 'Fix the file. If it is not your code, list it under `exclude` in `outboxify.json`.',
 };
 
@@ -77,7 +77,7 @@ export const poolNotJoined: CodeRule = {
   title: 'A service has scopes, and its pool is not joined',
   severity: 'warning',
   problem:
-    'Without `joinPool`, a query below `withOutbox` or `withInbox` takes part only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection. Replicas have to be joined too.',
+    'Without `joinPool`, a query inside `withOutbox` or `withInbox` joins the transaction only through `enlist`. Any other query commits by itself, misses the writes of the scope, and needs a second connection. Replicas have to be joined too.',
   solution: 'Run `outboxify update --join --write`.',
 };
 
@@ -169,7 +169,7 @@ export const connectorMismatch: CodeRule = {
   title: "Debezium's connector would not send an event as the code does",
   severity: 'error',
   problem:
-    'The connector sends every row that is stored. This one would get another topic, lose a header, or arrive although the code has withdrawn it. No baseline accepts this. It is a warning for an entry of `routes.ts`, and for a subscriber that would get both copies without an inbox.',
+    'The connector sends every row that is stored. This one would get another topic, lose a header, or arrive although the code has deleted its row. No baseline accepts this. It is a warning for an entry of `routes.ts`, and for a subscriber that would get both copies without an inbox.',
   solution:
     'Delete the connector files and run `outboxify relay --cdc debezium --write`. If that is refused, change what it names, or use the relay.',
 };
@@ -179,7 +179,7 @@ export const writeOutsideInbox: CodeRule = {
   title: 'A subscriber writes outside its inbox',
   severity: 'error',
   problem:
-    'A subscriber asks the inbox, but one of its writes comes before that, ignores the answer, or is in another transaction. A duplicate repeats that write, or a crash loses it. No baseline accepts this.',
+    'A subscriber checks the inbox for a duplicate, but one of its writes comes before that, ignores the answer, or is in another transaction. A duplicate repeats that write, or a crash loses it. No baseline accepts this.',
   solution:
     'Move the write into `withInbox` or `handleOnce`, or after `isFirstDelivery` in the same transaction. If repeating it is harmless, say so above it: `// outboxify-ignore write-outside-inbox: <why>`.',
 };

@@ -101,7 +101,7 @@ export function assertServices({
     `'services[${index}].root' in '${configFile}': there is no file to look at in '${service.root}', where the service '${service.name}' is said to be.`,
     {
       code: 'service-root-missing',
-      hint: `Correct it in '${configFile}', or run 'outboxify init --force' to detect the services anew.`,
+      hint: `Correct it in '${configFile}', or run 'outboxify init --force' to detect the services again.`,
       file: configFile,
     },
   );

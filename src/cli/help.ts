@@ -21,12 +21,12 @@ Change (a dry run that prints a patch, until you add --write, --commit, --branch
   rewrite <handler> --to <stage>  dual-publish protects it; outbox-only is optional
   recovery                      have an older outbox send its unsent events from the service
   inbox <subscriber>            make one subscriber ignore duplicates
-  relay                         the relay, its whitelist and its deployment unit
-  update                        newer templates into generated code, with your edits kept
+  relay                         generate the relay and its deployment files
+  update                        update the generated code, and keep your edits
 
 Guard and operate
   prove [handlers] -- <command> run your tests without and with the outbox, and compare
-  check                         for CI: no new dual write, no step back, tables and indexes as they must be
+  check                         for CI: fail on a new dual write, a regression, or a faulty table or index
   ci                            write the GitHub workflow or GitLab job that runs the check
   ops lag|failed|show|retry|purge|cut-over|parity   inspect and maintain the tables
 
@@ -59,7 +59,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   scan: {
     usage: 'scan [paths...] [flags]',
     about:
-      'Reports every handler that writes to the database and publishes without one transaction over both.\nRuns none of your code and needs no installed dependencies. Exit code 1 when there are findings; a file that cannot be read is named.',
+      'Reports every handler that writes to the database and publishes without a transaction that covers both.\nRuns none of your code and needs no installed dependencies. Exits with 1 if there are findings, and lists any file that it cannot read.',
     examples: [
       'scan',
       'scan services/orders',
@@ -70,12 +70,12 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   explain: {
     usage: 'explain <finding|handler|subscriber|rule> [flags]',
     about:
-      'Shows the path that proves a finding, why it hurts, what the rewrite would do, and why not if it cannot.\nIt also explains a question, refusal, rule or heuristic by its id.',
+      'Shows the code path of a finding, what can go wrong there, and what the rewrite would do or why it is refused.\nIt also explains a question, refusal, rule or heuristic by its id.',
     examples: ['explain OrderService.place', 'explain src/order.service.ts:12', 'explain 7f3a2c', 'explain lost-event'],
   },
   init: {
     usage: 'init [flags]',
-    about: 'Detects services, ORM, buses, database and migrations, and writes outboxify.json. It holds data only.',
+    about: 'Detects services, ORM, buses, database and migrations, and writes outboxify.json.',
     examples: ['init', 'init --force', 'init --database postgresql'],
   },
   plan: {
@@ -87,7 +87,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   migration: {
     usage: 'migration outbox|inbox [flags]',
     about:
-      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also joins the pool.\nAn existing table gets what it lacks. A dry run without --write.",
+      "Writes the table's migration for the project's own tool, and the code that uses the table. In Node, it also passes your connection pool to joinPool, so that your queries can share a transaction with the outbox.\nIf the table exists, the migration adds only what is missing. Without --write, it only prints the patch.",
     examples: ['migration outbox', 'migration inbox --service payments --write'],
   },
   rewrite: {
@@ -104,7 +104,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   prove: {
     usage: 'prove [handlers...] [flags] -- <command>',
     about:
-      'Runs your tests, or a script that makes requests, with scopes off and on, and compares what each rewritten handler did.\nA third run drops the sends after each commit, as a crash would. The command uses its own database and broker.',
+      'Runs your tests, or a script that makes requests, without and with the outbox, and compares what each rewritten handler did.\nA third run drops the sends after each commit, as a crash would. The command uses its own database and broker.',
     examples: [
       'prove -- npm run test:e2e',
       'prove OrderService.place --reset "npm run db:reset" -- node requests.js',
@@ -114,7 +114,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   inbox: {
     usage: 'inbox <subscriber> [flags]\n       outboxify inbox --all [flags]',
     about:
-      'Makes one subscriber process each event once: inbox row, work and acknowledgement in the right order.\nName the subscriber by its function, its queue or topic, or file:line.',
+      'Makes one subscriber process each event once: it records the event in the inbox together with its writes, and then acknowledges the message.\nName the subscriber by its function, its queue or topic, or file:line.',
     examples: [
       'inbox PaymentsController.onOrderPlaced',
       'inbox PaymentsController.onOrderPlaced --write',
@@ -124,7 +124,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   recovery: {
     usage: 'recovery [flags]',
     about:
-      'Adds recovery to a service that an earlier release has set up: it then sends the events that it has stored but not sent.\nIt first counts the old rows that it would send, close and leave. A new outbox has recovery already.',
+      'Adds recovery to a service that an earlier release has set up: it then sends the events that it has stored but not sent.\nIt first counts the old rows that it would send, mark as sent, or leave pending. A new outbox has recovery already.',
     examples: ['recovery --db "$DATABASE_URL"', 'recovery --service orders --pr'],
   },
   relay: {
@@ -143,7 +143,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   update: {
     usage: 'update [flags]',
     about:
-      'Replaces the runtime, and merges your own generated files with the templates of this version. A dry run without --write.\nWhere you and the template changed the same lines, both stand between markers, as git puts them, and the exit code is 1.',
+      'Replaces the runtime, and merges your own generated files with the templates of this version. Without --write, it only prints the patch.\nWhere you and the template changed the same lines, the file gets conflict markers as in git, and the exit code is 1.',
     examples: ['update', 'update --service orders --write'],
   },
   status: {
@@ -155,7 +155,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   check: {
     usage: 'check [flags]',
     about:
-      "Fails on a new dual write, a step back, a file that can't be read, or a table that is not as it must be. Only --update-baseline writes a file.",
+      'Fails on a new dual write, a handler that no longer stores its event, an unreadable file, or a faulty outbox or inbox table. Only --update-baseline writes a file.',
     examples: [
       'check',
       'check --db',
@@ -167,13 +167,13 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   ci: {
     usage: 'ci [flags]',
     about:
-      'Writes the GitHub workflow or GitLab job that runs the check for every pull or merge request, in the style of those that are there.\nA dry run without --write; it changes no file but its own.',
+      'Writes the GitHub workflow or GitLab job that runs the check for every pull or merge request, in the style of your existing CI files.\nWithout --write, it only prints the patch. It changes no other file.',
     examples: ['ci', 'ci --provider gitlab --write', 'ci --secret DATABASE_URL --write'],
   },
   ops: {
     usage: 'ops lag|failed|show|retry|purge|cut-over|parity [ids...] [flags]',
     about:
-      "Inspects and maintains the outbox and inbox tables. Rows change only with --write.\n'lag' shows the backlog, 'failed' lists failed messages, 'show' prints messages by id, and 'retry' makes failed ones pending again. 'purge' deletes old rows. 'cut-over' closes the rows that were already published directly, before the relay first starts. 'parity' compares stored events with what the inboxes received.",
+      "Inspects and maintains the outbox and inbox tables. Rows change only with --write.\n'lag' shows the backlog, 'failed' lists failed messages, 'show' prints messages by id, and 'retry' makes failed ones pending again. 'purge' deletes old rows. 'cut-over' marks rows as sent if they were already published directly; run it before the relay first starts. 'parity' compares stored events with what the inboxes received.",
     examples: [
       'ops lag',
       'ops show 01890a5d-ac96-774b-bcce-b302099a8057',

@@ -161,7 +161,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       ).choices(['dual-publish', 'outbox-only']),
     )
     .option('--force <why>', 'override a gate that is not met, giving the reason')
-    .option('--db <url>', 'database whose live figures the gate before outbox-only should use')
+    .option('--db <url>', 'database in which to check that the relay delivers, before a rewrite to outbox-only')
     .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
     .option('--accept <id>', 'accept a list of risks, by the id that is printed below it; repeatable', appendValue)
     .option('--event <name>', 'message type to store the event under; by default it is taken from the code')
@@ -202,16 +202,10 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
     .option('--write', 'write the files; without it, print the patch')
     .option('--service <name>', 'in a monorepo, the service to generate this for')
     .addOption(
-      new Option('--inside', "have the service's recovery send every row, and generate no process").conflicts([
-        'module',
-        'transport',
-        'leader',
-        'deploy',
-        'with',
-        'cdc',
-        'rows',
-        'switch',
-      ]),
+      new Option(
+        '--inside',
+        'run the relay inside the service, as part of its recovery, instead of as a separate process',
+      ).conflicts(['module', 'transport', 'leader', 'deploy', 'with', 'cdc', 'rows', 'switch']),
     )
     .option('--module <file#class>', 'root module of the Nest application, if it is not detected')
     .option('--transport <name...>', 'Node: add publishers that no route needs yet, such as kafkajs')
@@ -405,7 +399,7 @@ function change(command: Command): Command {
     )
     .option('--max <n>', 'with --all: make at most this many branches', toCount)
     .option('--service <name>', 'with --all: only this service')
-    .option('--undo', 'take the rewrite back, from its record in .outboxify/undo');
+    .option('--undo', 'revert the rewrite, using its record in .outboxify/undo');
 }
 
 const writingCommands = [

@@ -51,7 +51,7 @@ export const assumptions = {
     "A subscriber that only calls objects such as 'logger', 'metrics', 'cache' or 'redis' can miss an event.",
   'read-only-request': "A request such as 'user.find' changes nothing, even if its reply is dropped.",
   'retry-name':
-    "A received message that is sent on after a failure, with a word such as 'retry' or 'dead', is no new event.",
+    "A received message that is sent on after a failure, with a word such as 'retry' or 'dead', is not a new event.",
   'outbox-relay': "A publish next to an update or delete in a table with 'outbox' in its name is a relay's.",
   'outbox-wake-up': "A message to a queue with 'outbox' in its name only wakes the relay for an event that was stored.",
   'status-column':

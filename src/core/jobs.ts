@@ -22,3 +22,9 @@ export function takesJobs(
 ): boolean {
   return jobs === undefined || jobs.some((name) => taken?.includes(name) ?? !exceptJobs.includes(name));
 }
+
+/** Names what a publish sends in a sentence: its job and queue, or else its destination. */
+export function describeMessage(destination: string | null, job: string | undefined): string {
+  if (job === undefined || job === UNNAMED_JOB || job === destination) return destination ?? 'the event';
+  return destination === null ? `the job ${job}` : `the job ${job} (queue '${destination}')`;
+}

@@ -38,7 +38,7 @@ export class EditSet {
     const known = this.opened.get(file);
     if (known !== undefined) return known;
     const text = this.workspace.read(file);
-    if (text === null) refuseEdit('helper-unresolved', `'${file}' can not be read.`);
+    if (text === null) refuseEdit('helper-unresolved', `'${file}' cannot be read.`);
     const source = parseOnce(file, text);
     const opened: EditedFile = { file, text, source, style: styleOfSource(source, widthOf(this.workspace, file)) };
     this.opened.set(file, opened);

@@ -91,7 +91,7 @@ const summary: Block = {
     `It keeps your text outside the marked blocks, your lines that begin with \`>\`, and your ticks on steps marked ${byHand}.`,
     '',
     '1. For each service: the outbox table.',
-    '2. For each handler, from the top: dual-publish. The legacy publish stays; nothing changes for subscribers.',
+    '2. For each handler, from the top: dual-publish. The direct publish stays; nothing changes for subscribers.',
     '',
     `A service with recovery sends the events that it has stored but not sent, so its handlers are now protected, except in a gap. ${SECOND_HALF}`,
     '',
@@ -99,7 +99,7 @@ const summary: Block = {
     '4. For each service: the relay, after the cut-over if one is listed.',
     '5. For each handler, from the top: outbox-only, once its gates are met.',
     '',
-    `After a rewrite, ${command('prove -- <your test command>')} compares the handler with its legacy code. No step waits for that.`,
+    `After a rewrite, ${command('prove -- <your test command>')} compares the handler with its original code. No step waits for that.`,
   ],
 };
 

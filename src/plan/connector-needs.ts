@@ -48,7 +48,7 @@ export function readCapturedNeeds(
       );
   const withdrawals = findLines(
     /\bwithdraw: true\b/,
-    'withdraws its event if the send fails, but the connector sends every row that was stored',
+    'deletes its stored event if the send fails, but the connector sends every row that was stored',
   );
   const routes = readRouteFiles(workspace, service);
   if (routes.length === 0) return { problems: withdrawals };

@@ -34,7 +34,7 @@ export function deliveryProblems({ services, subscribers }: ProjectFacts): reado
       line,
       key: `${file}#${name}#${index}`,
       handler: name,
-      message: `'${name}' asks the inbox, but this write is not behind the answer in the same transaction: a duplicate repeats it, or a crash loses it.`,
+      message: `'${name}' asks the inbox, but this write is not guarded by the answer in the same transaction: a duplicate repeats it, or a crash loses it.`,
       fix: writeOutsideInbox.solution,
     })),
   );

@@ -292,7 +292,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
       ? [
           gateReason(
             'failed-rows',
-            `${failed} ${failed === 1 ? 'row' : 'rows'} of '${service}' failed: '${invocation} ops failed --service ${shellWord(service)}' shows why.${known?.config.orm === 'doctrine' ? '' : " If no queue is bound for an event, the legacy publish dropped it silently; to keep that behaviour, set 'options: { mandatory: false }' in its route."}`,
+            `${failed} ${failed === 1 ? 'row' : 'rows'} of '${service}' failed: '${invocation} ops failed --service ${shellWord(service)}' shows why.${known?.config.orm === 'doctrine' ? '' : " If no queue is bound for an event, the direct publish dropped it silently; to keep that behaviour, set 'options: { mandatory: false }' in its route."}`,
           ),
         ]
       : []),

@@ -8,6 +8,8 @@ const rewordings: readonly (readonly [before: string, now: string])[] = [
   ['a handler at dual-publish', 'at least one handler at dual-publish'],
   ['## Handlers, most painful first', '## Handlers, highest priority first'],
   ['The legacy publish goes on;', 'The legacy publish stays;'],
+  ['The legacy publish stays;', 'The direct publish stays;'],
+  ['with its legacy code', 'with its original code'],
   ['## Guard', '## Prevent new dual writes'],
   ['by hand, since no rewrite of it can be proved', 'by hand, because outboxify cannot verify a rewrite'],
   ['once dual-publish is done by hand, this plan says how', 'the command appears here once dual-publish is done'],

@@ -213,7 +213,7 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   },
   'cut-over': {
     title: 'Cut over',
-    why: 'Closes the stored events that were already published directly; the relay delivers the others. Every inbox must be live in production first.',
+    why: 'Marks stored events as sent if they were already published directly; the relay delivers the others. Every inbox must be live in production first.',
   },
   relay: {
     title: 'Generate the relay',

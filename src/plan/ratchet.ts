@@ -106,7 +106,7 @@ function newProblem(entry: BaselineEntry, { line, fix }: About, isFirst: boolean
   const accept = isFirst
     ? "There is no baseline yet: 'outboxify check --update-baseline' accepts the dual writes of today."
     : "'outboxify check --update-baseline' accepts it.";
-  const message = `'${entry.handler}' writes and publishes '${entry.event}' without one transaction over both: a crash or a rollback between them is not noticed. ${accept}`;
+  const message = `'${entry.handler}' writes and publishes '${entry.event}' without a transaction that covers both: a crash or a rollback between them is not noticed. ${accept}`;
   return problem(newDualWrite, entry, { line, message, fix });
 }
 

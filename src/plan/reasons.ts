@@ -11,15 +11,15 @@ export const gateReasons = {
   'message-without-id':
     "A stored message is not a JSON object, and its subscriber gets no header, so it carries no event id. An inbox would take the relay's copy for a new message.",
   'no-cut-over':
-    'No cut-over is recorded for the service. The relay would resend events that the legacy publish delivered before the subscribers had an inbox.',
+    'No cut-over is recorded for the service. The relay would resend events that the direct publish delivered before the subscribers had an inbox.',
   'missing-route':
-    'The handler stores an event whose type has no route, or whose route the relay does not list yet. Without the legacy publish, nothing would deliver it.',
-  'no-relay': 'The service has no relay. Without the legacy publish, nothing would deliver the event.',
+    'The handler stores an event whose type has no route, or whose route the relay does not list yet. Without the direct publish, nothing would deliver it.',
+  'no-relay': 'The service has no relay. Without the direct publish, nothing would deliver the event.',
   'connector-not-delivering':
     "The service's Debezium connector was stopped or behind at the last 'status --record', or it was not generated for the event's route.",
   'relay-silent': 'The relay has published nothing yet.',
   'failed-rows':
-    "The relay gave up on some rows after ten attempts (OUTBOX_MAX_ATTEMPTS); 'outboxify ops failed' shows each error. A common cause is an event with no queue bound, which the legacy publish dropped silently. Bind a queue, or set 'options: { mandatory: false }' in its route and deploy the relay. Then 'outboxify ops retry' sends the rows again.",
+    "The relay gave up on some rows after ten attempts (OUTBOX_MAX_ATTEMPTS); 'outboxify ops failed' shows each error. A common cause is an event with no queue bound, which the direct publish dropped silently. Bind a queue, or set 'options: { mandatory: false }' in its route and deploy the relay. Then 'outboxify ops retry' sends the rows again.",
   'relay-lag': 'The oldest pending row has waited too long: the relay is not keeping up.',
   'no-duplicates':
     "A subscriber's inbox has not dropped a duplicate. At dual-publish every event should arrive twice, so one of the two paths is not delivering.",

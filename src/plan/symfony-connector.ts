@@ -43,7 +43,7 @@ export function planSymfonyConnector(workspace: Workspace, service: ServiceConfi
         .filter(([name, topic]) => !connectorRenames(workspace.read(file) ?? '', name, topic))
         .map(([name, topic]) => ({
           code: 'connector-outdated',
-          message: `'${file}' does not send the transport '${name}' to the topic '${topic}'. Write it afresh with 'outboxify relay --cdc debezium --write'.`,
+          message: `'${file}' does not send the transport '${name}' to the topic '${topic}'. Generate it again with 'outboxify relay --cdc debezium --write'.`,
         })),
     };
   });

@@ -173,7 +173,7 @@ export function findSideEffects(on: readonly TraceRecord[], { cite, protection }
       .map(({ text, site = '' }) => `'${text}' left the process while the transaction was open${cite(site)}`),
     ...(protection === 'gap' ? [] : earlyCommits).map((reason) => `the scope committed early (${reason})`),
   ]);
-  if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the legacy code sends`);
+  if (withheld > 0) effects.push(`a rollback withheld ${count(withheld, 'message')} that the original code sends`);
   if (messagesOf(on).some((each) => isWithheld(each) && each.isUncommitted === true))
     effects.push('its send now waits for the commit, so a test that rolls back does not see the message');
   return [...new Set(effects)];

@@ -24,13 +24,13 @@ const texts = {
       'Choose tests that pass and do the same in each run. If they need fresh data, give the command that restores it with --reset.',
   },
   'not-proved': {
-    title: 'The command shows nothing about a handler',
+    title: 'The command did not exercise a handler',
     severity: 'warning',
     problem: 'The handler was not called, or no call stored a message beside a write. Its line gives the cause.',
     solution: 'Give a test or script that starts the service and calls the handler on a real database.',
   },
   'scope-side-effect': {
-    title: 'A scope has an effect that its owner should know',
+    title: 'A scope has a side effect that you should review',
     severity: 'warning',
     problem:
       'A call left the process while rows were locked, a scope committed early, or a rollback withheld a message.',

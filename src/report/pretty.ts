@@ -1,4 +1,5 @@
 import { busLabel, isForOutbox, type Finding, type Handler, type Write } from '../core/finding.js';
+import { describeMessage } from '../core/jobs.js';
 import { shellWord } from '../core/invocation.js';
 import { listNotRead, notReadSentence } from '../core/not-read.js';
 import type { Place, Span } from '../core/place.js';
@@ -150,7 +151,7 @@ function nextLine(finding: Finding, { style, handlers, hasCodemod }: Layout): st
 /** Lost: writes, crash, publish. Phantom: publish, crash, commit. */
 function toRows(finding: Finding, read: (file: string) => string | null): readonly Row[] {
   const { kind, publish, writes, witness } = finding;
-  const event = printable(describeMessage(publish));
+  const event = printable(describeMessage(publish.destination, publish.job));
   const shown = writes.slice(0, 3);
   const home = finding.handler.file;
   const toRow = (write: Write): Row =>
@@ -189,10 +190,6 @@ function writeText({ order, transaction }: Write, kind: Finding['kind']): string
   if (order === 'started') return 'started, not awaited';
   if (kind === 'phantom-event') return transaction === null ? 'committed' : 'written';
   return { committed: 'committed', pending: 'written, not committed yet', after: 'written afterwards' }[order];
-}
-
-function describeMessage({ job, destination }: Finding['publish']): string {
-  return job === undefined || job === destination ? (destination ?? 'the event') : `the job ${job}`;
 }
 
 function crashText({ kind, stage, protection }: Finding, event: string): string {

@@ -37,7 +37,7 @@ export const safeReasons: Readonly<Record<SafeReason, string>> = {
     'The write and the publish are in mutually exclusive branches or in separate tasks, and no loop can run both.',
   'same-transaction': 'The queue lives in the database and joins the transaction of the write.',
   'outbox-store': 'The event is stored in the outbox with the write, and only there.',
-  relay: "The publish is the relay's own.",
+  relay: 'The publish belongs to a relay, which sends events that are already stored.',
   'request-reply': 'Request and reply: the caller waits for the result, and sees a failure.',
   'never-sent':
     "The request is sent only when something subscribes to its reply, and nothing does. To send it, use 'await lastValueFrom(…)' or call '.subscribe()'.",
@@ -47,13 +47,13 @@ export const safeReasons: Readonly<Record<SafeReason, string>> = {
   'observed-only':
     "Its subscribers only log, measure, cache or push to browsers; or it reports a helper's own state and has no listener.",
   synchronous: 'No transport takes the message. Its handlers run at once, and the scan follows them like calls.',
-  test: 'In a test.',
+  test: 'The publish is in test code.',
 };
 
 export const stageTexts: Readonly<Record<Stage, string>> = {
   legacy: 'The handler writes and publishes; nothing is stored in the outbox.',
   'dual-publish':
-    'The event is stored in the outbox with the write, and the legacy publish still sends the same event.',
+    'The event is stored in the outbox with the write, and the direct publish still sends the same event.',
   'outbox-only': 'The event is stored in the outbox with the write; only the relay publishes it.',
 };
 

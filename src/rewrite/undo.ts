@@ -126,7 +126,7 @@ function toFailure(
   const commands = first.map((record) => undoCommand(workspace, record));
   const advice =
     commands.length === 0
-      ? 'Take it back by hand or with git.'
+      ? 'Revert it by hand or with git.'
       : `Undo ${first.map(({ name }) => `'${name}'`).join(' or ')} first: ${commands.join(' or ')}.`;
   return { reasons: [{ code, message: `${message} ${advice} No file was changed.` }], typesChecked: false };
 }

@@ -181,7 +181,7 @@ class ScriptReader implements Runner {
       );
     const said = sql === undefined ? '' : [text, ...textsIn(sql).map((each) => each.text)].join(' ');
     if (sql?.kind !== 'text' && DDL.test(said))
-      this.add(line, [{ kind: 'unknown', table: null, text: said, why: 'its SQL is put together at run time' }], text);
+      this.add(line, [{ kind: 'unknown', table: null, text: said, why: 'its SQL is built at run time' }], text);
   }
 
   private collect(callback: Closure, values: readonly Value[]): readonly Chain[] {

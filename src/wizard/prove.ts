@@ -5,7 +5,7 @@ import type { Session } from './session.js';
 export const PROVE = {
   value: 'prove',
   label: 'Prove it with my tests first',
-  about: 'Writes the change, runs your command with and without the outbox, and takes the change back.',
+  about: 'Writes the change, runs your command with and without the outbox, and reverts the change.',
 } as const satisfies Choice;
 
 /** Runs `prove` on a rewrite that is not kept yet. Returns whether it passed, or null if the person goes back. */

@@ -197,10 +197,10 @@ async function runStep(
   const unnoted = countUnnoted((await session.read()).facts, target.database ?? target.name);
   if (unnoted === 0) return;
   const choice = await session.asker.choose({
-    message: `What should become of the ${unnoted} rows that have no note of their send?`,
+    message: `What should happen to the ${unnoted} rows that do not record whether they were sent?`,
     choices: [
       { value: 'later', label: 'Decide later', about: 'They stay pending, and the relay leaves them alone.' },
-      { value: 'close', label: 'Close them', about: unnotedTexts.close },
+      { value: 'close', label: 'Mark them as sent', about: unnotedTexts.close },
       { value: 'deliver', label: 'Let the relay deliver them', about: unnotedTexts.deliver },
     ],
   });

@@ -143,7 +143,7 @@ export function writeReportFile(absolute: string, text: string): void {
   const file = path.basename(absolute);
   const stats = statOf(absolute);
   if (stats && !stats.isFile()) {
-    throw new ToolError(`'${file}' is there and is no file.`, {
+    throw new ToolError(`'${file}' exists and is not a file.`, {
       code: 'file-exists',
       hint: 'Name another place for the report.',
       file,

@@ -73,7 +73,7 @@ groups:
           severity: warning
         annotations:
           summary: Events of example-service arrive by one path only.
-          description: The relay publishes, and no inbox turns a copy away. Either the legacy publish or the relay does not reach the subscribers.
+          description: The relay publishes, and no inbox drops a duplicate. Either the direct publish or the relay does not reach the subscribers.
   # A Node service reports this counter itself, and a Symfony service through its relay.
   - name: example-service-outbox-switch
     rules:

@@ -8,7 +8,7 @@ use App\Outbox\Runtime\EventId;
 use Symfony\Component\Messenger\Stamp\StampInterface;
 
 /**
- * Identifies an event: both the legacy dispatch and the relay send it, and the inbox drops the second copy.
+ * Identifies an event: both the direct dispatch and the relay send it, and the inbox drops the second copy.
  * Every application that consumes these messages needs this class, under this name, to decode them.
  */
 final class EventIdStamp implements StampInterface

@@ -85,7 +85,7 @@ module.exports = { place, pay, trace, undo, mail, ship, listen };
 
     for (const [name, code, text] of [
       ['trace', 'route-captured', varying],
-      ['undo', 'route-captured', 'withdraws its event'],
+      ['undo', 'route-captured', 'deletes its stored event'],
       ['mail', 'route-not-kafka', 'does not go to Kafka'],
       ['ship', 'subscriber-without-inbox', 'has no inbox'],
     ] as const) {

@@ -382,7 +382,7 @@ test('a report goes where the user says, in the project or out of it', async () 
   }
   expect(await outboxify(['scan', '--output', outside], { cwd })).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('is there and is no file'),
+    stderr: expect.stringContaining('exists and is not a file'),
   });
 });
 

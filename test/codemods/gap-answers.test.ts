@@ -196,7 +196,7 @@ describe("the answer 'harmless'", () => {
       stage: 'dual-publish',
       rewrite: { protection: 'last-write' },
     });
-    expect((await rewrite('renew', '--answer', 'gap=harmless')).message).toContain('it writes or publishes');
+    expect((await rewrite('renew', '--answer', 'gap=harmless')).message).toContain('one that writes or publishes');
   });
 });
 

@@ -355,7 +355,7 @@ it('names the scopes of earlier releases that have to be redone', async () => {
     'src/outbox/index.js',
     `${read('src/outbox/index.js')}\nexports.afterCommit = require('./runtime/scope').afterCommit;\n`,
   );
-  expect(await reasons(moved)).toEqual([expect.stringContaining('was moved behind the commit')]);
+  expect(await reasons(moved)).toEqual([expect.stringContaining('was moved after the commit')]);
 });
 
 it('takes a listener that starts in the next turn, and leaves its emitter and options as they are', async () => {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { outboxify } from '../cli/in-process.js';
 import { project, script } from '../codemods/publish-kit.js';
 
 const head = `const Queue = require('bull');
@@ -72,4 +73,10 @@ export class Chores {
   const subscribers = scan.subscribers.map((each) => ({ ...each, name: `${each.name}There`, file: 'worker.ts' }));
   write('worker.json', JSON.stringify({ ...scan, root: '/worker', subscribers }));
   expect(listBlocking(await run('relay', '--subscribers', 'worker.json'))).toBe('feed rest feedThere restThere');
+});
+
+it('names the job that a crash loses, and its queue', async () => {
+  const { cwd } = await project(script(head, { lend: "await queue.add('sell', { id });" }), ['bull']);
+  for (const command of [['scan'], ['explain', 'lend']])
+    expect((await outboxify(command, { cwd })).stdout).toContain("a crash here loses the job sell (queue 'chores')");
 });

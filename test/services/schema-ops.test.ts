@@ -171,7 +171,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     expect(printed.join('')).toMatch(/"payload": \{"total": 12345678901234567890\}/);
     const output = await text({ action: 'show', ids: [id] });
     expect(output).toContain('status    failed, 5 failed attempts\n');
-    expect(output).toMatch(/inbox {5}billing {2}\S+Z, 1 copies turned away\n/);
+    expect(output).toMatch(/inbox {5}billing {2}\S+Z, 1 duplicates dropped\n/);
     await expect(runOps(complete({ action: 'show', ids: [randomUUID()] }))).rejects.toMatchObject({
       code: 'unknown-event',
     });
@@ -288,7 +288,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     const output = await text({ action: 'cut-over', write: true });
     const instant = /^OUTBOX_CUT_OVER_AT=(\S+)$/m.exec(output)?.[1] ?? '';
     expect(Math.abs(secondsSince(instant))).toBeLessThan(minute);
-    expect(output).toContain(`2 rows from before ${instant} are marked as delivered by the legacy publish.`);
+    expect(output).toContain(`2 rows from before ${instant} are marked as sent by the direct publish.`);
     expect(await statuses(database)).toEqual({ sent: 2 });
   });
 

@@ -228,7 +228,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
         await terminal.choose('What next?', 'Cut over');
         await terminal.choose('Is every inbox live in production?', 'Yes');
         await terminal.choose('Cut over?', 'Commit to main');
-        await terminal.choose('What should become of the 1 row', 'Close them');
+        await terminal.choose('What should happen to the 1 row', 'Mark them as sent');
         await terminal.choose('What next?', 'Generate the relay');
         expect(await database.query("SELECT id FROM outbox WHERE status = 'pending'")).toEqual([]);
         await terminal.choose('Generate the relay?', 'Commit to main');

@@ -401,7 +401,7 @@ describe('the rewrites to redo', () => {
       'a call that was moved without a stored answer',
       `${FLUSH} $this->post->send($order); ${SEND}`,
       { answers: { 'external:src/Service/Subject.php:Subject.run:post.send': 'after' } },
-      ['moved behind the commit'],
+      ['moved after the commit'],
     ],
   ])('with %s', async (_, body, wishes, reasons) => {
     const shop = subject(body);

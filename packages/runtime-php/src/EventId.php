@@ -29,7 +29,7 @@ final class EventId
         return vsprintf('%s%s-%s-%s-%s-%s%s%s', str_split(strtolower($hex), 4));
     }
 
-    /** Returns the value as a lower-case UUID, or null if it is none. */
+    /** Returns the value as a lower-case UUID, or null if it is not one. */
     public static function parse(mixed $value): ?string
     {
         $text = \is_string($value) || $value instanceof \Stringable ? strtolower((string) $value) : '';

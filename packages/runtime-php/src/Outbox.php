@@ -87,7 +87,7 @@ class Outbox implements OutboxInterface
      * @param bool           $withdraw      deletes the row of a message whose send fails, as a catch may undo the work
      * @param bool           $hold          false commits each write at once, for work that others observe
      * @param string         $protection    'all-writes', 'last-write' or 'gap'. The first two are checked at run time
-     * @param bool           $recover       leaves a message to recovery during an outage; other failures withdraw it
+     * @param bool           $recover       leaves a message to recovery during an outage; other failures delete it
      */
     public function quiet(
         bool $together = false,

@@ -22,7 +22,7 @@ final class RecoveryMode
         return 'off' === ScopeSwitch::readVariable('OUTBOX_RECOVERY') || 'test' === $environment;
     }
 
-    /** Whether a send closes its row, and only unconfirmed rows are sent later. A mistyped mode repeats no message. */
+    /** Whether a send marks its row as sent, so only unconfirmed rows are sent later. A mistyped mode repeats none. */
     public static function recovers(): bool
     {
         return self::isPresent() && 'relay' !== RecoverySettings::MODE;

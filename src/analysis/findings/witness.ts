@@ -1,4 +1,5 @@
 import { OUTBOX, type Handler, type WitnessStep } from '../../core/finding.js';
+import { describeMessage } from '../../core/jobs.js';
 import type { Span } from '../../core/place.js';
 import type { CallNode } from '../domain/effects.js';
 import type { Pair } from '../domain/occurrences.js';
@@ -23,8 +24,9 @@ export function witnessOf(handler: Handler, pair: Pair, depth: number, { textOf 
   };
   const write = [...calls(pair.write.stack.slice(depth), textOf), writeStep(pair, textOf)];
   const publish = [...calls(pair.publish.stack.slice(depth), textOf), publishStep(pair, textOf)];
-  const { bus, destination: to } = pair.publish.effect;
-  const destination = bus === OUTBOX ? `the event for '${to ?? ''}'` : (to ?? 'the event');
+  const { bus, destination: to, jobs } = pair.publish.effect;
+  const job = jobs?.length === 1 ? jobs[0] : undefined;
+  const destination = bus === OUTBOX ? `the event for '${to ?? ''}'` : describeMessage(to, job);
   const last = publish.at(-1) as Draft;
   const steps: Draft[] =
     pair.order === 'committed'

@@ -195,7 +195,7 @@ function notSure({ indexes }: ModelTable, role: TableRole): Problem[] {
       object: name,
       file: '',
       line: 0,
-      message: `CREATE INDEX CONCURRENTLY IF NOT EXISTS is content with an INVALID '${name}', as an attempt that was broken off leaves it: the migration then succeeds, and no query uses the index.`,
+      message: `CREATE INDEX CONCURRENTLY IF NOT EXISTS accepts an INVALID '${name}', which an interrupted attempt leaves: the migration then succeeds, and no query uses the index.`,
       fix: `DROP INDEX CONCURRENTLY IF EXISTS "${name}";`,
     }));
 }

@@ -231,7 +231,7 @@ const explanations: Readonly<
   ETIMEDOUT: {
     code: 'database-unreachable',
     message: 'did not answer in time',
-    hint: 'See whether a firewall stands between, or correct host and port of the URL.',
+    hint: 'See whether a firewall blocks the connection, or correct host and port of the URL.',
   },
   KnexTimeoutError: {
     code: 'database-locked',

@@ -55,7 +55,7 @@ export async function checkTables(
   const result = await withMigrationToRun(await checkUrl(url, tables, roles), project);
   if (options.probe !== true) return result;
   if (result.problems.some(({ severity }) => severity === 'error')) {
-    context.out.note('No probe: mend the errors first.');
+    context.out.note('No probe: fix the errors first.');
     return result;
   }
   const template = (file: string): string => readTemplate(`outbox/${file}`);

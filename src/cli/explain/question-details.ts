@@ -9,10 +9,10 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
   ],
   database: [
     'Answer `yes` if the queries use the joined pool, or in PHP the default connection. For a library, all applications that run it must use one database. With a database for each tenant, each needs the tables and a relay.',
-    'In Node, a handler is not held up merely because the source does not show its pool: the pull request lists that under "Deploy first". The question is asked for a subscriber, and where the source points to another pool.',
+    'In Node, a rewrite is not blocked merely because the source does not show its pool: the pull request lists that under "Deploy first". The question is asked for a subscriber, and where the source points to another pool.',
   ],
   connection: [
-    'This holds up no rewrite. By default (`own`) the route gets its own connection: `relay` names the variable for its address, and the relay does not start without it. `default` shares the usual connection.',
+    'This question does not block a rewrite. By default (`own`) the route gets its own connection: `relay` names the variable for its address, and the relay does not start without it. `default` shares the usual connection.',
   ],
   'event-id': [
     'Answer `yes` if the field identifies the message, and otherwise rename it first. In Node, `inbox` asks if the subscriber mentions the field, but not if only a function that it calls does. It also asks if a subscriber without an inbox spreads an object into several messages for this one.',
@@ -56,7 +56,7 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
   consumer: ['Answer `yes` if all consumers have the class `EventIdStamp`.'],
   'integration-event': ['Answer `yes` if middleware, serializers and other applications are ready for the new class.'],
   'replica-set': [
-    'This holds up no rewrite. The pull request lists it under "Deploy first" unless the source or a Compose file shows a replica set, and `check --db` tests it.',
+    'This question does not block a rewrite. The pull request lists it under "Deploy first" unless the source or a Compose file shows a replica set, and `check --db` tests it.',
   ],
   commit: ['Answer `throw` if a caller handles that error. It is not asked if the error can be passed to `next`.'],
   closed: [
@@ -71,13 +71,13 @@ export const questionDetails: Readonly<Record<string, readonly string[]>> = {
     'Answer `by-hand` if every request uses the same client, and fill in `findClient` in the route. With BullMQ Pro, change the queue class of the relay.',
   ],
   result: [
-    'With `stand-in`, the caller of a publish gets a substitute for the answer of the broker. With `none`, a duplicate returns `undefined`, and a type assertion keeps the declared type.',
+    'With `stand-in`, the caller of a publish gets a placeholder for the answer of the broker. With `none`, a duplicate returns `undefined`, and a type assertion keeps the declared type.',
   ],
   unawaited: [
     'With `wait`, the handler waits for it. One answer about a shared function serves every handler that reaches it.',
   ],
   background: [
-    'Its writes and messages are no safer than before. One answer about a shared function serves every handler that reaches it.',
+    'The outbox does not protect the writes and messages of that work. One answer about a shared function serves every handler that reaches it.',
   ],
   'hook-publish': ['The hook remains a finding.'],
   time: [

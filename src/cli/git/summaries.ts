@@ -142,11 +142,11 @@ export function cutOverSummary(
   { marked, handedOver, rest }: CutOverResult,
 ): Description {
   return summary(`outbox: record the cut-over of ${service}`, `cut-over-${service}`, (quote) => [
-    `Rows from before ${quote(instant)} that the legacy publish has sent are marked as delivered (${marked} in this run). The relay delivers those that it missed (${handedOver}).`,
+    `Rows from before ${quote(instant)} that the direct publish has sent are marked as sent (${marked} in this run). The relay delivers those that it missed (${handedOver}).`,
     ...(rest.unnoted === 0
       ? []
       : [
-          `${rest.unnoted} rows have no note of their send, and wait for ${quote('--unnoted close')} or ${quote('--unnoted deliver')}.`,
+          `${rest.unnoted} rows do not record whether they were sent, and wait for ${quote('--unnoted close')} or ${quote('--unnoted deliver')}.`,
         ]),
     'The database has already changed. Reverting this commit removes only the record.',
   ]);

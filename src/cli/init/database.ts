@@ -43,7 +43,7 @@ export function databaseNotes(workspace: Workspace, service: ServiceConfig, file
   if (!lacksDatabase(service)) return [];
   return [
     isOnMongodb(workspace, service)
-      ? `'${service.name}' reaches MongoDB through ${service.orm ?? ''}. 'scan' and 'check' work, but an outbox on MongoDB needs Mongoose or the MongoDB driver, which TypeORM may stand on.`
+      ? `'${service.name}' reaches MongoDB through ${service.orm ?? ''}. 'scan' and 'check' work, but an outbox on MongoDB needs Mongoose or the MongoDB driver, which TypeORM can use too.`
       : `The database of '${service.name}' was not found. Run 'outboxify init --force --database postgresql' (or mysql, mariadb, sqlite), or set 'database' of the service in ${file}.`,
   ];
 }

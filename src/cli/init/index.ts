@@ -43,7 +43,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   if (before !== null && !options.force) {
     throw new ToolError(`'${file}' exists already.`, {
       code: 'file-exists',
-      hint: `'outboxify init --force' detects the services anew and keeps the other fields; or edit the file.`,
+      hint: `'outboxify init --force' detects the services again and keeps the other fields; or edit the file.`,
       file,
     });
   }
@@ -103,7 +103,7 @@ export async function runInit(options: InitOptions): Promise<ExitCode> {
   const next = await nextFirstStep({ workspace, config }, analysis.result.findings, { hasConfig: true, saving });
   out.print(
     next ??
-      `Next: no dual write was found. To add the outbox table all the same, run 'outboxify migration outbox ${saving}'.`,
+      `Next: no dual write was found. To add the outbox table anyway, run 'outboxify migration outbox ${saving}'.`,
   );
   return exitCode.ok;
 }
@@ -138,7 +138,7 @@ function assertManifest(workspace: Workspace): void {
   const broken = brokenManifests(workspace).find(({ file }) => file === 'package.json');
   if (broken === undefined) return;
   const line = Number(/\d+$/.exec(broken.message)?.[0] ?? 1);
-  throw new ToolError(`'package.json' (line ${line}) is not JSON, so the stack of the project can't be told.`, {
+  throw new ToolError(`'package.json' (line ${line}) is not JSON, so the stack of the project cannot be detected.`, {
     code: 'manifest-not-json',
     hint: 'Mend it, and run the command again.',
     file: 'package.json',

@@ -14,7 +14,7 @@ export function printPlan(run: OpsRun, { instant, backlog }: CutOverPlan): void 
   const sum = (kinds: readonly (keyof Backlog)[]): number => kinds.reduce((total, kind) => total + backlog[kind], 0);
   const result = { marked: sum(close), handedOver: sum(deliver), rest: backlog };
   if (run.options.format === 'json') return printJson(run, instant, result);
-  out.print(`${result.marked} pending rows from before ${instant} would be marked as delivered by the legacy publish.`);
+  out.print(`${result.marked} pending rows from before ${instant} would be marked as sent by the direct publish.`);
   if (result.handedOver > 0)
     out.print(`${result.handedOver} rows without a confirmed send would be left to the relay.`);
   printUnnoted(run, backlog);
@@ -28,7 +28,7 @@ export function printResult(run: OpsRun, instant: string, result: CutOverResult)
   if (run.options.format === 'json') return printJson(run, instant, result);
   const { marked, handedOver, rest } = result;
   const left = countLeft(run, rest);
-  out.print(`${marked} rows from before ${instant} are marked as delivered by the legacy publish.`);
+  out.print(`${marked} rows from before ${instant} are marked as sent by the direct publish.`);
   if (handedOver > 0)
     out.print(`${handedOver} rows without a confirmed send stay pending: the relay will deliver them.`);
   if (left > 0) out.print(`${left} more are left, locked by another session or stored in the meantime: run it again.`);
@@ -41,7 +41,7 @@ function printUnnoted({ context: { out }, options }: OpsRun, { unnoted }: Backlo
   if (unnoted === 0 || options.unnoted !== undefined) return;
   out.print(
     [
-      `The cut-over cannot tell whether ${unnoted} ${unnoted === 1 ? 'row was' : 'rows were'} sent: the code that stored them notes no sends, like that of outboxify 0.2.0 and earlier.`,
+      `The cut-over cannot tell whether ${unnoted} ${unnoted === 1 ? 'row was' : 'rows were'} sent: the code that stored them does not record its sends, like that of outboxify 0.2.0 and earlier.`,
       'They stay pending, and the relay leaves them alone, until you run this again with one of:',
       `  --unnoted close     ${unnotedTexts.close}`,
       `  --unnoted deliver   ${unnotedTexts.deliver}`,

@@ -17,7 +17,7 @@ export async function runLag({ context, options, database }: OpsRun): Promise<Ex
     out.print(
       `pending  ${countText(outbox.pending)}${outbox.oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(outbox.oldestPendingSeconds)}`}`,
     );
-    if (outbox.missed.count > 0) out.print(`missed   ${countText(outbox.missed)} of these, by the legacy publish`);
+    if (outbox.missed.count > 0) out.print(`missed   ${countText(outbox.missed)} of these, by the direct publish`);
     out.print(`failed   ${countText(outbox.failed)}`);
     out.print(
       `sent     ${countText(outbox.sent)}${outbox.cutOver.count === 0 ? '' : `, of these ${countText(outbox.cutOver)} by the cut-over`}`,
@@ -29,7 +29,7 @@ export async function runLag({ context, options, database }: OpsRun): Promise<Ex
     }
   }
   for (const { consumer, messages, duplicates } of inbox?.consumers ?? []) {
-    out.print(`inbox    ${printable(consumer)}  ${messages} messages, ${duplicates} duplicates turned away`);
+    out.print(`inbox    ${printable(consumer)}  ${messages} messages, ${duplicates} duplicates dropped`);
   }
   return exitCode.ok;
 }

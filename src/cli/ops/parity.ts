@@ -40,7 +40,7 @@ export async function runParity(run: OpsRun): Promise<ExitCode> {
     out.note(
       `Looked at up to ${until}, in ${inboxes.length === 0 ? 'no inbox: none is there' : `the inbox of ${inboxes.map((address) => `'${address}'`).join(', ')}`}; '--inbox-db <url>' names more.`,
     );
-    if (isCapped) out.note(`Only the newest ${window.limit} are looked at; '--limit <n>' takes more.`);
+    if (isCapped) out.note(`Only the newest ${window.limit} are looked at; '--limit <n>' compares more.`);
     if (types.some(({ paths, consumers }) => paths === 2 && consumers.some(({ once }) => once > 0)))
       out.note('An event that came once was lost on one of the two paths; the inbox does not know on which.');
   }

@@ -72,7 +72,7 @@ function toText(message: StoredMessage | null, receipts: readonly Receipt[]): st
         ];
   const received = receipts.map(
     ({ consumer, processedAt, duplicates }) =>
-      `inbox     ${printable(consumer)}  ${processedAt}, ${duplicates} copies turned away`,
+      `inbox     ${printable(consumer)}  ${processedAt}, ${duplicates} duplicates dropped`,
   );
   return [...lines, ...(received.length === 0 ? ['inbox     no consumer has it here'] : received)].join('\n');
 }

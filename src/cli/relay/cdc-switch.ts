@@ -103,18 +103,18 @@ function print(
       `The relay may stop: what was stored before ${instant} is published, and the connector delivers what came later.`,
     );
     out.note(
-      "What both deliver until then is turned away by the inboxes. From now on rows stay 'pending': nobody marks them.",
+      "Until then both deliver, and the inboxes drop the duplicates. From now on rows stay 'pending': nobody marks them.",
     );
     return;
   }
   out.print(
-    `The connector has delivered what was stored before ${instant}.${marked > 0 ? ` ${marked} rows are marked so.` : ''}`,
+    `The connector has delivered what was stored before ${instant}.${marked > 0 ? ` ${marked} rows are marked as sent.` : ''}`,
   );
   out.print(`OUTBOX_CUT_OVER_AT=${instant}`);
   out.note(
     [
       ...(options.write === true ? [] : ["Run it again with '--write' to mark these rows as well."]),
-      '  1. start the relay with that setting, while the connector still runs: the inboxes turn away what both deliver',
+      '  1. start the relay with that setting, while the connector still runs: the inboxes drop the duplicates',
       '  2. when the relay keeps up, delete the connector in Kafka Connect',
       ...(slot === null
         ? []

@@ -97,7 +97,7 @@ async function write(
     return refused(
       different.map(({ file }) => ({
         code: 'file-exists',
-        message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.`,
+        message: `'${file}' exists and differs: move your changes aside, or delete the file to generate it again.`,
       })),
     );
   return saveChanges(
@@ -138,7 +138,7 @@ function print(
   const { connector, variables } = connectorNames(service);
   out.note(
     [
-      ...(outcome.outcome === 'dry-run' ? ["Run it again with '--write' to have these files."] : []),
+      ...(outcome.outcome === 'dry-run' ? ["Run it again with '--write' to create these files."] : []),
       'Before the connector starts for the first time:',
       `  1. run outbox-connector.sql${headers === undefined ? '' : ' and then outbox-connector.captured.sql'} on the database of the service, and give the new user a password`,
       `  2. give Kafka Connect the config provider 'env' and the variables ${variables}_…; no secret is in the files`,

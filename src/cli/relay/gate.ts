@@ -29,7 +29,7 @@ export function relayGate(
     .map((route): Reason => {
       return {
         code: 'unresolved-route',
-        message: `The route of '${route.type}' is not resolved: enter the destination of the legacy publish in routes.ts.`,
+        message: `The route of '${route.type}' is not resolved: enter the destination of the direct publish in routes.ts.`,
       };
     });
   const unguarded = subscribers.flatMap((subscriber) => {

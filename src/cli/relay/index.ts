@@ -143,7 +143,7 @@ function routesOf({ workspace }: CommandContext, service: ServiceConfig): readon
   if (routes === null) {
     throw new ToolError(`'${file}' exports no object 'routes'.`, {
       code: 'routes-unreadable',
-      hint: "Write the whitelist as 'export const routes = { … } satisfies Record<string, Route>;', in JavaScript as 'const routes = { … };'.",
+      hint: "Write the routes as 'export const routes = { … } satisfies Record<string, Route>;', in JavaScript as 'const routes = { … };'.",
       file,
     });
   }
@@ -212,7 +212,7 @@ async function apply(
     return refused(
       different.map(({ file }) => ({
         code: 'file-exists',
-        message: `'${file}' exists and differs: move your changes aside, or delete the file to have it written afresh.`,
+        message: `'${file}' exists and differs: move your changes aside, or delete the file to generate it again.`,
       })),
     );
   }

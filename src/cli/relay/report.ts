@@ -68,7 +68,7 @@ function nextSteps({
           'set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older',
         ]
       : [
-          `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it closes the rows that were sent, and prints the instant`,
+          `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it marks the directly published rows as sent, and prints the instant`,
           'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
         ];
   const start = startSteps ?? [

@@ -116,7 +116,7 @@ async function withProof(context: CommandContext, options: ChangeOptions, job: J
   };
   if (proof !== undefined) return { ...draft, description, attached: await uncommittedProofFiles(context.cwd, proof) };
   const isOnBranch = options.pr === true || options.branch !== undefined;
-  const prove = `compare it with the legacy code${isOnBranch ? ', on its branch' : ''}: ${proveCommand(name)}`;
+  const prove = `compare it with the original code${isOnBranch ? ', on its branch' : ''}: ${proveCommand(name)}`;
   const publish = isOnBranch ? `\n  Then add the result to the pull request: ${publishCommand(name)}` : '';
   return { ...draft, description, next: adviseNext(`${prove}${publish}`)[0] };
 }

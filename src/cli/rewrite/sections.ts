@@ -176,7 +176,7 @@ function describeMoment(prepared: Prepared): string {
 
 /** For a scope of an earlier release. */
 export function outcomeSections(name: string, prepared: Prepared, quote: Quote): readonly Section[] {
-  const before = 'Until now a failed send failed the request, and its event was sent later all the same.';
+  const before = 'Until now a failed send failed the request, and its event was still sent later.';
   return [
     { title: 'What changes', lines: [...followUps(prepared, quote, 'outage', ...CHANGES), before] },
     rollBack(`rewrite ${shellWord(name)}`, 'The handler then stays at dual-publish.', quote),

@@ -198,7 +198,7 @@ function figureLines({ outbox, inbox }: Figures, hasRecovery = false): readonly 
       : [
           line(
             'missed',
-            `${countText(outbox.missed)} ${outbox.missed.count === 1 ? 'event' : 'events'} that the legacy publish did not send; ${hasRecovery ? 'they wait for recovery, or their send is under way' : 'the relay delivers them after the cut-over'}`,
+            `${countText(outbox.missed)} ${outbox.missed.count === 1 ? 'event' : 'events'} that the direct publish did not send; ${hasRecovery ? 'they wait for recovery, or their send is under way' : 'the relay delivers them after the cut-over'}`,
           ),
         ]),
     ...(outbox === null || (!hasRecovery && outbox.recovered.count === 0)

@@ -143,7 +143,7 @@ export function chooseDatabase(
   return (
     given.detected ?? {
       code: 'unknown-database',
-      message: `Which database the migrations are for can't be told from the drivers of '${project.root}'. ${hint}`,
+      message: `The kind of database cannot be detected from the drivers of '${project.root}'. ${hint}`,
     }
   );
 }

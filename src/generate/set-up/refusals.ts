@@ -59,7 +59,7 @@ function notPartitioned(
     ];
   if (live !== null && isLive(live) && live.kind === 'table')
     return [
-      `'--partitions' can't be carried out: '${name}' is there without partitions, and has to be made anew for them.`,
+      `'--partitions' can't be carried out: '${name}' is there without partitions, and has to be recreated to get them.`,
     ];
   return name.length > longestPartitioned
     ? [

@@ -62,7 +62,7 @@ export function planUpgrade(
   if (answer !== true)
     return refuse(
       'option-not-possible',
-      `'${name}' is there and lacks something, and that can't be mended: ${answer ?? `changes of a table are not written for ${tool.title}`}. 'outboxify check --db <url>' prints the statements.`,
+      `'${name}' is there and lacks something, and that cannot be fixed: ${answer ?? `changes of a table are not written for ${tool.title}`}. 'outboxify check --db <url>' prints the statements.`,
     );
 
   const isApart = request.isConcurrent && comparison.index?.concurrently != null;

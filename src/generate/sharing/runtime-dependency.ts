@@ -27,7 +27,7 @@ export function dependOnRuntime(workspace: Workspace, given: readonly ServiceCon
   if (users.length === 0 && !given.some((each) => wouldPublishTarball(workspace, each)))
     throw new UsageError(reasons.join(' ') || 'No Node service with a supported ORM or driver was found.', {
       code: 'option-not-possible',
-      hint: "Leave out '--runtime package' to have a copy of the runtime.",
+      hint: "Leave out '--runtime package' to get a copy of the runtime.",
     });
   return {
     services: given.map((each) => (users.includes(each) ? withPlace(each, packagePlace) : each)),

@@ -50,7 +50,7 @@ export function shareRuntimes(
     if (place === null) {
       if (hasCommonInstall(workspace, group))
         notes.push(
-          `${names} each get a runtime of their own, because no library of theirs can take it. To have it once, run 'outboxify init --force --shared-runtime <new folder>'.`,
+          `${names} each get a runtime of their own, because no library of theirs can take it. To share one runtime, run 'outboxify init --force --shared-runtime <new folder>'.`,
         );
       continue;
     }

@@ -225,7 +225,7 @@ async function formattedLike(
 
 const explanations: Readonly<Record<NonNullable<FileUpdate['note']>, string>> = {
   deleted:
-    "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' writes it afresh; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
+    "has been deleted or moved, and its template has changed since. 'outboxify relay' or 'outboxify migration' generates it again; where the whole folder has moved, name it as 'outbox' of the service in outboxify.json.",
   'runtime-edited':
     "has been edited, and an update replaces the runtime whole. Save what you need of the edit, then run 'outboxify update --overwrite --write'.",
   'runtime-overwritten': 'has edits, which this update overwrites.',

@@ -44,7 +44,7 @@ export interface RewriteWishes {
 const relayUnknown: Reason = {
   code: 'gate-not-met',
   message:
-    'Nothing says that the relay delivers: it has to run, with the cut-over done and an inbox at every subscriber, before the legacy publish may go.',
+    'Nothing says that the relay delivers: it has to run, with the cut-over done and an inbox at every subscriber, before the direct publish may go.',
 };
 
 const keptAnswersOf = oncePerObject(readKeptAnswers);

@@ -23,7 +23,7 @@ export const refusalReasons = {
     "The service's inbox code is missing or too old. `migration inbox --write` generates it, and `update --write` updates it.",
   'nothing-to-rewrite': 'No finding of this handler is at the stage that the rewrite starts from.',
   'nothing-to-protect':
-    'A scope would save the event neither in a crash nor in an outage of the broker. The refusal names the line to move.',
+    'The rewrite would not protect the event from a crash or from an outage of the broker. The refusal names the line to move.',
   'already-there': 'The handler or subscriber is already at the stage that was asked for.',
   'no-codemod': 'The write or the publish goes through a library that no codemod knows how to rewrite.',
   'in-process': 'The publish goes to an in-process bus, which a relay in another process cannot reach.',
@@ -78,7 +78,7 @@ export const refusalReasons = {
   ),
   'connection-options':
     "The broker connection has a 'serializer' or 'defaultPublishOptions' that change each message, and the relay would not apply them.",
-  'destination-varies': explicitOnly('The destination is put together at run time, and a message type has one route.'),
+  'destination-varies': explicitOnly('The destination is built at run time, and a message type has one route.'),
   'no-event-name': explicitOnly('The source shows no name for the event; `--event <name>` gives it one.'),
   'route-conflict':
     'The message type has another route already, or its publishes use clients or destinations that one route cannot cover.',
@@ -99,7 +99,7 @@ export const refusalReasons = {
     'A call outside the database can neither run in the transaction nor wait for the commit, or a loop polls the database after the publish.',
   'unknown-call':
     'A call inside what becomes the transaction cannot be resolved; it may use the database outside of it.',
-  'publish-in-span': explicitOnly('Another publish stands between the write and the publish.'),
+  'publish-in-span': explicitOnly('Another publish runs between the write and the publish.'),
   'reassigned-variable': explicitOnly(
     'A variable that lives outside the transaction is assigned between write and publish.',
   ),
@@ -109,7 +109,7 @@ export const refusalReasons = {
   'receiver-unknown': 'The source does not show which client, repository or manager a query goes through.',
   'active-record': explicitOnly('The entity saves itself (active record), so it cannot be passed a transaction.'),
   'several-data-sources':
-    'The queries use several databases or connections, or another one than the outbox. One transaction cannot span them.',
+    'The queries use several databases or connections, or a different one from the outbox. One transaction cannot span them.',
   'no-data-source': 'The handler has no access to a data source, and none can be injected.',
   'not-injectable':
     'Dependency injection cannot give the class what the rewrite needs: a data source, or in PHP the outbox or inbox.',
@@ -124,8 +124,8 @@ export const refusalReasons = {
   'helper-own-transaction': 'A function on the way to the write opens its own transaction.',
   'write-outside-inbox':
     'The subscriber has an inbox, but a write is outside it, so a duplicate repeats that write. Move it into `withInbox` or `handleOnce`, or after `isFirstDelivery` in the same transaction.',
-  'helper-unresolved': 'A function on the way to the write could not be found in the project.',
-  'transaction-shape': 'The transaction has a shape that the codemod cannot join soundly.',
+  'helper-unresolved': 'A function that the handler calls to reach the write could not be found in the project.',
+  'transaction-shape': 'The code manages its transaction in a way that the codemod cannot safely join.',
   'no-sound-place': explicitOnly('The publish cannot be moved to after the commit.'),
   'gate-not-met': 'The gate before this stage is not met; `--force <why>` overrides it and the commit says why.',
   'no-write':
@@ -136,7 +136,7 @@ export const refusalReasons = {
     'After its transaction the subscriber does more than acknowledge, which a redelivery would no longer repeat.',
   'message-part': 'The subscriber receives only some fields of its message, so the inbox cannot read the `eventId`.',
   'event-id-lost': 'A pipe between the bus and the subscriber takes the `eventId` out of the message.',
-  'subscriber-shape': 'The subscriber has a shape that the codemod does not know.',
+  'subscriber-shape': 'The subscriber is written in a way that the codemod does not support.',
   'subscriber-result-used': "The bus uses the subscriber's return value.",
   'acknowledge-in-span':
     'The subscriber acknowledges or rejects its message during the work, and that call cannot move after the commit.',

@@ -36,15 +36,15 @@ export function listRisks(questions: readonly Question[] = []): RiskList | undef
 
 /** Returns the ids that `--accept` takes for a list: its own, and the one that releases up to 0.4 printed for it. */
 export function idsOf({ id: own, items }: RiskList): readonly string[] {
-  return [
-    own,
-    hashOf(
-      items.map(
-        ({ id, value, text }) =>
-          `${id}=${value} ${text.replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')}`,
-      ),
-    ),
-  ];
+  return [own, hashOf(items.map(({ id, value, text }) => `${id}=${value} ${toHashedText(text)}`))];
+}
+
+/** Returns a risk's text as releases up to 0.4 hashed it: without line numbers, and in their words. */
+function toHashedText(text: string): string {
+  return text
+    .replace(/(?<=\.\w+):\d+| \('harmless' covers .*?\.\)| Or --answer .*/g, '')
+    .replace('Is a placeholder enough', 'Is a stand-in enough')
+    .replace('with the direct publishes', 'with the legacy sends');
 }
 
 function hashOf(lines: readonly string[]): string {

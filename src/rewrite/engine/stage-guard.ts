@@ -25,6 +25,6 @@ export function guardStage(findings: HandlerFindings, to: RewriteStage): void {
   if (stage !== 'legacy')
     refuse(
       'already-there',
-      `'${handler.name}' (${handler.file}:${handler.line}) stores its event already. To change an answer or a default, take the rewrite back with '--undo' and run it again.`,
+      `'${handler.name}' (${handler.file}:${handler.line}) stores its event already. To change an answer or a default, revert the rewrite with '--undo' and run it again.`,
     );
 }

@@ -152,7 +152,7 @@ export function findRecord(workspace: Workspace, subject: string, stages: readon
   if (first === undefined)
     throw new UsageError(`There is no rewrite of '${subject}' to undo.`, {
       code: 'nothing-to-undo',
-      hint: `${didYouMean(subject, records)}Rewrites are recorded in '${folder}'; without a record, take the change back with git.`,
+      hint: `${didYouMean(subject, records)}Rewrites are recorded in '${folder}'; without a record, revert the change with git.`,
     });
   const other = found.find(
     (record) =>
@@ -240,9 +240,9 @@ export interface UndoPlan {
 }
 
 export function changedSince(file: string, why: string): ToolError {
-  return new ToolError(`'${file}' has changed since the rewrite (${why}), so it can not be undone.`, {
+  return new ToolError(`'${file}' has changed since the rewrite (${why}), so it cannot be undone.`, {
     code: 'changed-since',
-    hint: 'Take the rewrite back by hand or with git. No file was changed.',
+    hint: 'Revert the rewrite by hand or with git. No file was changed.',
     file,
   });
 }

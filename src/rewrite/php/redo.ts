@@ -59,7 +59,7 @@ export function findPhpRewritesToRedo(input: RewriteInput): readonly RewriteToRe
 /** Returns why a call of the outbox has to be rewritten again, or null. */
 function findReason(code: PhpCode, call: Located): string | null {
   if (nameOf(call.file, call.node) === 'afterCommit')
-    return isAnswered(code, call) ? null : 'A call was moved behind the commit by default, and may see later changes';
+    return isAnswered(code, call) ? null : 'A call was moved after the commit by default, and may see later changes';
   try {
     if (nameOf(call.file, call.node) === 'store') return findUndoneSend(code, call);
     if (isQuietScope(call)) return findLostNotice(code, call);

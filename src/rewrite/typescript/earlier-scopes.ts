@@ -59,7 +59,7 @@ export function recoverEarlierScopes(context: CodemodContext): RecoveredScopes {
       verdict.notes.add(
         note(
           'task',
-          `${describe(step.call)} does not note its send, so recovery never sends its events. Undo that rewrite and run it again.`,
+          `${describe(step.call)} does not record its send, so recovery never sends its events. Undo that rewrite and run it again.`,
         ),
       );
     for (const route of listed) {

@@ -19,7 +19,7 @@ import { Code } from './shared/trace/code.js';
 
 export const outboxOnly = {
   id: 'outbox-only',
-  title: 'Remove the legacy publish',
+  title: 'Remove the direct publish',
   plan: (findings, context) => guarded(() => plan(findings, context)),
 } as const satisfies HandlerCodemod;
 

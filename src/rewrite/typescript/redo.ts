@@ -57,5 +57,5 @@ function findDefaultMove(code: Code, work: FunctionNode): string | null {
       return !FOLLOWS_SEND.test(call.getText()) && !answered.some((id) => id.includes(`:${name}`));
     });
   if (moved === undefined) return null;
-  return `${describe(moved)} was moved behind the commit without a question`;
+  return `${describe(moved)} was moved after the commit without a question`;
 }

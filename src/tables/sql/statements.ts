@@ -40,7 +40,7 @@ export function readStatement(statement: Statement, source: string, dialect: Dia
         kind: 'unknown',
         table: null,
         text: statement.text,
-        why: 'its SQL is put together at run time, or is none that is known',
+        why: 'its SQL is built at run time, or is not a known statement',
       },
     ];
   }

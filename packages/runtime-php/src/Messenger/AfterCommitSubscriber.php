@@ -11,7 +11,7 @@ use Symfony\Component\Messenger\Event\WorkerMessageFailedEvent;
 use Symfony\Component\Messenger\Event\WorkerMessageHandledEvent;
 use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 
-/** Sends the messages of scopes that ran inside a caller's transaction, once that has ended, and notes the sends. */
+/** Sends the messages of scopes that ran inside a caller's transaction, once that has ended, and records the sends. */
 final class AfterCommitSubscriber implements EventSubscriberInterface
 {
     public function __construct(private Scopes $scopes, private LegacySends $legacySends) {}
@@ -29,7 +29,7 @@ final class AfterCommitSubscriber implements EventSubscriberInterface
         $this->scopes->sendCommitted();
     }
 
-    /** Runs after the response or the acknowledgement: nobody waits for the notes, or will end a transaction. */
+    /** Runs after the response or the acknowledgement: nobody waits for the updates, or will end a transaction. */
     public function finish(): void
     {
         $this->scopes->sendUncommitted();

@@ -13,7 +13,7 @@ use Doctrine\DBAL\Exception\DriverException;
 use Doctrine\ORM\EntityManagerInterface;
 use Psr\Log\LoggerInterface;
 
-/** One turn of the relay in a project that has recovery. It also closes the rows that need no send, and purges. */
+/** One turn of the relay in a project that has recovery. It also marks settled rows as sent, and purges. */
 final class Recovery
 {
     private const ROWS_PER_STATEMENT = 1000;

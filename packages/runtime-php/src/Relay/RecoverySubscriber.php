@@ -36,7 +36,7 @@ final class RecoverySubscriber implements EventSubscriberInterface, ServiceSubsc
 
     public static function getSubscribedEvents(): array
     {
-        // After AfterCommitSubscriber has written this worker's own notes.
+        // After AfterCommitSubscriber has recorded this worker's own sends.
         return array_fill_keys([WorkerStartedEvent::class, WorkerRunningEvent::class], ['runIfDue', -2048]);
     }
 

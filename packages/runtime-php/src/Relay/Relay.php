@@ -121,7 +121,7 @@ final class Relay
                 [$sent, $dropped] = [[], []];
                 foreach ($rows as $at => [$row, $aggregate]) {
                     $this->seen[$row->id] = true;
-                    // What the broker has answered is noted first, or another worker would repeat it.
+                    // What the broker has answered is recorded first, or another worker would repeat it.
                     $isAnswered = $this->sentAhead[$row->id] ?? false;
                     if ((!$isAnswered && $shouldStop()) || false === $leader?->keep()) {
                         break;
@@ -259,7 +259,7 @@ final class Relay
     }
 
     /**
-     * Sends the rows that follow one which got through, all at once. Their turns then only note the outcome. A row
+     * Sends the rows that follow one which got through, all at once. Their turns then only record the outcome. A row
      * without an answer is sent alone in its turn, which finds the one that is at fault.
      *
      * @param list<OutboxRow> $rows

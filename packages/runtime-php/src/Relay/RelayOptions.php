@@ -145,7 +145,7 @@ final class RelayOptions
     private static function cutOver(string $text): \DateTimeImmutable
     {
         if ('' === $text && !RecoveryMode::needsCutOver()) {
-            // Recovery has closed every row that was sent, so nothing has to be cut off.
+            // Recovery has marked every published row as sent, so nothing has to be cut off.
             return new \DateTimeImmutable('@0');
         }
         if ('' === $text) {

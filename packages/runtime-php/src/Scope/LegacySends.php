@@ -11,7 +11,7 @@ use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
-/** @internal watches the legacy sends of stored messages, and notes the outcome on their rows in batches */
+/** @internal watches the direct publishes of stored messages, and records the outcome in their rows in batches */
 final class LegacySends
 {
     private const BATCH_SIZE = 100;
@@ -39,7 +39,7 @@ final class LegacySends
 
     /**
      * @param string[]                            $transports
-     * @param \Closure(string[], bool): void      $write      notes on rows whether they were sent
+     * @param \Closure(string[], bool): void      $write      records in rows whether they were sent
      * @param (\Closure(string[]): string[])|null $renew      restarts their grace period; returns the recovered ones
      */
     public function watch(EventIdStamp $stamp, array $transports, \Closure $write, ?\Closure $renew = null): void
@@ -128,7 +128,7 @@ final class LegacySends
         }
     }
 
-    /** Writes the notes, unless a transaction is open. Never throws: a lost note costs one duplicate. */
+    /** Records the outcomes, unless a transaction is open. Never throws: a lost outcome costs one duplicate. */
     public function flush(): void
     {
         try {
@@ -143,13 +143,13 @@ final class LegacySends
             }
         } catch (\Throwable $error) {
             $this->logger?->warning(
-                'Could not note legacy sends in the outbox, so the relay may repeat them: {error}',
+                'Could not record direct publishes in the outbox, so the relay may repeat them: {error}',
                 ['error' => $error->getMessage(), 'exception' => $error],
             );
         }
     }
 
-    /** A command or a handler may work on for longer than the grace period. A request notes after its response. */
+    /** A command or a handler may work on for longer than the grace period. A request records after its response. */
     private function flushBeforeRecovery(): void
     {
         if ('cli' === \PHP_SAPI && RecoveryMode::recovers()) {

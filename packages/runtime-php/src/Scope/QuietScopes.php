@@ -308,7 +308,7 @@ final class QuietScopes
 
             return $isGone;
         } catch (\Throwable $error) {
-            $this->logger?->error('Could not withdraw the outbox rows {ids}, so the relay will send them: {error}', [
+            $this->logger?->error('Could not delete the outbox rows {ids}, so the relay will send them: {error}', [
                 'ids' => implode(', ', $publish->rowIds),
                 'error' => SendError::describe($error),
             ]);

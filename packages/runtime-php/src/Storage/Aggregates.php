@@ -15,7 +15,7 @@ final class Aggregates
         try {
             return $this->findBest($message);
         } catch (\Throwable) {
-            // The aggregate only describes the row, which must be stored all the same.
+            // The aggregate only describes the row, which must be stored anyway.
             return null;
         }
     }

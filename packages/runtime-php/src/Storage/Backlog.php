@@ -10,7 +10,7 @@ use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
 
 /**
- * The rows that wait for a transport or port which had an outage, each with a note that names it. Their latest
+ * The rows that wait for a transport or port which had an outage. Their `last_error` names it. Their latest
  * `available_at` tells when recovery last tried them. Release 0.6 reads that from the oldest row only.
  */
 final class Backlog
@@ -20,7 +20,7 @@ final class Backlog
     /** A backlog that recovery has not tried for so long holds nothing back. */
     private const HOLD_IN_SECONDS = 10;
 
-    /** No index has the note, so a handler looks only at so many rows from each end of the index by status. */
+    /** No index has `last_error`, so a handler looks only at so many rows from each end of the index by status. */
     private const WINDOW = 200;
 
     private const MOVING_IN_SECONDS = 3;

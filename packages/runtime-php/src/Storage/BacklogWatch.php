@@ -27,7 +27,7 @@ final class BacklogWatch
         private ?LoggerInterface $logger = null,
     ) {}
 
-    /** Notes that a handler's own send has failed, and that its rows are in the backlog. */
+    /** Records that a handler's own send has failed, and that its rows are in the backlog. */
     public function noteFailedSend(string $destination, \Throwable $error, bool $isFirst): void
     {
         $reason = SendError::describe($error);
@@ -43,7 +43,7 @@ final class BacklogWatch
         ]);
     }
 
-    /** Notes the outcome of recovery's last send in a batch. Returns whether the backlog is to hold new messages. */
+    /** Records the outcome of recovery's last send in a batch. Returns whether the backlog is to hold new messages. */
     public function noteAttempt(string $destination, ?\Throwable $error, int $now): bool
     {
         $before = $this->memory->read(self::KEY)[$destination] ?? [];

@@ -144,7 +144,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     }
 
     /**
-     * Returns the oldest pending rows that have a note and are past the grace period. It takes no lock.
+     * Returns the oldest pending rows that have a `last_error` and are past the grace period. It takes no lock.
      *
      * @param string[] $exceptTypes
      *
@@ -237,7 +237,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
     }
 
     /**
-     * Marks rows as sent that need no send, and keeps their notes.
+     * Marks rows as sent that need no send, and keeps their `last_error`.
      *
      * @param string[] $ids
      */
@@ -283,7 +283,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
             "status = 'failed'$filter ORDER BY occurred_at LIMIT $limit",
             null === $type ? [] : [$type],
         );
-        // Without its note, recovery would leave the row to the relay.
+        // Without its `last_error`, recovery would leave the row to the relay.
         $note = 'CASE WHEN ' . LegacyNotes::IS_UNCONFIRMED . " THEN '" . LegacyNotes::RETRIED . "' END";
 
         return $this->update(
@@ -374,7 +374,7 @@ final class DoctrineOutboxRepository implements OutboxRepository
         }
         $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
         $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
-        // A retry leaves the relay's rows without a note.
+        // A retry leaves the relay's rows without a `last_error`.
         $isRetried =
             "last_error = '" . LegacyNotes::RETRIED . "' OR (last_error IS NULL AND available_at > occurred_at)";
         $rows = $this->connection()->fetchAllNumeric(

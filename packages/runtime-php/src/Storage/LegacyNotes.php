@@ -13,8 +13,8 @@ use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
 
 /**
- * Says in `last_error` what became of a row's legacy send. With recovery, a send closes its row. Without it,
- * `outboxify ops cut-over` closes the rows that were sent, and leaves those that are not confirmed to the relay.
+ * Records the outcome of a row's direct publish in `last_error`. With recovery, a send marks its row as sent.
+ * Without it, `outboxify ops cut-over` does so, and leaves the rows that are not confirmed to the relay.
  */
 final class LegacyNotes
 {
@@ -24,7 +24,7 @@ final class LegacyNotes
     public const RECOVERED = 'recovered';
     public const RETRIED = self::NOT_CONFIRMED . '; retried';
 
-    /** A failed recovery adds its reason to the note. */
+    /** A failed recovery adds its reason to `last_error`. */
     public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
 
     /** A row of a backlog has its destination after this, in quotes. */
@@ -39,7 +39,7 @@ final class LegacyNotes
         private Transactions $transactions,
     ) {}
 
-    /** Returns the note of a row in the backlog of a transport or port. */
+    /** Returns the `last_error` of a row in the backlog of a transport or port. */
     public static function waitingFor(string $destination): string
     {
         return self::WAITS_FOR . "'$destination'";
@@ -51,7 +51,7 @@ final class LegacyNotes
         return substr($note, \strlen(self::WAITS_FOR) + 1, -1);
     }
 
-    /** Recovery finds its rows by their note, so that stays in front of the reason. */
+    /** Recovery finds its rows by the prefix of `last_error`, so that stays in front of the reason. */
     public static function withReason(string $reason): string
     {
         return self::NOT_CONFIRMED . "; $reason";

@@ -127,7 +127,7 @@ export async function checkCollections(
   if (setName === undefined && msg !== 'isdbgrid')
     add('no-transactions', roles[0] ?? 'outbox', connection.address, {
       message:
-        "The server stands alone, and MongoDB has transactions only in a replica set or a sharded cluster. Start it with '--replSet rs0'; one member is enough.",
+        "The server is standalone, and MongoDB has transactions only in a replica set or a sharded cluster. Start it with '--replSet rs0'; one member is enough.",
       help: ['rs.initiate()'],
     });
   for (const role of roles) {

@@ -1,6 +1,6 @@
 /** Why a scope has committed before the end of its work, as `prove` and the metrics name it. */
 export const earlyCommits: Readonly<Record<string, string>> = {
-  clock: 'A statement read the time, which stands still in a transaction.',
+  clock: 'A statement read the current time, which does not advance within a transaction.',
   connection: "The work also used a connection or transaction that is not the scope's own.",
   contention: "Only in the runtime of 0.5.0: a statement had to wait for another transaction's lock.",
   'earlier-message': 'An earlier message committed the write, before this one was published.',

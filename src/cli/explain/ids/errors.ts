@@ -30,7 +30,7 @@ export const errors: Readonly<Record<string, string>> = {
     "An unmerged branch already has this change. Merge or delete it, or give another name with '--branch <name>'.",
   'cannot-start': 'The given command could not be started. Check its name, and quote it if it needs a shell.',
   'changed-since':
-    'The code has changed since the rewrite, so the undo cannot be applied. Take the rewrite back with git or by hand.',
+    'The code has changed since the rewrite, so the undo cannot be applied. Revert the rewrite with git or by hand.',
   'config-invalid':
     'A field of outboxify.json has a value that is not allowed. Correct it, or leave it out to have it detected.',
   'config-missing': "The configuration file does not exist. 'outboxify init' writes one.",
@@ -89,7 +89,7 @@ export const errors: Readonly<Record<string, string>> = {
   'nothing-generated': "There is no recorded generated code to update. 'outboxify migration' generates it.",
   'nothing-selected': "'ops retry' needs ids, '--type <message-type>' or '--all'.",
   'nothing-to-prove': 'No handler is rewritten here. Rewrite one first, or check out the branch of a rewrite.',
-  'nothing-to-undo': 'No rewrite of that name is recorded. Take the change back with git.',
+  'nothing-to-undo': 'No rewrite of that name is recorded. Revert the change with git.',
   'one-id-needed': "'ops show' takes exactly one id.",
   'option-missing-argument': "A flag that needs a value has none. '--help' lists the flags.",
   'option-not-possible': 'The flag does not apply to this database, tool or stack.',

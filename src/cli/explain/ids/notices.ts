@@ -90,7 +90,7 @@ export const notices: Readonly<Record<string, string>> = {
   'registry-dependency':
     "package.json takes outboxify from a registry, but it is not published on npm. Unless the registry is your own, that package is somebody else's.",
   'route-captured':
-    'A scope needs what the connector cannot do: headers whose names vary, a partition, a timestamp, a serializer, encryption, or an event that is withdrawn. Change that, or use the relay.',
+    'A scope needs what the connector cannot do: headers whose names vary, a partition, a timestamp, a serializer, encryption, or deleting the row of a failed send. Change that, or use the relay.',
   'route-not-kafka': "A route does not go to Kafka, and Debezium's connector writes nowhere else. Keep the relay.",
   'route-not-recovered':
     "Recovery cannot send one of the routes. Leave out '--inside': a relay process sends every route.",
@@ -146,8 +146,8 @@ export const notices: Readonly<Record<string, string>> = {
   'transactions-hidden': 'The database user cannot see the transactions of others. Grant it pg_read_all_stats.',
   'unknown-consumer':
     'Existing inbox rows have no consumer, and get a placeholder. Write the real name into the migration, or their messages can be processed again.',
-  'unknown-database': "The service's database cannot be told from its drivers. Name it with '--database'.",
-  'unresolved-route': 'A route has no destination. Enter that of the legacy publish in routes.ts.',
+  'unknown-database': "The service's database cannot be detected from its drivers. Name it with '--database'.",
+  'unresolved-route': 'A route has no destination. Enter the destination of the direct publish in routes.ts.',
   'unsupported-mapping':
     "Doctrine's entities are mapped by YAML or PHP, so the table's entity cannot be added. Add a mapping of a supported type.",
   'untried-version':

@@ -12,9 +12,9 @@ export const relayEvents: Readonly<Record<string, string>> = {
   'message-failed':
     "The last attempt to send a message failed. 'outboxify ops failed' lists such messages, and 'outboxify ops retry' sends them again.",
   'message-fault': 'An attempt to send a message failed. The relay tries it again later.',
-  'messages-dropped': 'Messages of low priority were closed without being sent.',
+  'messages-dropped': 'Messages of low priority were skipped, and will not be sent.',
   'rows-before-cut-over':
-    'Rows from before the cut-over are still open, and the relay does not send them. Run the cut-over again.',
+    'Rows from before the cut-over are still pending, and the relay does not send them. Run the cut-over again.',
   'sample-failed': 'The relay could not read the figures for its metrics. Sending is not affected.',
   started: 'The relay has started. The entry lists the types that it sends.',
   stopped: 'The relay has stopped.',

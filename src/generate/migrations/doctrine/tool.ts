@@ -24,7 +24,7 @@ export const doctrineTool: MigrationTool = {
   databases: ['postgresql', 'mysql', 'mariadb', 'sqlite'],
   options: {
     'partial-index':
-      'Doctrine compares the condition as a text, which PostgreSQL writes in another way, so that every diff would make the index anew',
+      'Doctrine compares the condition as a text, which PostgreSQL writes in another way, so that every diff would recreate the index',
     partitions: true,
     upgrade:
       "Doctrine writes such changes itself, by 'doctrine:migrations:diff', when the entity has what the table lacks",

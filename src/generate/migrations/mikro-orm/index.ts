@@ -124,7 +124,7 @@ function refusalsFor(
           {
             code: 'unsupported-database',
             message:
-              'MikroORM 5 takes the default of a time on SQLite for a change whenever it compares, and would make the table anew each time. MikroORM 6 can be told not to.',
+              'MikroORM 5 takes the default of a time on SQLite for a change whenever it compares, and would recreate the table each time. MikroORM 6 can be told not to.',
           },
         ]
       : []),

@@ -127,7 +127,7 @@ export function cacheEntryQuestion(entry: string): Wording {
 
 export const AFTER_COMMIT: Choice = {
   value: 'after',
-  text: 'It runs after the commit, in order with the legacy sends. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
+  text: 'It runs after the commit, in order with the direct publishes. The relay does not wait for it, so a subscriber can get the event before it is done. After a rollback, or a crash that follows the commit, it does not run at all, so a lock that it frees would stay taken. If it fails, the writes stay and the messages are still sent.',
 };
 
 export const INSIDE: Choice = {

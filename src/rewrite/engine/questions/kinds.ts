@@ -24,7 +24,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     external: {
       choices: ['after', 'inside', 'commit-before', 'harmless'],
       about:
-        "A call between a write and its publish reaches outside the process, where a rollback cannot undo it. 'after' runs it after the commit. 'inside' leaves it in the transaction, which keeps its rows locked meanwhile. 'commit-before' commits the earlier writes first, as the legacy code does. In an inbox on Node, 'harmless' leaves it where it is, and is kept for that function in the whole project.",
+        "A call between a write and its publish reaches outside the process, where a rollback cannot undo it. 'after' runs it after the commit. 'inside' leaves it in the transaction, which keeps its rows locked meanwhile. 'commit-before' commits the earlier writes first, as the original code does. In an inbox on Node, 'harmless' leaves it where it is, and is kept for that function in the whole project.",
       example: [
         'await orders.insert(order);',
         'await payments.charge(order); // A retry after a rollback charges again.',
@@ -47,7 +47,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     'event-id': {
       choices: ['yes'],
-      about: "An inbox takes the field 'eventId' for the id of a message that has none beside its body.",
+      about:
+        "If a message carries no id outside its body, such as in a header, the inbox uses its field 'eventId' as the id.",
       example: ["await queue.add('booked', { eventId: concert.id }); // A second booking would be skipped."],
     },
     subscriptions: {
@@ -141,7 +142,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     throw: {
       choices: ['roll-back', 'keep'],
-      about: 'The code throws after a write, which stays today.',
+      about: 'The code throws after a write. Today that write stays committed, but a transaction would roll it back.',
       example: [
         'await attempts.insert(attempt);',
         "if (!isValid) throw new Error('Denied'); // A rollback forgets the attempt.",
@@ -174,7 +175,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     'sns-structure': {
       choices: ['yes'],
-      about: 'SNS delivers a text for each protocol without attributes, so only a JSON object can carry the id.',
+      about:
+        'The message has a separate text for each protocol, which SNS delivers without attributes. Only a text that is a JSON object can carry the event id.',
       example: ["new PublishCommand({ TopicArn, MessageStructure: 'json', Message });"],
     },
     removal: {
@@ -262,7 +264,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     batch: {
       choices: ['one-transaction', 'each-batch'],
-      about: 'A loop flushes in batches, which one transaction would hold together.',
+      about:
+        'A loop flushes in batches that commit separately today. In one transaction, they would all commit at the end.',
       example: ['foreach ($rows as $i => $row) { if ($i % 100 === 0) { $this->entityManager->flush(); } }'],
     },
     client: {
@@ -289,12 +292,13 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     return: {
       choices: ['await'],
-      about: "A 'try' returns a promise without awaiting it. Once it does, its 'catch' gets the error.",
+      about:
+        "A 'try' returns a promise without awaiting it. The rewrite has to await it, and then its 'catch' gets the error.",
       example: ['try { return place(order); } catch (error) { log(error); }'],
     },
     unawaited: {
       choices: ['wait'],
-      about: 'A query that nothing awaits has to end before the commit.',
+      about: 'The code does not await a query, but that query has to finish before the commit.',
       example: ['await orders.insert(order);', 'void audit.insert(entry);'],
     },
     background: {
@@ -314,7 +318,8 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     time: {
       choices: ['same'],
-      about: "PostgreSQL's 'now()' stands still in a transaction, so rows that are ordered by it tie.",
+      about:
+        "PostgreSQL's 'now()' returns the same time throughout a transaction, so it no longer orders the rows that are written there.",
       example: [
         "await history.insert({ status: 'accepted' });",
         "await history.insert({ status: 'queued' }); // Which is the latest?",

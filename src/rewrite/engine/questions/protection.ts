@@ -74,7 +74,7 @@ export function gapQuestion(id: string, { calls, other, lines, declarable, move 
   const canDeclare = declarable.flat().length > 0;
   return {
     id,
-    text: `${cause} Leave that gap?`,
+    text: `${cause} Keep that gap?`,
     lines,
     choices: [
       {
@@ -96,7 +96,7 @@ export function gapQuestion(id: string, { calls, other, lines, declarable, move 
   };
 }
 
-const NOT_DECLARABLE = 'What is in the way is no outside call, or it writes or publishes.';
+const NOT_DECLARABLE = 'The cause of the gap is not an outside call, or it is one that writes or publishes.';
 
 function listNames(calls: readonly DeclarableCall[]): string {
   const names = calls.map((call) => `'${call.name}' of ${'library' in call ? call.library : call.file}`);

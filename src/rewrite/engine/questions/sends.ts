@@ -27,7 +27,7 @@ export function resultQuestion({
   changes,
 }: Readonly<{ call: string; reader: string; changes: string }>): Wording {
   return {
-    text: `The result of ${call} reaches ${reader}, and the broker answers only after the commit. Is a stand-in enough for whoever gets it?`,
+    text: `The result of ${call} reaches ${reader}, and the broker answers only after the commit. Is a placeholder enough for whoever gets it?`,
     choices: [{ value: 'stand-in', text: changes }],
   };
 }

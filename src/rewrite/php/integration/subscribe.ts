@@ -67,7 +67,7 @@ export function withMove(planned: Planned, subscriber: Subscriber, context: Code
   const text = applyEdits(file.text, [...imports.edits(), ...edits]);
   const unused = declared.flatMap((name) => dropImport(parseFile(file.path, text), name) ?? []);
   const moved = replace(file, { start: 0, end: old.file.text.length }, applyEdits(text, unused));
-  const note = `'${subscriber.name}' now takes ${events}. It still gets the legacy copy and what is queued, under the same event id.`;
+  const note = `'${subscriber.name}' now takes ${events}. It still gets the directly published copy and what is queued, under the same event id.`;
   return {
     ...planned,
     result: {

@@ -24,7 +24,7 @@ type Way = readonly Located[];
 
 const NEEDS_RECOVERY = note(
   'unrecovered',
-  "A failed send still fails this request, and its event is withdrawn, since this service has no recovery. Run 'outboxify recovery --write' to change that.",
+  "A failed send still fails this request, and its stored event is deleted, since this service has no recovery. Run 'outboxify recovery --write' to change that.",
 );
 
 /**
@@ -39,7 +39,7 @@ export function chooseOutcome(code: PhpCode, ways: readonly Way[]): SendOutcome 
       cause,
       note: note(
         'outage',
-        `${cause.replace(/^the/, 'The')}. So a failed send throws as before, and the scope withdraws the message's row.`,
+        `${cause.replace(/^the/, 'The')}. So a failed send throws as before, and the scope deletes the message's row.`,
       ),
     };
   return { option: 'recover', note: sendsStoredMessages(code.context) ? OUTAGE_FAILS_NO_REQUEST : NEEDS_RECOVERY };

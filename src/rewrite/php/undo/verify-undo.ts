@@ -14,7 +14,7 @@ import { checkSyntax } from '../shared/source/syntax-check.js';
  */
 export function verifyPhpUndo(workspace: Workspace, config: Config, { changes, record }: UndoPlan): UndoVerification {
   const refused = (code: string, message: string): UndoVerification => ({
-    reasons: [{ code, message: `${message} Take it back by hand or with git. No file was changed.` }],
+    reasons: [{ code, message: `${message} Revert it by hand or with git. No file was changed.` }],
     typesChecked: false,
   });
   const { problem, isLinted } = checkSyntax(changes);

@@ -45,7 +45,7 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     if (message.node.pos < call.pos && message.node.pos < region.last.end)
       refuse(
         'message-built-elsewhere',
-        `The message of ${describe(call.expression)} is encoded before the last write. Encode it behind, or where it is published.`,
+        `The message of ${describe(call.expression)} is encoded before the last write. Encode it after that write, or where it is published.`,
       );
   const nodes = [...region.statements, ...region.moved];
   const queries = judgeNewTransaction(code, nodes);

@@ -58,7 +58,7 @@ function readBody(
         : 'reads its message several times';
     refuse(
       'message-shape-unknown',
-      `'${code.name}' (${at}) ${problem}, so it can not be told where its eventId is. Read it once, in that way, at the top of the callback.`,
+      `'${code.name}' (${at}) ${problem}, so the source does not show where its eventId is. Read it once, in that way, at the top of the callback.`,
     );
   }
   // The call with any casts and parentheses around it.
@@ -90,6 +90,6 @@ function noAckNote(code: SubscriberCode, consume: ts.CallExpression | null): rea
   const options = consume?.arguments[2];
   if (options === undefined || !/\bnoAck\s*:\s*true\b/.test(options.getText())) return [];
   return [
-    `${code.file}:${lineOf(options)} consumes with 'noAck: true': a crash in the work still loses the message, because the broker forgets it when it hands it out. Acknowledge behind the transaction instead.`,
+    `${code.file}:${lineOf(options)} consumes with 'noAck: true': a crash in the work still loses the message, because the broker forgets it when it hands it out. Acknowledge after the transaction instead.`,
   ];
 }

@@ -52,7 +52,7 @@ function guardHook(code: HandlerCode): void {
   if (ambient?.library === '@nestjs-cls/transactional')
     refuse(
       'no-sound-place',
-      `${named} publishes in the transaction of '@Transactional()', and @nestjs-cls/transactional has no hook behind the commit. Move the publish to the caller.`,
+      `${named} publishes in the transaction of '@Transactional()', and @nestjs-cls/transactional has no hook after the commit. Move the publish to the caller.`,
     );
   if (ambient === null || ambient.isOfClass)
     refuse(
@@ -65,6 +65,6 @@ function guardHook(code: HandlerCode): void {
     if (useOf(call).isStarted || finding.publish.route.transport !== 'nest' || finding.publish.path.length > 0)
       refuse(
         'no-sound-place',
-        `${describe(call)} may fail, and nobody waits for a hook behind the commit: only a bare 'emit' of a client of Nest can move there. Move the publish to the caller of '${code.name}'.`,
+        `${describe(call)} may fail, and nobody waits for a hook after the commit: only a bare 'emit' of a client of Nest can move there. Move the publish to the caller of '${code.name}'.`,
       );
 }

@@ -147,6 +147,6 @@ function guardEndOfTry(
   if (work !== undefined)
     refuse(
       'no-sound-place',
-      `${describe(work)} runs between the commit and the publish, and the event would be stored before it. Do it before the commit, or behind the publish.`,
+      `${describe(work)} runs between the commit and the publish, and the event would be stored before it. Do it before the commit, or after the publish.`,
     );
 }

@@ -51,7 +51,7 @@ export function writeScope(state: ScopeState, part: Part): QuietScope {
   if (notice !== null) {
     edits.defer(notice.node, 'awaited');
     verdict.notes.add(
-      `${describe(notice.node)} runs after the message is stored and before it is sent. If it fails, the message is withdrawn.`,
+      `${describe(notice.node)} runs after the message is stored and before it is sent. If it fails, the stored message is deleted.`,
     );
   }
   for (const place of commits.places) edits.commitBefore(place.node, !isPrivate(state, place));

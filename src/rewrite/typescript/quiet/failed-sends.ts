@@ -43,7 +43,7 @@ export type FailedSend =
 
 const WITHOUT_RECOVERY = note(
   'unrecovered',
-  "Until the service has recovery, a failed send is withdrawn from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.",
+  "Until the service has recovery, the row of a failed send is deleted from the outbox, and your code gets its error, as today. 'outboxify recovery --write' adds it.",
 );
 
 /** Wraps the calls of publishers that have to see the error, and tells the owner the outcome. */
@@ -56,7 +56,10 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
   const cause = [...causes.values()].find((each) => each !== null) ?? explainOldRuntime(state, sends);
   if (cause !== null && separation === null) {
     verdict.notes.add(
-      note('outage', `A failed send is withdrawn from the outbox, and your code gets its error, as today: ${cause}`),
+      note(
+        'outage',
+        `The row of a failed send is deleted from the outbox, and your code gets its error, as today: ${cause}`,
+      ),
     );
     return { option: 'withdraw: true', cause };
   }
@@ -66,7 +69,9 @@ export function planFailedSends(state: ScopeState, sends: readonly Send[]): Fail
   if (separation !== null) {
     for (const call of separation.calls) wrap(call, 'withdrawn');
     const calls = separation.calls.map((call) => describe(call)).join(' and ');
-    verdict.notes.add(`A failed send of ${calls} is withdrawn, and your code gets its error, as today: ${cause ?? ''}`);
+    verdict.notes.add(
+      `The row of a failed send of ${calls} is deleted, and your code gets its error, as today: ${cause ?? ''}`,
+    );
   }
   verdict.notes.add(
     hasRecovery(state) ? (describeEarlyConnect(state, sends) ?? OUTAGE_FAILS_NO_REQUEST) : WITHOUT_RECOVERY,

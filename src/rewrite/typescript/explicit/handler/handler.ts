@@ -105,7 +105,7 @@ export function readFunction(
   if (!isAsync(fn))
     refuse(
       'not-async',
-      `${named} is not async, so it can not await a transaction. Make it async, with an 'await' before each write.`,
+      `${named} is not async, so it cannot await a transaction. Make it async, with an 'await' before each write.`,
     );
   return fn;
 }

@@ -101,9 +101,6 @@ export function guardLeave(code: HandlerCode, list: StatementList): void {
 export function publishesBefore({ name, publishes }: HandlerCode, commit: number): boolean {
   const before = publishes.filter(({ call }) => call.end <= commit);
   if (before.length > 0 && before.length < publishes.length)
-    refuse(
-      'several-publishes',
-      `'${name}' publishes before and behind its commit. Bring the publishes together first.`,
-    );
+    refuse('several-publishes', `'${name}' publishes before and after its commit. Bring the publishes together first.`);
   return before.length > 0;
 }

@@ -45,7 +45,7 @@ export function findExplicitRegion(code: HandlerCode): ExplicitRegion {
     const writesInCatch = writes.some(({ call }) => ts.findAncestor(call, ts.isCatchClause));
     refuse(
       writesInCatch ? 'no-sound-place' : 'several-publishes',
-      `A write of '${code.name}' follows ${describe(publishes[0].call)}, so one transaction cannot hold all writes and end before the publishes. Put the publishes behind the last write.`,
+      `A write of '${code.name}' follows ${describe(publishes[0].call)}, so one transaction cannot hold all writes and end before the publishes. Put the publishes after the last write.`,
     );
   }
   // The last statement before the publishes that has to run before the events are built.
@@ -137,7 +137,7 @@ export function guardStaysBehind(
     if (culprit !== undefined)
       refuse(
         reason,
-        `${describe(culprit)} would run after the event is stored, and may change or prevent its publish. Move it before the commit and any 'try' around the publish, or behind the publishes.`,
+        `${describe(culprit)} would run after the event is stored, and may change or prevent its publish. Move it before the commit and any 'try' around the publish, or after the publishes.`,
       );
   }
   // A function that is declared after the transaction and called in it could read variables that have no value yet.
@@ -149,7 +149,7 @@ export function guardStaysBehind(
   if (hoisted !== undefined)
     refuse(
       'declaration-in-span',
-      `${describe(hoisted)} is declared behind the transaction and would be called in it. Declare it outside the handler.`,
+      `${describe(hoisted)} is declared after the transaction and would be called in it. Declare it outside the handler.`,
     );
 }
 
@@ -160,7 +160,7 @@ export function guardMovesBehind(code: HandlerCode, site: PublishSite, list: Sta
     const around = ts.findAncestor(site.statement, ({ parent }) => parent === list) ?? list;
     refuse(
       ts.isIterationStatement(around, false) ? 'publish-in-loop' : 'conditional-publish',
-      `${named} has to move behind the commit, and stands in a loop, a branch or a 'try' of its own. Publish behind the transaction.`,
+      `${named} has to move after the commit, and stands in a loop, a branch or a 'try' of its own. Publish after the transaction.`,
     );
   }
   guardUnchangedUntil(code.fn, site, last.end, code.context);

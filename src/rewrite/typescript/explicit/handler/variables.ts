@@ -28,7 +28,7 @@ export function regionVariables({ list, statements, last, moved }: ExplicitRegio
     if (used.some((name) => behind.some((each) => assignedNames(each).has(name))))
       refuse(
         'declaration-in-span',
-        `${describe(statement)} declares a variable in the transaction that is assigned behind it. Make it a constant.`,
+        `${describe(statement)} declares a variable in the transaction that is assigned after it. Make it a constant.`,
       );
     return used;
   });

@@ -107,6 +107,6 @@ export function guardSkipped(
   if (use !== undefined)
     refuse(
       assigned.includes(use.text) ? 'reassigned-variable' : 'declaration-in-span',
-      `${describe(use)} gets its value in the work and is used behind it, where a duplicate has given it none. Use it in the work only.`,
+      `${describe(use)} gets its value in the work and is used after it, where a duplicate has given it none. Use it in the work only.`,
     );
 }

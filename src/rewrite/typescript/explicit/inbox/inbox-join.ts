@@ -133,7 +133,7 @@ function guardOnlyPublishes(
   if (!canSkip || !(publishes || isLogStatement(statement)))
     refuse(
       'effect-behind-commit',
-      `${describe(statement)} runs behind the commit, and a redelivery would not repeat it when a crash prevents it. Put it into the transaction, or let an event that is stored there do it.`,
+      `${describe(statement)} runs after the commit, and a redelivery would not repeat it when a crash prevents it. Put it into the transaction, or let an event that is stored there do it.`,
     );
 }
 

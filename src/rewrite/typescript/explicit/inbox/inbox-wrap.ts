@@ -95,6 +95,6 @@ function findRepeated(delivery: ExplicitDelivery, work: Work, exit: ts.ReturnSta
   if (exit.expression === undefined && beforeExit === afterWork) return own;
   refuse(
     'exit-in-span',
-    `${describe(exit)} passes over '${afterWork ?? ''}', which would run behind the transaction in any case. Decide before the work, or let every path end with the same acknowledgement.`,
+    `${describe(exit)} passes over '${afterWork ?? ''}', which would run after the transaction in any case. Decide before the work, or let every path end with the same acknowledgement.`,
   );
 }

@@ -129,7 +129,7 @@ function joinAmbientTransaction(
   if (ambient.library === '@nestjs-cls/transactional')
     refuse(
       'transaction-shape',
-      `${describe(ambient.decorator)} of @nestjs-cls/transactional only holds what goes through its TransactionHost; that can not be told of all of the work. Ask the inbox by hand: 'isFirstDelivery(this.txHost.tx, …)'.`,
+      `${describe(ambient.decorator)} of @nestjs-cls/transactional only holds what goes through its TransactionHost; the source does not show that all of the work does. Ask the inbox by hand: 'isFirstDelivery(this.txHost.tx, …)'.`,
     );
   guardPlainOptions(ambient);
   const { edits, file, body } = code;

@@ -37,7 +37,7 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
   if (isPrimitiveOrArray)
     refuse(
       'message-not-object',
-      `${describe(parameter)} has no eventId by which a second delivery could be told. Let the publisher send an object.`,
+      `${describe(parameter)} has no eventId by which a second delivery could be recognised. Let the publisher send an object.`,
     );
   const isUsedAsObject = identifiersIn(body).some(
     ({ text, parent }) =>
@@ -48,7 +48,7 @@ function payloadName({ name, fn, body, context }: SubscriberCode, decorator: str
   if (/^(?:any|unknown)$/.test(type) && !isUsedAsObject)
     refuse(
       'message-shape-unknown',
-      `It can not be told whether ${describe(parameter)} is an object with an eventId. Declare its type.`,
+      `The source does not show whether ${describe(parameter)} is an object with an eventId. Declare its type.`,
     );
   const stripped = findStrippedClass(fn, parameter, context)?.name;
   if (stripped !== undefined)

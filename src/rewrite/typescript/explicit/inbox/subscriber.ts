@@ -51,7 +51,7 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext)
   if (unguarded !== undefined)
     refuse(
       'write-outside-inbox',
-      `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not behind the answer in the same transaction. Move it there by hand.`,
+      `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not guarded by the answer in the same transaction. Move it there by hand.`,
     );
   const fn = new Code(context).functionAt(subscriber.span);
   if (fn !== null && findScopeDecorator(fn) !== null && context.idempotent === null)
@@ -63,7 +63,7 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext)
   if (root !== '.' && !file.startsWith(`${root}/`))
     refuse(
       'subscriber-shape',
-      `'${name}' (${at}) belongs to no service, so it can not be told whose database and inbox it would use. Ask the inbox in the functions of the services that it calls, by hand.`,
+      `'${name}' (${at}) belongs to no service, so the source does not show whose database and inbox it would use. Ask the inbox in the functions of the services that it calls, by hand.`,
     );
 }
 

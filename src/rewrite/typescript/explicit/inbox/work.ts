@@ -41,7 +41,7 @@ export function findWork(code: SubscriberCode, delivery: ExplicitDelivery, list 
     if (beside !== undefined)
       refuse(
         'subscriber-shape',
-        `${describe(beside)} uses the database in a 'catch', 'finally', 'else' or condition beside the work, which one transaction can not hold as well.`,
+        `${describe(beside)} uses the database in a 'catch', 'finally', 'else' or condition beside the work, which one transaction cannot hold as well.`,
       );
     const work = findWork(code, delivery, inner);
     return { ...work, behind: [...work.behind, ...all.slice(end + 1)] };

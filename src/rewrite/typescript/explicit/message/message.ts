@@ -69,7 +69,7 @@ function guardNoRecord(value: ts.Expression): void {
   if (/\.build$|^(?:Rmq|Mqtt|Nats)Record$/.test(made))
     refuse(
       'message-wrapped',
-      `The message ${describe(value)} is a record of the transport, with the message and its options in it; an eventId can not be put into it from outside, and a row of the outbox does not carry the options. Publish the message itself.`,
+      `The message ${describe(value)} is a record of the transport, with the message and its options in it; an eventId cannot be put into it from outside, and a row of the outbox does not carry the options. Publish the message itself.`,
     );
 }
 
@@ -84,7 +84,7 @@ function refuseUnknown(code: Code, value: ts.Expression): never {
   )
     refuse(
       'message-not-object',
-      `${named} is no object: it can not take an eventId. Wrap it in an object and let subscribers read it from there.`,
+      `${named} is not an object: it cannot take an eventId. Wrap it in an object and let subscribers read it from there.`,
     );
   const call = code.resolved(bare(value));
   if (call !== undefined && (usesDatabase(call) || call.receiver?.module === 'typeorm'))
@@ -95,7 +95,7 @@ function refuseUnknown(code: Code, value: ts.Expression): never {
   const made = ts.isCallExpression(value) ? `: it is what '${methodOf(value)}' gives, perhaps a text` : '';
   refuse(
     'message-shape-unknown',
-    `${named} has no shape that can be told${made}. Publish an object literal or 'new SomeEvent(…)', or the JSON of one.`,
+    `${named} has no known shape${made}. Publish an object literal or 'new SomeEvent(…)', or the JSON of one.`,
   );
 }
 

@@ -43,7 +43,7 @@ export function planSendNote(edits: EditSet, site: PublishSite, context: Codemod
       dataSource: null,
       edit: null,
       followUps: [
-        `The send in ${file}:${line} cannot be noted on its row, ${CANNOT_TELL} '--form captured' may be able to note it.`,
+        `The send in ${file}:${line} cannot be recorded in its row, ${CANNOT_TELL} '--form captured' may be able to record it.`,
       ],
     };
   const project = projectOf(workspace);

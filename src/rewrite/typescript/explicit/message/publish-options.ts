@@ -53,7 +53,7 @@ function readOptions(written: Written, way: Way): Options {
   if (!ts.isObjectLiteralExpression(options)) {
     refuse(
       'publish-options',
-      `The options ${describe(options)} of the publish are not written down there, so its route can not repeat them. Make them an object literal.`,
+      `The options ${describe(options)} of the publish are not written down there, so its route cannot repeat them. Make them an object literal.`,
     );
   }
   const carried: Record<string, string> = {};
@@ -86,7 +86,7 @@ function readOptions(written: Written, way: Way): Options {
     else
       refuse(
         'publish-options',
-        `The value of the option '${name}' of the publish (${at}) is not written down there, so its route can not repeat it. Write the value itself, or put it into the message.`,
+        `The value of the option '${name}' of the publish (${at}) is not written down there, so its route cannot repeat it. Write the value itself, or put it into the message.`,
       );
   }
   return carried;
@@ -98,7 +98,7 @@ function readHeaders({ expression, depth }: Written, way: Way, at: string): stri
   if (headers === null || !ts.isObjectLiteralExpression(headers))
     refuse(
       'publish-options',
-      `The headers of the publish (${at}) are not written down there, so its route can not repeat them. Make them an object literal, or put them into the message.`,
+      `The headers of the publish (${at}) are not written down there, so its route cannot repeat them. Make them an object literal, or put them into the message.`,
     );
   const entries = headers.properties.map((property) => {
     const hasComputedName = ts.isPropertyAssignment(property) && ts.isComputedPropertyName(property.name);

@@ -63,7 +63,7 @@ export function readPublish(
   if (finding.publish.isCommand)
     refuse(
       'command',
-      `${describe(call)} sends a request whose reply nobody reads. The relay can not send requests; make it an event with 'emit', at its subscribers too, and run this again.`,
+      `${describe(call)} sends a request whose reply nobody reads. The relay cannot send requests; make it an event with 'emit', at its subscribers too, and run this again.`,
     );
   const isClosure = (node: ts.Node): boolean =>
     ts.isFunctionLike(node) && !(allowed.inTransactionCallback === true && isTransactionCallback(node));

@@ -39,7 +39,7 @@ export function publishersOf({ publish }: Finding, context: CodemodContext): rea
     if (fn === null || next === null)
       refuse(
         'message-built-elsewhere',
-        `The call in ${file}:${line}, on the way to the publish, can not be followed. Publish in the handler, or through a plain function that takes the finished event.`,
+        `The call in ${file}:${line}, on the way to the publish, cannot be followed. Publish in the handler, or through a plain function that takes the finished event.`,
       );
     return { file: span.file, fn, next };
   });

@@ -41,7 +41,7 @@ export function guardUnchangedUntil(fn: FunctionNode, site: PublishSite, end: nu
   if (change !== undefined)
     refuse(
       'no-sound-place',
-      `${describe(change.node)} may change what the publish sends, and the publish moves behind it. Put it before the publish.`,
+      `${describe(change.node)} may change what the publish sends, and the publish moves after it. Put it before the publish.`,
     );
 }
 
@@ -75,7 +75,7 @@ export function guardUnchangedBehind(fn: FunctionNode, site: PublishSite, contex
   if (change !== undefined)
     refuse(
       'message-changed-behind',
-      `${describe(change.node)} changes the message, or an object in it, behind the publish. The client may encode the message later than that, and the outbox keeps what it was before. Change it before the write, or publish a copy.`,
+      `${describe(change.node)} changes the message, or an object in it, after the publish. The client may encode the message later than that, and the outbox keeps what it was before. Change it before the write, or publish a copy.`,
     );
 }
 

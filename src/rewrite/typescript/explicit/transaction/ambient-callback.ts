@@ -42,6 +42,6 @@ export function ambientManager(
   }
   refuse(
     'transaction-shape',
-    `It can not be told which manager the transaction of ${named} has, or what is written in it.`,
+    `The source does not show which manager the transaction of ${named} has, or what is written in it.`,
   );
 }

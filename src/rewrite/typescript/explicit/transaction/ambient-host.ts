@@ -71,7 +71,7 @@ export function hostOwner({ edits, file, fn, context }: EditedFunction, host: Fi
     if (module === null || module.startsWith('.'))
       refuse(
         'no-data-source',
-        `The type of ${describe(host)} can not be imported in ${file}. Inject it there, and run this again.`,
+        `The type of ${describe(host)} cannot be imported in ${file}. Inject it there, and run this again.`,
       );
     return { name, module };
   });

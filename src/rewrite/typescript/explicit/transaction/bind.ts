@@ -68,7 +68,7 @@ function bindCall(scope: BindScope, { call, node }: LocatedCall, isBound: (node:
   const { receiver } = call;
   const expression = receiver?.span.file === fileOf(node) ? findNode(node.getSourceFile(), receiver.span) : null;
   if (receiver === null || expression === null || !ts.isExpression(expression) || expression.getText() === 'super')
-    refuse('receiver-unknown', `It can not be told which repository or manager ${named} goes through.`);
+    refuse('receiver-unknown', `The source does not show which repository or manager ${named} goes through.`);
   if (receiver.module !== 'typeorm')
     refuse('no-codemod', `${named} goes through '${receiver.module}', which cannot be bound to the transaction.`);
   // The chain starts with a call such as `getRepository(…)`, and binding that call covers the rest.
@@ -110,7 +110,7 @@ function bindCall(scope: BindScope, { call, node }: LocatedCall, isBound: (node:
 }
 
 function refuseUnbound(named: string): never {
-  refuse('receiver-unknown', `${named} can not be sent through the manager of the transaction.`);
+  refuse('receiver-unknown', `${named} cannot be sent through the manager of the transaction.`);
 }
 
 /** Whether a receiver is a parameter or a field with `?` or `@Optional()`, also through a constant. */

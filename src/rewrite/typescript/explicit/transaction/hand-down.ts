@@ -40,7 +40,7 @@ export class HandDown {
       node.arguments.length > count ||
       node.arguments.some(ts.isSpreadElement)
     )
-      refuse('helper-not-plain', `It can not be told which argument of ${describe(node)} the manager would be.`);
+      refuse('helper-not-plain', `The source does not show which argument of ${describe(node)} the manager would be.`);
     // What a method is called on may have a type that its class does not say it implements.
     const lacking = signaturesCalled(projectOf(this.context.workspace), { file, node }).find(
       (each) =>
@@ -153,7 +153,10 @@ function guardPlain(fn: FunctionNode, { workspace }: CodemodContext): asserts fn
     fn.asteriskToken !== undefined ||
     fn.parent.forEachChild(isOverload) === true
   )
-    refuse('helper-not-plain', `${named} is no plain function or method, so the transaction can not be handed to it.`);
+    refuse(
+      'helper-not-plain',
+      `${named} is not a plain function or method, so the transaction cannot be handed to it.`,
+    );
   if (
     ts.hasRestParameter(fn) ||
     fn.parameters.some(({ type }) => /\b(?:EntityManager|QueryRunner)\b/.test(type?.getText() ?? ''))

@@ -37,7 +37,7 @@ export function findOwner(edited: EditedFunction, nodes: readonly ts.Node[]): Ow
   if (owner === null && pools.length > 1)
     refuse(
       'several-data-sources',
-      `The service has several data sources (${[...new Set(pools)].join(', ')}), and it can not be told which one '${edited.name}' writes to.`,
+      `The service has several data sources (${[...new Set(pools)].join(', ')}), and the source does not show which one '${edited.name}' writes to.`,
     );
   const present =
     owner === null ? dataSourceOfModule(code, edited) : dataSourceField(code, file, owner, pools.length === 1);

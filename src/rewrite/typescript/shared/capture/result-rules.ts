@@ -97,7 +97,9 @@ export function checkResult(state: PlanState, step: PublishStep, flow: Flow, pla
       `The handler returns ${text} for ${call}. The callers that were found need no more; tests were not checked.`,
     );
   if (uses.isLogged)
-    verdict.notes.add(`The log shows a stand-in for the result of ${call}: the broker answers only after the commit.`);
+    verdict.notes.add(
+      `The log shows a placeholder for the result of ${call}: the broker answers only after the commit.`,
+    );
   if (uses.observesError)
     verdict.notes.add(
       `The 'error' callback of ${call} no longer runs. The scope throws a failed send where it reached the handler's caller, and logs it otherwise.`,

@@ -9,7 +9,7 @@ export const CANNOT_TELL = "so 'ops cut-over' cannot tell these events from thos
 
 /** Returns the warning for generated code that cannot note sends yet. */
 export function olderCodeNote(outbox: string): string {
-  return `The code in '${outbox}' is too old to note successful sends, ${CANNOT_TELL} Run 'outboxify update --write' before this rewrite.`;
+  return `The code in '${outbox}' is too old to record successful sends, ${CANNOT_TELL} Run 'outboxify update --write' before this rewrite.`;
 }
 
 export function isNoteSend(node: ts.Node): node is ts.CallExpression {

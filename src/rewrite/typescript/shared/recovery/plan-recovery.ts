@@ -61,7 +61,7 @@ export function planRecovery(state: State, { route, file, publishes }: RouteToRe
     verdict.notes.add(
       note(
         'unrecovered',
-        "The channel has no confirms, so a row closes once RabbitMQ has read its message. If RabbitMQ is killed before it has stored that, the event is still lost. With 'createConfirmChannel' it is not.",
+        "The channel has no confirms, so a row is marked as sent once RabbitMQ has read its message. If RabbitMQ is killed before it has stored that, the event is still lost. With 'createConfirmChannel' it is not.",
       ),
     );
   if (code.context.recovery === 'none') {

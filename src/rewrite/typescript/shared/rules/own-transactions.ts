@@ -241,7 +241,7 @@ export function checkCovered(state: PlanState): void {
   // The other rules all start from the first write.
   if (runs[0] !== undefined && kind === 'handler' && verdict.reasons.length === 0 && !steps.some(isWrite))
     verdict.refuse('unknown-call', {
-      cause: `It cannot be told when the write at ${runs[0].file}:${runs[0].line} runs.`,
+      cause: `The source does not show when the write at ${runs[0].file}:${runs[0].line} runs.`,
       advice: 'Await it in a statement of its own.',
     });
   checkPassedHandle(state);
