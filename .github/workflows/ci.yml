@@ -14,20 +14,15 @@ concurrency:
   group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
-env:
-  # The runners have Ubuntu, so the tests use its Symfony. The three stacks of test/README.md need Debian 12.
-  OUTBOXIFY_TEST_PHP: /usr/bin/php
-  PHP_PACKAGES: >-
-    phpunit php-cli php-pgsql php-mysql php-sqlite3 php-xml php-mbstring php-amqp php-amqplib php-predis
-    php-doctrine-orm php-doctrine-annotations php-symfony-framework-bundle php-symfony-cache php-symfony-console
-    php-symfony-doctrine-bridge php-symfony-dotenv php-symfony-lock php-symfony-uid php-symfony-yaml
-    php-symfony-messenger php-symfony-amqp-messenger php-symfony-doctrine-messenger php-symfony-serializer
-    php-symfony-property-access php-symfony-property-info
-
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    # The tests install their servers and PHP stacks as root on Debian 12. The init process reaps those that they kill.
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      options: --init
+    # The run takes 30 to 45 minutes on two cores, and a new machine has to install the servers too.
+    timeout-minutes: 75
     permissions:
       contents: read
     strategy:
@@ -38,30 +33,36 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
-        with:
-          node-version: ${{ matrix.node }}
-          cache: npm
-      # PostgreSQL and Docker are there; these are not, and the tests have no image of them.
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends pgbouncer prometheus $PHP_PACKAGES
+      - uses: ./.github/actions/test-machine
       - run: .ci/run
 
   long:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    container:
+      image: node:22-bookworm
+      options: --init
+    timeout-minutes: 150
     permissions:
       contents: read
+    strategy:
+      fail-fast: false
+      matrix:
+        project: [long, long-symfony-5.4, long-symfony-7.4]
+    env:
+      OUTBOXIFY_TEST_SEEDS: 0-10000
     steps:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v4
+      - uses: ./.github/actions/test-machine
+      # The tests build some small brokers from source.
+      - if: matrix.project == 'long'
+        uses: actions/setup-go@v5
         with:
-          node-version: '22'
-          cache: npm
-      - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends $PHP_PACKAGES
-      - run: npm ci && npx vitest run --project long
+          go-version: stable
+          cache: false
+      - run: npm ci && npx vitest run --project ${{ matrix.project }}
 
   demo:
     runs-on: ubuntu-latest
