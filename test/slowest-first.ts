@@ -35,7 +35,7 @@ const isNamed = (name: string, { moduleId }: TestSpecification): boolean => modu
 
 /** A file that needs a process of its own ends a shared one, so those files come last, except for the longest. */
 function stageOf(file: TestSpecification): number {
-  if (isNamed('services/demo', file)) return 0;
+  if (['services/demo', 'long/demo', 'long/broker-outage'].some((name) => isNamed(name, file))) return 0;
   return sharesWorker(file.moduleId) ? 1 : 2;
 }
 

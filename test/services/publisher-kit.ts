@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
-import { expect, onTestFinished } from 'vitest';
+import { expect, onTestFinished, vi } from 'vitest';
 import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
 import { BrokerFault, type OutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
 import type { Route } from '../../packages/runtime/src/route-types.js';
@@ -44,8 +44,23 @@ export async function publishWhenBack(publisher: Publisher, route: Route, messag
   }
 }
 
-/** Address of a server that takes connections and never says a word. In the end, no more than `leftOpen` may be left. */
+/** Makes the test's timeouts pass ten times as fast. The clock moves in steps, so a busy machine still does its I/O between them. */
+function speedUpTimeouts(): void {
+  if (vi.isFakeTimers()) return;
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  const ticking = setInterval(() => vi.advanceTimersByTime(100), 10);
+  onTestFinished(() => {
+    clearInterval(ticking);
+    vi.useRealTimers();
+  });
+}
+
+/**
+ * Address of a server that takes connections and never says a word. In the end, no more than `leftOpen` may be left.
+ * Timeouts pass faster for the rest of the test.
+ */
 export async function silentServer(leftOpen = 0): Promise<string> {
+  speedUpTimeouts();
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(

@@ -3,7 +3,7 @@ import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectWithTables, outboxRows } from './generated-tables.js';
 import { buildRelayApp } from './relay-app.js';
-import { storeEvents } from './relay-kit.js';
+import { eventually, statusCounts, storeEvents } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
 
 const database = await freshDatabase();
@@ -41,7 +41,13 @@ describe.skipIf(!database.available || !rabbitmq.available)(
       let crashes = 0;
       let rows = await outboxRows(dataSource);
       for (; rows.some(({ status }) => status === 'pending') && crashes < 10; rows = await outboxRows(dataSource)) {
-        const relay = app.start({ ...env, OUTBOX_TIME_LIMIT_MS: '6000' });
+        const relay = app.start(env);
+        await eventually(
+          () => statusCounts(dataSource),
+          ({ pending = 0 }) => pending === 0 || relay.child.signalCode !== null,
+          120_000,
+        );
+        relay.child.kill('SIGTERM');
         if ((await relay.ended) === 'SIGKILL') crashes += 1;
       }
       expect(crashes).toBe(3);
@@ -51,6 +57,6 @@ describe.skipIf(!database.available || !rabbitmq.available)(
         attempts: 3,
         last_error: expect.stringContaining('may have ended the relay') as string,
       });
-    }, 120_000);
+    });
   },
 );
