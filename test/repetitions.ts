@@ -1,4 +1,4 @@
-import { inject } from 'vitest';
+import { inject, TestRunner } from 'vitest';
 
 declare module 'vitest' {
   export interface ProvidedContext {
@@ -17,4 +17,19 @@ export function isLong(): boolean {
  */
 export function repetitions<const Case>(...cases: Case[]): Case[] {
   return isLong() ? cases : [];
+}
+
+/** Whether `.ci/run` runs this file on the same stack. On another version of Symfony, every case is new. */
+function isRerun(): boolean {
+  return isLong() && inject('symfony') === '6.4';
+}
+
+/** Returns these cases, unless the long tests would only run them a second time. */
+export function withoutRerun<const Case>(...cases: Case[]): Case[] {
+  return isRerun() ? [] : cases;
+}
+
+/** Skips the current test if the long tests would only run it a second time. No later test may depend on it. */
+export function skipRerun(): void {
+  if (isRerun()) TestRunner.getCurrentTest()?.context.skip();
 }

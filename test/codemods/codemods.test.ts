@@ -27,7 +27,7 @@ import { refusalReasons } from '../../src/rewrite/engine/reasons.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { openWorkspace } from '../../src/workspace/disk.js';
 import { temporaryProject } from '../project.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun } from '../repetitions.js';
 
 const cases = readCases();
 const update = isUpdating();
@@ -47,6 +47,7 @@ function isCheckedAlone(fixture: Case): boolean {
 }
 
 it.skipIf(update)('the expected results pass the type check of a rewrite', { timeout: 300_000 }, () => {
+  skipRerun();
   const base = readTree(path.join(fixtures, '_base'));
   const files = Object.fromEntries(base);
   base.delete('tsconfig.json'); // files under the same tsconfig share a program

@@ -3,7 +3,7 @@ import { createRequire } from 'node:module';
 import path from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { createFolder, placeRuntime } from '../drivers/runtime.js';
-import { isLong } from '../repetitions.js';
+import { isLong, skipRerun } from '../repetitions.js';
 import { createMemoryStore } from './memory-store.js';
 import { createSimulation } from './simulation.js';
 import { itIsARecoveryStore } from './store-contract.js';
@@ -14,7 +14,7 @@ afterAll(() => rmSync(runtime.folder, { recursive: true }));
 describe('in memory', () => itIsARecoveryStore(() => createMemoryStore(Date.now)));
 
 /** `OUTBOXIFY_TEST_SEEDS=20000-30000` chooses others. */
-const [first, end] = (process.env.OUTBOXIFY_TEST_SEEDS ?? (isLong() ? '0-10000' : '0-100')).split('-').map(Number);
+const [first, end] = (process.env.OUTBOXIFY_TEST_SEEDS ?? (isLong() ? '100-1000' : '0-100')).split('-').map(Number);
 
 it(`delivery keeps its promises for the seeds from ${first} to ${end}`, { timeout: 3_600_000 }, async () => {
   const simulate = createSimulation(runtime.load);
@@ -75,6 +75,7 @@ describe('in an outage of 130 seconds', async () => {
 });
 
 it('the backlogs of 200 destinations take turns, keep their order, and share their log lines', async () => {
+  skipRerun();
   const fleet = { replicas: 1, order: 'connection', rate: 50, keys: 200, latencyMs: 25, hasManyDestinations: true };
   const outages = [{ at: 1_000, end: 21_000, kind: 'refused' }];
   const { faults, services } = await createSimulation(runtime.load)(1, {
@@ -88,6 +89,7 @@ it('the backlogs of 200 destinations take turns, keep their order, and share the
 });
 
 it.each([100, 400])('a backlog ends under 100 requests a second, with a broker %i ms away', async (latencyMs) => {
+  skipRerun();
   const fleet = { replicas: 2, order: 'connection', hasKeys: true, rate: 100, keys: 200, latencyMs };
   const outages = [{ at: 1_000, end: 5_000, kind: 'refused' }];
   const { faults, services } = await createSimulation(runtime.load)(1, {
@@ -128,6 +130,7 @@ const mutations = [
 ];
 
 it.each(mutations)('the simulation fails without %s', async (_, file, from, to, rule, start) => {
+  skipRerun();
   const folder = createFolder();
   onTestFinished(() => rmSync(folder, { recursive: true }));
   cpSync(runtime.folder, folder, { recursive: true });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { getOrMake } from '../../src/core/memo.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun } from '../repetitions.js';
 import { service } from '../services/service.js';
 import { programsFrom, ruleOf, runBatch, subscribersFrom, type Batch } from './campaign.js';
 import { all, type Program } from './grammar.js';
@@ -90,6 +90,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   const intactRuns = new Map<string, ReturnType<typeof runBatch>>();
 
   it.each(sabotages)('fails for code that %s', async (...[, by, program, guard, replacement, rule]) => {
+    skipRerun();
     const batch = { ...onPostgres, by, orm: 'typeorm', programs: [program] } as const;
     expect((await getOrMake(intactRuns, JSON.stringify(batch), () => runBatch(batch))).failures).toEqual([]);
     const { failures } = await runBatch({ ...batch, sabotage: (text) => text.replace(guard, replacement) });
@@ -100,6 +101,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
   });
 
   it('shrinks a failing program', async () => {
+    skipRerun();
     const padded: Program = {
       ...plain,
       body: [{ kind: 'read' }, { kind: 'if', isTaken: true, body: [{ ...write, path: 'port' }, publish] }],
@@ -144,6 +146,7 @@ describe.skipIf(!postgres.available)('the oracle of subscribers', { timeout }, (
     ['acknowledges at once', /afterCommit\(\(\) => (channel.ack\(msg\))\)/, '$1', 'ack-before-commit'],
     ['does not acknowledge a duplicate', /await options\.onDuplicate\?\.\(\);/g, ';', 'not-acknowledged'],
   ])('fails for code that %s', async (...[, guard, replacement, rule]) => {
+    skipRerun();
     const sabotage = (text: string): string => text.replace(guard, replacement);
     const { failures } = await runBatch({ ...onPostgres, by: 'hand', orm: 'pg', programs: [program], sabotage });
     expect(failures.map(ruleOf)).toEqual([rule]);

@@ -4,7 +4,7 @@ import { analyse } from '../../src/analysis/analyse.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { isLong } from '../repetitions.js';
+import { isLong, skipRerun } from '../repetitions.js';
 
 const manifest = {
   'package.json': JSON.stringify({ name: 'bees', dependencies: { typeorm: '^0.3.20', amqplib: '^0.10.4' } }),
@@ -176,6 +176,7 @@ export function tell(channel: Channel, comb: Record<string, any>, path = 'comb')
   });
 
   it('finds a handler behind an entry that calls more than is followed', () => {
+    skipRerun();
     const parts = lines(
       400,
       (index) => `export function part${index}(x: any): void {\n${'  x.step();\n'.repeat(120)}}`,
@@ -213,6 +214,7 @@ export function tell(channel: Channel, comb: Record<string, any>, path = 'comb')
   });
 
   it('is not held up by a map that thousands of calls fill', () => {
+    skipRerun();
     const projectOf = (size: number) => ({
       ...manifest,
       'src/hive.ts': hive,

@@ -14,7 +14,7 @@ import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { findHandler, findSubscriber, fixtures, isUpdating, readCases, readTree } from '../codemods/harness.js';
 import '../parse-once.js';
 import { flatLayout } from '../project.js';
-import { isLong } from '../repetitions.js';
+import { isLong, skipRerun } from '../repetitions.js';
 import { runtimeRecord } from '../runtime-record.js';
 
 // A fixture tests its own codemod. This runs it as a user does: with the real generated code, and without naming a form.
@@ -72,6 +72,7 @@ const repeated = cases
 it.each(cases.filter((fixture) => isLong() || isUpdating() || !repeated.includes(fixture)))(
   '$codemod/$name',
   async (fixture) => {
+    if (!repeated.includes(fixture)) skipRerun();
     const byDefault = await outcomeOf(fixture);
     if (!isUpdating()) return expect(byDefault).toBe(fixture.byDefault);
     const file = path.join(fixture.folder, 'case.json');

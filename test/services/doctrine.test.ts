@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { findInstalledPackages } from '../symfony/vendor.js';
 import { service } from './service.js';
 import { isHere, mariadb, postgres, target, type Target } from './target.js';
@@ -88,9 +88,9 @@ const clean = {
 describe.skipIf(!php.available)('Doctrine', () => {
   // MariaDB has the most to map: lengths, defaults and a collation.
   describe.each([
-    ['postgresql', 'symfony/uid', ['attribute']],
-    ['mariadb', 'symfony/uid', ['attribute', 'annotation', ...repetitions('xml')]],
-    ['mariadb', 'ramsey/uuid', [...repetitions('attribute'), 'xml']],
+    ...withoutRerun(['postgresql', 'symfony/uid', ['attribute']]),
+    ['mariadb', 'symfony/uid', [...withoutRerun('attribute', 'annotation'), ...repetitions('xml')]],
+    ['mariadb', 'ramsey/uuid', [...repetitions('attribute'), ...withoutRerun('xml')]],
     ...repetitions(['mysql', 'symfony/uid', ['attribute', 'xml']]),
     ...repetitions(['sqlite', 'symfony/uid', ['attribute']]),
   ] as const)('on %s with %s', (dialect, uuids, mappings) => {

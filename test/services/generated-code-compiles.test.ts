@@ -14,7 +14,7 @@ import { relayTransports, type RelayTransport } from '../../src/scaffold/node/pu
 import { check, problemsOf, strict } from '../templates/problems.js';
 import { renderApart } from '../templates/render-apart.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf } from '../templates/render.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -67,14 +67,14 @@ interface Case {
 const overThirty: unknown = expect.toSatisfy((count: number) => count > 30);
 
 const cases: readonly Case[] = [
-  {
+  ...withoutRerun<Case>({
     name: 'CommonJS as the Nest starter has it, with OpenTelemetry',
     compilerOptions: nestStarter,
     style: { importExtension: '', quotes: 'single', metrics: 'opentelemetry', tracing: 'opentelemetry' },
     transports: ['nest', 'amqp'],
     traceparent: true,
     linted: ['source/**/*.ts', overThirty],
-  },
+  }),
   ...repetitions<Case>({
     name: 'CommonJS with double quotes, Nest clients only, with prom-client',
     compilerOptions: nestStarter,
@@ -108,7 +108,7 @@ const cases: readonly Case[] = [
     transports: ['nest', 'amqp'],
     esm: true,
   }),
-  {
+  ...withoutRerun<Case>({
     name: 'ESM by Node, amqplib only',
     compilerOptions: nodeEsm,
     style: { importExtension: '.js', quotes: 'double' },
@@ -116,7 +116,7 @@ const cases: readonly Case[] = [
     esm: true,
     hasTests: true,
     linted: ['source/outbox/*{.test,test-database}.ts', 3],
-  },
+  }),
   // The types of @nats-io are not found by the way in which TypeScript looked for modules before package.json had exports.
   ...repetitions<Case>({
     name: 'CommonJS with every broker',
@@ -125,7 +125,7 @@ const cases: readonly Case[] = [
     transports: relayTransports.filter((transport) => transport !== 'nats-io'),
     leaders: ['redis'],
   }),
-  {
+  ...withoutRerun<Case>({
     name: 'ESM with type stripping and every broker',
     compilerOptions: { ...nodeEsm, allowImportingTsExtensions: true, erasableSyntaxOnly: true, noEmit: true },
     style: { importExtension: '.ts', quotes: 'double', metrics: 'prom-client' },
@@ -134,7 +134,7 @@ const cases: readonly Case[] = [
     traceparent: true,
     leaders: ['ioredis', 'etcd'],
     linted: ['source/outbox/relay/*.ts', overThirty],
-  },
+  }),
   ...repetitions<Case>({
     name: 'CommonJS with TypeORM 1 and ioredis 6',
     compilerOptions: { ...nestStarter, ...newestMajors },
@@ -303,6 +303,7 @@ describe('the generated code', () => {
   );
 
   it('would not compile or pass the linter with a mistake in it', async () => {
+    skipRerun();
     const [project] = cases;
     if (project === undefined) throw new Error('no case');
     const root = place(project, 'mistake');

@@ -6,7 +6,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 
@@ -72,6 +72,7 @@ describe('Drizzle, by drizzle-kit itself', () => {
   it.skipIf(!isHere.postgresql).each(['migrate', 'push'])(
     'adds the column delivery to an older outbox by %s',
     async (command) => {
+      skipRerun();
       const { root, at, kit } = await project('postgresql');
       if (command === 'migrate') await kit('generate');
       await writeOlderOutbox(root, 'postgresql');
@@ -84,7 +85,7 @@ describe('Drizzle, by drizzle-kit itself', () => {
     },
   );
 
-  for (const dialect of ['postgresql', ...repetitions('mysql', 'mariadb', 'sqlite')] as const) {
+  for (const dialect of [...withoutRerun('postgresql'), ...repetitions('mysql', 'mariadb', 'sqlite')] as const) {
     it.skipIf(!isHere[dialect])(`on ${dialect}: migrates, and then has nothing to do`, async () => {
       const { root, at, kit } = await project(dialect);
       await kit('generate');
@@ -131,6 +132,7 @@ describe('Drizzle, by drizzle-kit itself', () => {
   it.skipIf(!isHere.postgresql)(
     'on postgresql: makes the schema that the tables are to be in, and a partial index',
     async () => {
+      skipRerun();
       const { root, at, kit } = await project('postgresql', {
         'outboxify.json': '{ "schemaVersion": 1, "tables": { "schema": "messages", "partialIndex": true } }',
       });

@@ -8,7 +8,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 import { hostFor } from '../templates/problems.js';
@@ -118,7 +118,7 @@ function scriptsIn(root: string): readonly string[] {
 }
 
 const cases: readonly Case[] = [
-  { major: 7, dialect: 'postgresql', form: 'define', isListed: true },
+  ...withoutRerun<Case>({ major: 7, dialect: 'postgresql', form: 'define', isListed: true }),
   ...repetitions<Case>(
     { major: 6, dialect: 'mariadb', form: 'decorators' },
     { major: 5, dialect: 'postgresql', form: 'decorators' },
@@ -203,7 +203,7 @@ describe('MikroORM, by its own migrator', () => {
     );
   }
 
-  it.each([...repetitions(5, 6), 7] as const)(
+  it.each([...repetitions(5, 6), ...withoutRerun(7)] as const)(
     '%i: the compiler accepts what is written',
     async (major) => {
       const forms = major === 5 ? ['decorators', 'schema'] : ['decorators', 'schema', 'define'];

@@ -8,7 +8,7 @@ import { runMigration } from '../../src/cli/migration/index.js';
 import type { MigrationOptions } from '../../src/cli/options.js';
 import { isMysql } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { upgradeOutbox, writeOlderOutbox } from './older-outbox.js';
 import { withEngine } from './prisma-engine.js';
 import { isHere, keepsApart, postgres, target, type Dialect } from './target.js';
@@ -94,72 +94,78 @@ const wayBack = (root: string): string[] =>
     )
     .reverse();
 
-describe.each([...repetitions(6), 7] as const)('migrations of Prisma, run by its engine of version %i', (version) => {
-  it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
-    'on %s: up, down, up again, and nothing to do afterwards',
-    async (dialect) => {
-      const [at, root] = [await target(dialect), await project(dialect, version)];
-      const run = <T>(work: (engine: SchemaEngine) => Promise<T>): Promise<T> =>
-        withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, work);
-      const deploy = (): Promise<unknown> =>
-        run((engine) => engine.applyMigrations({ migrationsList: migrationsOf(root), filters }));
-      await deploy();
-      expect(await at.tables()).toEqual(['inbox', 'outbox']);
-      for (const statement of wayBack(root)) await at.run(statement);
-      expect(await at.tables()).toEqual([]);
-      await at.run("DELETE FROM _prisma_migrations WHERE migration_name LIKE '%_create_%'");
-      await deploy();
-      expect(await at.problems()).toEqual([]);
-      expect(await run((engine) => diff(engine, root))).toMatchObject({ exitCode: 0 });
-      expect(
-        await run((engine) => engine.schemaPush({ force: false, schema: { files: schemaOf(root) }, filters })),
-      ).toMatchObject({ executedSteps: 0, warnings: [] });
-      await keepsApart(at);
-    },
-  );
-
-  it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
-    'on %s: adds the column delivery to an older outbox',
-    async (dialect) => {
-      const [at, root] = [await target(dialect), bareProject(dialect, version)];
-      writeFileSync(
-        path.join(root, 'package.json'),
-        JSON.stringify({ name: 'app', dependencies: { '@prisma/client': `^${version}.0.0` } }),
-      );
-      await writeOlderOutbox(root, dialect);
-      expect(schemaOf(root)[0]?.content).not.toContain('delivery');
-      await upgradeOutbox(root);
-      await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, async (engine) => {
-        expect(await diff(engine, root)).toMatchObject({ exitCode: 0 });
-        await engine.applyMigrations({ migrationsList: migrationsOf(root), filters });
-      });
-      expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
-    },
-  );
-
-  it.skipIf(!postgres.available)('on postgresql, partitions are none of its business', async () => {
-    const [at, root] = [await target('postgresql'), await project('postgresql', version, { partitions: 'procedure' })];
-    expect(readFileSync(path.join(root, 'prisma/schema.prisma'), 'utf8')).toContain(
-      '@@id([id, occurredAt], map: "pk_outbox")',
+describe.each([...repetitions(6), ...withoutRerun(7)] as const)(
+  'migrations of Prisma, run by its engine of version %i',
+  (version) => {
+    it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
+      'on %s: up, down, up again, and nothing to do afterwards',
+      async (dialect) => {
+        const [at, root] = [await target(dialect), await project(dialect, version)];
+        const run = <T>(work: (engine: SchemaEngine) => Promise<T>): Promise<T> =>
+          withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, work);
+        const deploy = (): Promise<unknown> =>
+          run((engine) => engine.applyMigrations({ migrationsList: migrationsOf(root), filters }));
+        await deploy();
+        expect(await at.tables()).toEqual(['inbox', 'outbox']);
+        for (const statement of wayBack(root)) await at.run(statement);
+        expect(await at.tables()).toEqual([]);
+        await at.run("DELETE FROM _prisma_migrations WHERE migration_name LIKE '%_create_%'");
+        await deploy();
+        expect(await at.problems()).toEqual([]);
+        expect(await run((engine) => diff(engine, root))).toMatchObject({ exitCode: 0 });
+        expect(
+          await run((engine) => engine.schemaPush({ force: false, schema: { files: schemaOf(root) }, filters })),
+        ).toMatchObject({ executedSteps: 0, warnings: [] });
+        await keepsApart(at);
+      },
     );
-    expect(
-      await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, (engine) => diff(engine, root)),
-    ).toMatchObject({ exitCode: 0 });
-  });
 
-  it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
-    'on %s the proof notices an index that the model lacks',
-    async (dialect) => {
-      const [at, root] = [await target(dialect), await project(dialect, version)];
-      const file = path.join(root, 'prisma/schema.prisma');
-      writeFileSync(file, readFileSync(file, 'utf8').replace(/^ *@@index.*\n/m, ''));
-      const found = await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, (engine) =>
-        diff(engine, root),
+    it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
+      'on %s: adds the column delivery to an older outbox',
+      async (dialect) => {
+        const [at, root] = [await target(dialect), bareProject(dialect, version)];
+        writeFileSync(
+          path.join(root, 'package.json'),
+          JSON.stringify({ name: 'app', dependencies: { '@prisma/client': `^${version}.0.0` } }),
+        );
+        await writeOlderOutbox(root, dialect);
+        expect(schemaOf(root)[0]?.content).not.toContain('delivery');
+        await upgradeOutbox(root);
+        await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, async (engine) => {
+          expect(await diff(engine, root)).toMatchObject({ exitCode: 0 });
+          await engine.applyMigrations({ migrationsList: migrationsOf(root), filters });
+        });
+        expect(await at.query('SELECT delivery FROM outbox')).toEqual([]);
+      },
+    );
+
+    it.skipIf(!postgres.available)('on postgresql, partitions are none of its business', async () => {
+      const [at, root] = [
+        await target('postgresql'),
+        await project('postgresql', version, { partitions: 'procedure' }),
+      ];
+      expect(readFileSync(path.join(root, 'prisma/schema.prisma'), 'utf8')).toContain(
+        '@@id([id, occurredAt], map: "pk_outbox")',
       );
-      expect(found).toEqual({ exitCode: 2, stdout: expect.stringContaining('DROP INDEX "idx_outbox_status_time"') });
-    },
-  );
-});
+      expect(
+        await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, (engine) => diff(engine, root)),
+      ).toMatchObject({ exitCode: 0 });
+    });
+
+    it.skipIf(!postgres.available).each(['postgresql', 'sqlite'] as const)(
+      'on %s the proof notices an index that the model lacks',
+      async (dialect) => {
+        const [at, root] = [await target(dialect), await project(dialect, version)];
+        const file = path.join(root, 'prisma/schema.prisma');
+        writeFileSync(file, readFileSync(file, 'utf8').replace(/^ *@@index.*\n/m, ''));
+        const found = await withEngine(engines[version], { url: at.url, schema: schemaOf(root) }, (engine) =>
+          diff(engine, root),
+        );
+        expect(found).toEqual({ exitCode: 2, stdout: expect.stringContaining('DROP INDEX "idx_outbox_status_time"') });
+      },
+    );
+  },
+);
 
 it.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
   'migrations of Prisma on %s, whose engine is not to be had: up, down, up again',

@@ -17,7 +17,7 @@ import { checkUrl } from '../../src/check/schema/check.js';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, outboxTable } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
-import { isLong } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { isHere, keepsApart, postgres, target, type Dialect, type Target } from './target.js';
 import { withKnex } from './with-knex.js';
 
@@ -159,8 +159,11 @@ const tools: readonly Tool[] = [
 describe('migrations, run by the real tool', () => {
   for (const tool of tools) {
     // Knex and plain SQL cover the two forms of migration on every database.
-    const runsEverywhere = isLong() || ['knex', 'sql-pairs'].includes(tool.id);
-    for (const dialect of runsEverywhere ? tool.dialects : tool.dialects.slice(0, 1)) {
+    const count = ['knex', 'sql-pairs'].includes(tool.id) ? tool.dialects.length : 1;
+    for (const dialect of [
+      ...withoutRerun(...tool.dialects.slice(0, count)),
+      ...repetitions(...tool.dialects.slice(count)),
+    ]) {
       it.skipIf(!isHere[dialect])(`${tool.id} on ${dialect}: up, down, up again`, async () => {
         const at = await target(dialect);
         const root = temporaryProject(tool.files);

@@ -7,7 +7,7 @@ import { runMigration } from '../../src/cli/migration/index.js';
 import { temporaryProject } from '../project.js';
 import { compile } from '../templates/problems.js';
 import { isMysql } from '../../src/sql/tables.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { isHere, keepsApart, target, type Dialect, type Target } from './target.js';
 
 const run = promisify(execFile);
@@ -21,8 +21,10 @@ interface Variant {
 
 /** Versions 0.3 and 1 on PostgreSQL are in schema-migration.test.ts, with the code that stores events. */
 const variants: readonly Variant[] = [
-  { typeorm: 'typeorm-0.2', dialect: 'sqlite', language: 'CommonJS' },
-  { typeorm: 'typeorm-1', dialect: 'mariadb', language: 'ES modules' },
+  ...withoutRerun<Variant>(
+    { typeorm: 'typeorm-0.2', dialect: 'sqlite', language: 'CommonJS' },
+    { typeorm: 'typeorm-1', dialect: 'mariadb', language: 'ES modules' },
+  ),
   ...repetitions<Variant>(
     { typeorm: 'typeorm', dialect: 'mysql', language: 'TypeScript' },
     { typeorm: 'typeorm-0.2', dialect: 'mariadb', language: 'TypeScript' },

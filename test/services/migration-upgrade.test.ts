@@ -9,7 +9,7 @@ import { withConnection } from '../../src/check/schema/connection.js';
 import { isMysql, type TableRole } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { fixtureTexts } from '../../scripts/fixture-texts.mjs';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, withoutRerun } from '../repetitions.js';
 import { isHere, target } from './target.js';
 import { withKnex } from './with-knex.js';
 
@@ -53,7 +53,7 @@ async function migration(root: string, table: TableRole, options: Partial<Migrat
   return { ...outcome, files: outcome.files.filter((file) => !file.path.startsWith('src/outbox/')) };
 }
 
-const dialects = ['postgresql', ...repetitions('mysql'), 'mariadb', 'sqlite'] as const;
+const dialects = [...withoutRerun('postgresql'), ...repetitions('mysql'), 'mariadb', 'sqlite'] as const;
 
 /** Only the long tests run a fixture that PostgreSQL has too, except for one upgrade of each table. */
 function fixturesOf(dialect: (typeof dialects)[number]): ReturnType<typeof fixtureTexts> {

@@ -9,14 +9,14 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { linkPackages } from '../tools/link.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 const mongodb = await service('mongodb');
 const mongoose5 = await service('mongoose-5');
 const ago = (days: number): Date => new Date(Date.now() - days * 86_400_000);
 
-describe.skipIf(!mongodb.available).each(mongoose5.available ? ['8', ...repetitions('5.13')] : ['8'])(
+describe.skipIf(!mongodb.available).each(mongoose5.available ? [...withoutRerun('8'), ...repetitions('5.13')] : ['8'])(
   'a JavaScript service on Mongoose %s that publishes through a package',
   { timeout: 400_000 },
   (version) => {

@@ -14,7 +14,7 @@ import type { OutboxMessage } from '../../packages/runtime/src/relay/publisher.j
 import type * as RelayModule from '../../packages/runtime/src/relay/relay.js';
 import type * as Rows from '../../packages/runtime/src/relay/rows.js';
 import type * as Store from '../../packages/runtime/src/store.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { connect, stacks, type MongodbProject } from './mongodb/project.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
@@ -86,7 +86,7 @@ async function publishAll(
   return published;
 }
 
-describe.skipIf(!mongodb.available).each([stacks[0], stacks[3], ...repetitions(stacks[1], stacks[2])])(
+describe.skipIf(!mongodb.available).each([...withoutRerun(stacks[0], stacks[3]), ...repetitions(stacks[1], stacks[2])])(
   'a relay through $orm of $tool',
   (stack) => {
     it("publishes each event once, beside another relay, and gives up what can't be sent", async () => {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
 import { service } from './service.js';
 
@@ -51,7 +51,10 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
   }, 300_000);
 
   // The other tests run what this one emits.
-  it('compiles', () => expect(() => compile(cwd)).not.toThrow());
+  it('compiles', () => {
+    skipRerun();
+    expect(() => compile(cwd)).not.toThrow();
+  });
 
   it.each([false, ...repetitions(true)])(
     'keeps each query in its own scope or inbox (unified topology: %s)',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { ruleOf, runBatch } from '../oracle/campaign.js';
 import { asSubscriber, contended, contentionsOf, tenantContentions } from '../oracle/contention.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 import '../parse-once.js';
 
@@ -23,12 +23,12 @@ const summaryOf = ({ failures }) => failures.map((each) => `${each.program.conte
 
 describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with concurrent requests', () => {
   it.each([
-    ['pg', 'postgresql', ['lock-in-span', 'external-await']],
+    ...withoutRerun(['pg', 'postgresql', ['lock-in-span', 'external-await']]),
     ...repetitions(
       ['mysql2', 'mariadb', ['lock-in-span', 'external-await']],
       ['typeorm', 'mariadb', ['lock-in-span', 'external-await']],
     ),
-    ['sequelize', 'postgresql', ['lock-in-span', 'external-await', 'hook']],
+    ...withoutRerun(['sequelize', 'postgresql', ['lock-in-span', 'external-await', 'hook']]),
   ])('finds no difference for %s on %s', async (orm, engine, refusals) => {
     const report = await run(orm, engine, contentionsOf(orm));
     expect(summaryOf(report)).toEqual([]);
@@ -39,11 +39,13 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the oracle with co
     ['pg', 'postgresql', ['transfer: new-error', 'history: tied-times']],
     ['mysql2', 'mariadb', ['child-and-parent: new-error']],
   ])('finds with %s on %s what the questions warn of', async (orm, engine, differences) => {
+    skipRerun();
     const names = differences.map((each) => each.split(':')[0]);
     expect(summaryOf(await run(orm, engine, names, { ignoresAnswers: true }))).toEqual(differences);
   });
 
   it("fails when a scope on MariaDB keeps the server's isolation level", async () => {
+    skipRerun();
     const sabotage = (text) => text.replace(", isolation: 'read-committed'", '');
     expect(summaryOf(await run('mysql2', 'mariadb', ['find-or-create'], { sabotage }))).toEqual([
       'find-or-create: other-result',
@@ -88,6 +90,7 @@ describe.skipIf(!postgresql.available || !mariadb.available)('the same with a jo
       expect.any(String),
     ],
   ])('fails without %s', async (_, orm, engine, name, remedy, replacement, rule) => {
+    skipRerun();
     const sabotage = (text) => text.replace(remedy, replacement);
     expect(
       (await run(orm, engine, [], { isJoined, sabotage, programs: [closing(contended(1, name))] })).failures.map(
@@ -102,6 +105,7 @@ describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits 
     ['mongodb', 'mongodb', 'failure-record', 'keep'],
     ['mysql2', 'mariadb', 'payment', 'external=commit-before'],
   ])('has no new errors with %s on %s: %s', async (orm, engine, name, answer) => {
+    skipRerun();
     const program = closing({ ...contended(1, name), answerSeed: 6 });
     const report = await run(orm, engine, [], {
       isJoined: true,
@@ -119,7 +123,7 @@ describe.skipIf(!mongodb.available || !mariadb.available)('a scope that commits 
 describe.skipIf(!postgresql.available)('a pool that sets a tenant on each connection', () => {
   it.each([
     // scope-tenants.test.ts has a setting and a role.
-    ['knex', 'search_path'],
+    ...withoutRerun(['knex', 'search_path']),
     ...repetitions(
       ['knex', 'role'],
       ['sequelize', 'app.tenant'],

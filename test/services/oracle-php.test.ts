@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
 import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { withHazards } from '../oracle/php/hazards.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 const [php, postgres] = await Promise.all([service('php'), service('postgres')]);
@@ -87,6 +87,7 @@ async function brokenRules(batch: Pick<Batch, 'programs' | 'sabotage' | 'form' |
 
 describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
   it('finds no difference in rewrites by the tool', async () => {
+    skipRerun();
     const { rewrites, failures } = await runBatch({
       ...setting,
       by: 'tool',
@@ -116,6 +117,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
   });
 
   it('notices a lost write that is no error', async () => {
+    skipRerun();
     const sabotage = (text: string): string => text.replace('$this->loss ??= $cause;', '');
     expect(await brokenRules({ programs: [twoStatements], hasOutages: true, sabotage })).toEqual([
       'loss-without-error',
@@ -133,6 +135,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
   );
 
   it('finds no difference where a gap stays as it is', async () => {
+    skipRerun();
     const programs = [
       ...outsideShapes.map((shape): Statement => ({ kind: 'outside', id: 's2', shape })),
       { kind: 'throw', id: 's2', isTaken: true } as const,
@@ -143,6 +146,7 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
   });
 
   it('notices a call that does not wait for the commit', async () => {
+    skipRerun();
     const programs = [between({ kind: 'if', id: 's2', isTaken: true, body: [{ kind: 'external', id: 's3' }] }, 0)];
     const sabotage = (text: string): string => text.replace('$this->outbox->commitSoFar();', '');
     expect(await brokenRules({ programs, sabotage })).toEqual(['other-observations']);
@@ -156,16 +160,20 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
 
   type Sabotage = [what: string, rule: string, sound: string, broken: string, subject?: Program];
   it.each<Sabotage>([
-    ['a rewrite that captures a changed variable by value', 'other-result', '&$total', '$total'],
-    ['a rewrite that lists the wrong class', 'send-without-row', '[Placed::class]', '[\\stdClass::class]'],
-    ['a scope that holds no write', 'protection-broken', 'recover: true', 'recover: true, hold: false'],
+    ...withoutRerun<Sabotage>(
+      ['a rewrite that captures a changed variable by value', 'other-result', '&$total', '$total'],
+      ['a rewrite that lists the wrong class', 'send-without-row', '[Placed::class]', '[\\stdClass::class]'],
+      ['a scope that holds no write', 'protection-broken', 'recover: true', 'recover: true, hold: false'],
+    ),
     ...repetitions<Sabotage>(
       ['a scope that rolls back', 'other-result', '->quiet(together: true, recover: true)', ''],
       ['an error whose event follows', 'other-result', ', recover: true', ''],
     ),
-    ['an outage that fails the request', 'outage-fails-request', 'recover: true', 'withdraw: true'],
-    ['an error that a catch does not get', 'error-withheld', 'withdraw: true', 'recover: true', undoing],
-    ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $isFresh', 'false', twoMessages],
+    ...withoutRerun<Sabotage>(
+      ['an outage that fails the request', 'outage-fails-request', 'recover: true', 'withdraw: true'],
+      ['an error that a catch does not get', 'error-withheld', 'withdraw: true', 'recover: true', undoing],
+      ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $isFresh', 'false', twoMessages],
+    ),
   ])('notices %s', async (_, rule, sound, broken, subject = program) => {
     const sabotage = (text: string): string => text.replaceAll(sound, broken);
     expect(await brokenRules({ programs: [subject], sabotage })).toEqual([rule]);

@@ -8,7 +8,7 @@ import { createStatements, newTable } from '../../src/sql/create.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { generateClient } from '../drivers/prisma-client.js';
 import { temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { renderApart } from '../templates/render-apart.js';
 import { linkPackages, type InstalledTool } from '../tools/link.js';
 import { service } from './service.js';
@@ -76,9 +76,11 @@ function passed(isJoined = true) {
 
 describe("the check on a team's database", () => {
   it.for<Stack>([
-    ['typeorm', 'mariadb', 'cjs'],
-    ['drizzle', 'postgresql', 'esm'],
-    ['mongoose', 'mongodb', 'cjs', 'mongodb-6'],
+    ...withoutRerun<Stack>(
+      ['typeorm', 'mariadb', 'cjs'],
+      ['drizzle', 'postgresql', 'esm'],
+      ['mongoose', 'mongodb', 'cjs', 'mongodb-6'],
+    ),
     ...repetitions<Stack>(
       ['prisma', 'postgresql', 'cjs'],
       ['mikro-orm', 'postgresql', 'cjs', 'mikro-orm-6'],
@@ -124,6 +126,7 @@ describe("the check on a team's database", () => {
     ['duplicate', 'rows', 'rows[0]?.first === true', 'true'],
     ['relay', 'dispatch/store-postgres', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
+    skipRerun();
     const [root, at] = [place(['pg', 'postgresql', 'cjs']), await migrated('postgresql')];
     const file = path.join(root, `source/outbox/runtime/${stem}.js`);
     writeFileSync(file, readFileSync(file, 'utf8').replace(right, wrong));
@@ -145,6 +148,7 @@ describe("the check on a team's database", () => {
     ],
     ['mysql2', 'mariadb', 'inbox', 'outbox', /^SKIPPED inbox.*\n(?:ok .*\n){5}$/],
   ] as const)('skips what %s on %s cannot test without an %s', async ([orm, dialect, one, other, text], { skip }) => {
+    skipRerun();
     skip(!isHere[dialect]);
     const [root, at] = [place([orm, dialect, 'cjs']), await migrated(dialect)];
     await at.run(`DROP TABLE ${one}`);
@@ -161,6 +165,7 @@ describe("the check on a team's database", () => {
 
 // Its queries are promises of a class that nobody else can make.
 it.skipIf(!isHere.postgresql)('the join of Postgres.js passes its self-test, which sends no statement', async () => {
+  skipRerun();
   const script = `const { joinPool } = require('./source/outbox/runtime/join');
     const { withOutbox } = require('./source/outbox/runtime/scope');
     const sql = joinPool(require('postgres')(process.env.URL, { debug: (_, text) => console.log(text) }));
@@ -174,6 +179,7 @@ it.skipIf(!isHere.postgresql)('the join of Postgres.js passes its self-test, whi
 });
 
 it.skipIf(!isHere.postgresql)('the join passes its self-test behind a queue of one query at a time', async () => {
+  skipRerun();
   const script = `const { joinPool } = require('./source/outbox/runtime/join');
     const { withOutbox } = require('./source/outbox/runtime/scope');
     const pool = joinPool(new (require('pg').Pool)({ connectionString: process.env.URL }));

@@ -10,7 +10,7 @@ import { pg } from '../drivers/stacks/pg.js';
 import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mariadb, mongo, client] = await Promise.all([
@@ -23,8 +23,13 @@ const prismas = client.available ? [prisma(client.url)] : [];
 
 // Kysely and Drizzle join the pool of their driver, and MikroORM joins Knex.
 const onSamePools = repetitions(drizzle(), kysely(), mikroOrm(6));
-for (const stack of [pg, typeorm(), ...prismas, drizzle(true), ...repetitions(knex, sequelize), ...onSamePools])
+for (const stack of [
+  ...withoutRerun(pg, typeorm(), ...prismas, drizzle(true)),
+  ...repetitions(knex, sequelize),
+  ...onSamePools,
+])
   describeRecovery(stack, 'postgresql', postgres);
-for (const stack of [mysql2, ...repetitions(...prismas, typeorm(), knex, sequelize)])
+for (const stack of [...withoutRerun(mysql2), ...repetitions(...prismas, typeorm(), knex, sequelize)])
   describeRecovery(stack, 'mariadb', mariadb);
-for (const stack of [mongodb(6), ...repetitions(mongoose(9))]) describeRecovery(stack, 'mongodb', mongo);
+for (const stack of [...withoutRerun(mongodb(6)), ...repetitions(mongoose(9))])
+  describeRecovery(stack, 'mongodb', mongo);

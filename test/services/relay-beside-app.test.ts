@@ -5,7 +5,7 @@ import { connect } from 'amqplib';
 import { Queue } from 'bullmq';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { startAlone } from './relay-alone.js';
 import { buildBusyApp } from './relay-beside-app.js';
@@ -32,7 +32,7 @@ function workIn(output: string): readonly string[] {
 describe.skipIf(![databases[11], rabbitmq, redis, kafka].every(({ available }) => available))(
   "the relay's process",
   () => {
-    it.each([...repetitions(10), 11] as const)(
+    it.each([...repetitions(10), ...withoutRerun(11)] as const)(
       'publishes, and runs none of the background work of a Nest %i application',
       async (nest) => {
         const name = `busy-${randomBytes(5).toString('hex')}`;

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { openDoor } from './relay-alone.js';
 import { buildRelayApp } from './relay-app.js';
@@ -11,8 +11,6 @@ import { freshDatabase, ownBroker, service } from './service.js';
 
 const database = await freshDatabase();
 const rabbitmq = await service('rabbitmq');
-/** The full minute takes its time: OUTBOXIFY_TEST_OUTAGE_SECONDS=60. */
-const outageMs = Number(process.env['OUTBOXIFY_TEST_OUTAGE_SECONDS'] ?? 20) * 1_000;
 
 /** Leaves out autovacuum and the growth of a file, which can hold up any statement for a moment. */
 const blockedStatements = `SELECT waiter.query FROM pg_stat_activity waiter JOIN pg_stat_activity holder ON holder.pid = ANY (pg_blocking_pids(waiter.pid))
@@ -63,9 +61,9 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
     return ids;
   };
 
-  it.each([['cut', outageMs / 2], ...repetitions(['stop', outageMs], ['kill', outageMs / 2])] as const)(
+  it.each([...withoutRerun('cut'), ...repetitions('stop', 'kill')] as const)(
     'costs no attempt, loses nothing and blocks no producer (%s)',
-    async (how, outageMs) => {
+    async (how) => {
       const broker = await prepareOutage(how);
       await onBroker(broker.url, async (channel) => {
         for (const queue of app.queues) await channel.assertQueue(queue, { durable: true });
@@ -80,8 +78,13 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
 
       const readFaults = () => relay.log.filter(({ event }) => event === 'outbox-relay.broker-down');
       const startedAt = Date.now();
+      // The outage lasts until the relay has backed off three times from each of its two clients.
       const isOver = (): boolean =>
-        Date.now() - startedAt >= outageMs && readFaults().some(({ waitMs }) => waitMs === 4_000);
+        new Set(
+          readFaults()
+            .filter(({ waitMs }) => waitMs === 4_000)
+            .map(({ broker: name }) => name),
+        ).size === 2;
       const [during] = await Promise.all([produce(isOver), broker.begin()]);
       expect(
         (await dataSource.query(
@@ -120,6 +123,6 @@ describe.skipIf(!database.available || !rabbitmq.available)('a broker that goes 
       });
       expect([...arrived].sort()).toEqual(ids.sort());
     },
-    outageMs + 480_000,
+    480_000,
   );
 });

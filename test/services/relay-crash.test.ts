@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp, type RelayProcess } from './relay-app.js';
 import { eventually, freePort, statusCounts, storeEvents } from './relay-kit.js';
@@ -83,10 +83,12 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
 
   it.each([
     // fault, rows that may be marked when it dies, copies that may arrive
-    ['before-publish', 0, 0],
-    ['after-publish:13', batchSize, batchSize],
-    ['before-mark', 0, batchSize],
-    ['before-commit', 0, batchSize],
+    ...withoutRerun<[string, number, number]>(
+      ['before-publish', 0, 0],
+      ['after-publish:13', batchSize, batchSize],
+      ['before-mark', 0, batchSize],
+      ['before-commit', 0, batchSize],
+    ),
     ...repetitions<[string, number, number]>(
       ['before-publish:5', 0, batchSize],
       ['after-publish', 0, batchSize],
@@ -138,6 +140,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   );
 
   it('publishes each event once with two relays that live', async () => {
+    skipRerun();
     const relays = [app.start(env), app.start(env)];
     await Promise.all(relays.map(started));
     await storeBoth(150);
@@ -150,6 +153,7 @@ describe.skipIf(!database.available || !rabbitmq.available)('the generated relay
   it.each(['outbox/relay/main', 'service'] as const)(
     'finishes what is in flight on SIGTERM and repeats nothing afterwards (%s)',
     async (entry) => {
+      skipRerun();
       const ids = await storeBoth(200);
       const first = app.start(env, entry);
       await eventually(

@@ -2,7 +2,7 @@ import { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, vi } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, specOf } from '../../src/sql/tables.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { testOrder } from './relay-order.js';
 import { isHere, target } from './target.js';
 
@@ -10,7 +10,7 @@ import { isHere, target } from './target.js';
 vi.mock('../../packages/runtime/src/rows.js', () => import('../../packages/runtime/src/rows.mysql.js'));
 vi.mock('../../packages/runtime/src/relay/rows.js', () => import('../../packages/runtime/src/relay/rows.mysql.js'));
 
-describe.each(([...repetitions('mysql'), 'mariadb'] as const).filter((dialect) => isHere[dialect]))(
+describe.each(([...repetitions('mysql'), ...withoutRerun('mariadb')] as const).filter((dialect) => isHere[dialect]))(
   'the order of an aggregate, on %s',
   (dialect) => {
     let dataSource: DataSource;

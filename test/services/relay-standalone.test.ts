@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { buildAlone, createOutbox, openDoor, startAlone, storeEvent, type Stack } from './relay-alone.js';
 import { eventually } from './relay-kit.js';
 import { service } from './service.js';
@@ -10,10 +10,12 @@ const [postgres, mariadb, rabbitmq] = [await service('postgres'), await service(
 
 /** Every way by which a relay that stands by itself opens its database. */
 const stacks: readonly Stack[] = [
-  { orm: 'typeorm', database: 'postgresql' },
-  { orm: 'pg', database: 'postgresql' },
-  { orm: 'knex', database: 'mariadb' },
-  { orm: 'mysql2', database: 'mariadb' },
+  ...withoutRerun<Stack>(
+    { orm: 'typeorm', database: 'postgresql' },
+    { orm: 'pg', database: 'postgresql' },
+    { orm: 'knex', database: 'mariadb' },
+    { orm: 'mysql2', database: 'mariadb' },
+  ),
   ...repetitions<Stack>(
     { orm: 'kysely', database: 'postgresql' },
     { orm: 'sequelize', database: 'mariadb' },

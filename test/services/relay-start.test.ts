@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { buildAlone, createOutbox, startAlone, storeEvent } from './relay-alone.js';
 import { eventually, freePort } from './relay-kit.js';
 import { service } from './service.js';
@@ -12,7 +12,7 @@ describe.skipIf(!isAvailable)("a relay that can't work says why in its log, and 
   const withPassword = (url: string): string => url.replace(/:[^:@/]+@/, `:${wrong}@`);
 
   describe.each([
-    { orm: 'pg', database: 'postgresql', form: 'postgres://user:password@host:5432/database' },
+    ...withoutRerun({ orm: 'pg', database: 'postgresql', form: 'postgres://user:password@host:5432/database' }),
     ...repetitions({ orm: 'knex', database: 'mariadb', form: 'mysql://user:password@host:3306/database' }),
   ] as const)('with $database', ({ orm, database, form }) => {
     const server = database === 'postgresql' ? postgres : mariadb;

@@ -15,7 +15,7 @@ import { describeGeneratedExports } from '../release/generated-exports.js';
 import { describeJsonOutput } from '../release/json-output.js';
 import { startService, type RunningService } from '../release/running-service.js';
 import { compile, linkPackages, updateProject, type UpdatedProject } from '../release/updated-project.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
@@ -81,6 +81,7 @@ describe.skipIf(!database.available)('the project of 0.2.0 without update', { ti
   });
 
   it('takes its first bus file, which compiles, and asks for update where its older bus files would not do', async () => {
+    skipRerun();
     const folder = copyProject({ release });
     const jobs = `import { Queue } from 'bullmq';
 import type { Repository } from 'typeorm';
@@ -171,7 +172,9 @@ describe.skipIf(!database.available)('the project of 0.2.0 after update --write'
   });
 });
 
-describe.skipIf(!database.available).each([...repetitions('--join'), '--join --move-runtime --overwrite'])(
+describe
+  .skipIf(!database.available)
+  .each([...repetitions('--join'), ...withoutRerun('--join --move-runtime --overwrite')])(
   'the project of 0.2.0 after update %s',
   (flags) => {
     let project: UpdatedProject;

@@ -23,7 +23,7 @@ import { describeGeneratedExports } from '../release/generated-exports.js';
 import { describeJsonOutput } from '../release/json-output.js';
 import { startService, type RunningService } from '../release/running-service.js';
 import { compile, linkPackages, updateProject, type UpdatedProject } from '../release/updated-project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { freePort } from './relay-kit.js';
 import { freshDatabase, ownBroker, service } from './service.js';
 
@@ -39,7 +39,7 @@ async function start(release: Release, folder: string): Promise<RunningService> 
   return running;
 }
 
-const releases = [...repetitions(thirdRelease, fourthRelease, fifthRelease), sixthRelease];
+const releases = [...repetitions(thirdRelease, fourthRelease, fifthRelease), ...withoutRerun(sixthRelease)];
 
 for (const release of releases) describeJsonOutput(release, database);
 
@@ -97,7 +97,10 @@ describe.skipIf(!database.available).each(releases)('the project of $version aft
 
 it
   .skipIf(!database.available)
-  .each([...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease, sixthRelease), fourthRelease])(
+  .each([
+    ...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease, sixthRelease),
+    ...withoutRerun(fourthRelease),
+  ])(
   'the project of $version with every form of rewrite compiles after update, and its events arrive once',
   async (release) => {
     const folder = copyProject({ release, isRewritten: true });
@@ -121,6 +124,7 @@ it
 
 describe.skipIf(!database.available || !redis.available)('the shared runtime of 0.3.0', () => {
   it('is updated for both services, and the relay then delivers the old rows and a new one', async () => {
+    skipRerun();
     const root = copyProject({ release: sharedRelease });
     await runOk(root, ['check']);
     await runOk(root, ['update', '--write']);

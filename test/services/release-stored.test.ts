@@ -1,12 +1,15 @@
 import { fifthRelease, fourthRelease, secondRelease, sixthRelease, thirdRelease } from '../release/fixture.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { describeStoredFiles } from '../release/stored-files.js';
 import { describeStoredRows } from '../release/stored-rows.js';
 import { freshDatabase } from './service.js';
 
 const database = await freshDatabase();
 
-for (const release of [...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease), sixthRelease]) {
+for (const release of [
+  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease),
+  ...withoutRerun(sixthRelease),
+]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {
     lastError: 'The message is too large.',

@@ -21,7 +21,7 @@ import {
   symfonyReleases,
   thirdSymfonyRelease,
 } from '../release/fixture.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { SymfonyApp } from '../symfony/symfony-app.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase, service } from './service.js';
@@ -95,7 +95,7 @@ describe
   .skipIf(lacksServices)
   .each([
     ...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease),
-    sixthSymfonyRelease,
+    ...withoutRerun(sixthSymfonyRelease),
   ])('the Symfony project of $version', (release) => {
   it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
     const app = await openApp(release, { phpPath: oldPhp.url });
@@ -155,6 +155,7 @@ it.skipIf(lacksServices).each(repetitions(...symfonyReleases))(
 );
 
 it.skipIf(lacksServices)('a worker sends the backlog of the Symfony project of 0.6.0 after update', async () => {
+  skipRerun();
   const app = await openApp(sixthSymfonyRelease, { dump: 'database-backlog.sql' });
   await app.outboxify('update', '--write');
   editFile(app.root, 'src/Outbox/RecoverySettings.php', (text) => text.replace("MODE = 'relay'", "MODE = 'recover'"));
@@ -167,6 +168,7 @@ it.skipIf(lacksServices)('a worker sends the backlog of the Symfony project of 0
 
 describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   it('reads its old rows and queued messages after the move of its runtime', async () => {
+    skipRerun();
     const app = await openApp();
     await app.deploy();
     const before = await readEffects();
@@ -180,6 +182,7 @@ describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   });
 
   it('gets recovery unless it has a relay, and then a worker sends an unconfirmed row', async () => {
+    skipRerun();
     const app = await openApp();
     await app.outboxify('update', '--write');
     const plan = async () => {
@@ -203,6 +206,7 @@ describe.skipIf(lacksServices)('the flat Symfony project of 0.2.0', () => {
   });
 
   it('keeps its old rows pending at the cut-over, and the updated relay sends them after --unnoted deliver', async () => {
+    skipRerun();
     const app = await openApp(symfonyRelease, { dump: 'database-before-cut-over.sql' });
     rmSync(path.join(app.root, evidenceFile));
     await app.outboxify('update', '--write');

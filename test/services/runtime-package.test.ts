@@ -22,7 +22,7 @@ import {
   restoreDatabase,
   sixthPackageRelease,
 } from '../release/fixture.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
 import { copyPackedRuntime } from './packed-runtime.js';
 import { eventually } from './relay-kit.js';
@@ -41,13 +41,13 @@ interface Stack {
 }
 
 const stacks: readonly Stack[] = [
-  {
+  ...withoutRerun<Stack>({
     database: 'postgresql',
     type: 'module',
     packages: ['knex', 'pg'],
     open: "import knex from 'knex';\nconst db = knex({ client: 'pg', connection: process.env.DATABASE_URL });",
     insert: "db('notes').insert({ title })",
-  },
+  }),
   ...repetitions<Stack>(
     {
       database: 'postgresql',
@@ -192,6 +192,7 @@ const [released, redis] = await Promise.all([freshDatabase(), service('redis')])
 it.skipIf(!released.available || !redis.available)(
   'opens the proof of 0.4.0, and runs its service on this package, with its encrypted rows and its inbox records',
   async () => {
+    skipRerun();
     const root = copyProject({ release: packageRelease });
     expect(await runOk(root, ['status'])).toMatchObject({ handlers: [{ proof: { verdict: 'proved' } }] });
     unpack(root);
@@ -228,6 +229,7 @@ it.skipIf(!released.available || !redis.available)(
 it.skipIf(!released.available || !redis.available)(
   'gives the service of 0.5.0 this package: a scope holds one write, and recovery sends the old row',
   async () => {
+    skipRerun();
     const root = copyProject({ release: fifthPackageRelease });
     expect(await runOk(root, ['update', '--write'])).toMatchObject({ reasons: [{ code: 'runtime-package-outdated' }] });
     unpack(root);
@@ -260,6 +262,7 @@ it.skipIf(!released.available || !redis.available)(
 );
 
 it('opens the answers and protections of 0.6.0, and replaces its tarball', async () => {
+  skipRerun();
   const root = copyProject({ release: sixthPackageRelease });
   const orders = readText(root, 'src/orders.js');
   await runOk(root, ['check']);
@@ -291,6 +294,7 @@ it('opens the answers and protections of 0.6.0, and replaces its tarball', async
 it.skipIf(!released.available || !redis.available)(
   'gives the service of 0.6.0 this package, whose recovery sends the old backlog in order',
   async () => {
+    skipRerun();
     const root = copyProject({ release: sixthPackageRelease });
     unpack(root);
     for (const name of ['bullmq', 'ioredis', 'knex', 'pg'])

@@ -13,7 +13,7 @@ import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, outboxTable } from '../../src/sql/tables.js';
 import { temporaryProject } from '../project.js';
 import { compile } from '../templates/problems.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 
 const run = promisify(execFile);
@@ -66,30 +66,32 @@ const variants: readonly Variant[] = [
     twoColumns: false,
     typeorm: 'typeorm',
   }),
-  {
-    name: 'a schema, two columns, and other names of tables, columns, keys and index',
-    schema: 'messaging',
-    outbox: 'order_outbox',
-    inbox: 'order_inbox',
-    twoColumns: true,
-    typeorm: 'typeorm',
-    design: {
-      columns: 'debezium',
-      partialIndex: true,
-      outboxKey: 'outbox_id',
-      outboxIndex: 'outbox_waiting',
-      inboxKey: 'inbox_seen',
+  ...withoutRerun<Variant>(
+    {
+      name: 'a schema, two columns, and other names of tables, columns, keys and index',
+      schema: 'messaging',
+      outbox: 'order_outbox',
+      inbox: 'order_inbox',
+      twoColumns: true,
+      typeorm: 'typeorm',
+      design: {
+        columns: 'debezium',
+        partialIndex: true,
+        outboxKey: 'outbox_id',
+        outboxIndex: 'outbox_waiting',
+        inboxKey: 'inbox_seen',
+      },
     },
-  },
-  {
-    name: 'schema of the ORM',
-    schema: 'apiary',
-    isSchemaOfOrm: true,
-    outbox: 'outbox',
-    inbox: 'inbox',
-    twoColumns: false,
-    typeorm: 'typeorm',
-  },
+    {
+      name: 'schema of the ORM',
+      schema: 'apiary',
+      isSchemaOfOrm: true,
+      outbox: 'outbox',
+      inbox: 'inbox',
+      twoColumns: false,
+      typeorm: 'typeorm',
+    },
+  ),
   ...repetitions<Variant>({
     name: 'TypeORM 1',
     schema: null,
@@ -142,7 +144,7 @@ describe.skipIf(!database.available).each(variants)('generated migrations, with 
   });
 });
 
-describe.skipIf(!database.available).each(['typeorm', ...repetitions('typeorm-1')] as const)(
+describe.skipIf(!database.available).each([...withoutRerun('typeorm'), ...repetitions('typeorm-1')] as const)(
   'the index of a table that is in use, with %s',
   (typeorm) => {
     it('is made without a transaction, and taken back', async () => {

@@ -6,7 +6,7 @@ import { createStatements } from '../../src/sql/create.js';
 import { probeUrl } from '../../src/check/schema/probe/probe.js';
 import { ownStatements } from '../../src/check/schema/probe/statements.js';
 import { defaultTables, tableSpecs, type Dialect } from '../../src/sql/tables.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { freshDatabase } from './service.js';
 import { isHere, target, type Target } from './target.js';
 import { installedBin } from '../pack/installed.js';
@@ -47,6 +47,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   };
 
   it('finds nothing in what the migration makes, in time, and leaves the database as it was', async () => {
+    skipRerun();
     await run(...tablesOf('postgresql'), 'ALTER TABLE inbox ADD COLUMN number bigint GENERATED ALWAYS AS IDENTITY');
     const before = await dump();
     const start = Date.now();
@@ -56,6 +57,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('leaves nothing behind when it is killed on the way', async () => {
+    skipRerun();
     const before = await dump();
     const child = spawn(
       process.execPath,
@@ -79,6 +81,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('names a relay whose statement asks for more than one status', async () => {
+    skipRerun();
     const statements = ownStatements(
       relay.replace("status = 'pending' AND occurred_at", "status IN ('pending', 'retry') AND occurred_at"),
       inbox,
@@ -87,6 +90,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('names a relay that waits for another one, and an inbox that changes what it is given', async () => {
+    skipRerun();
     const statements = ownStatements(
       relay.replace(' SKIP LOCKED`', '`'),
       inbox.replace('$2, $3, clock_timestamp()', 'lower($2), $3, clock_timestamp()'),
@@ -99,6 +103,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('names a plan that is slow once it is kept: a partial index and a parameter', async () => {
+    skipRerun();
     await run(
       'DROP INDEX idx_outbox_status_time',
       "CREATE INDEX pending ON outbox (occurred_at) WHERE status = 'pending'",
@@ -115,6 +120,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 
   it('keeps away from tables with rows unless it is told, and then finds nothing against the partial index', async () => {
+    skipRerun();
     await run("INSERT INTO inbox (event_id, consumer) VALUES (gen_random_uuid(), 'billing')");
     await expect(probeUrl(postgres.url, options)).rejects.toMatchObject({
       code: 'not-a-scratch-database',
@@ -124,7 +130,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
   });
 });
 
-const mysqls = (['mysql', ...repetitions('mariadb')] as const).filter((dialect) => isHere[dialect]);
+const mysqls = ([...withoutRerun('mysql'), ...repetitions('mariadb')] as const).filter((dialect) => isHere[dialect]);
 
 describe.each(mysqls)('the probe on %s', (dialect) => {
   const statements = ownStatements(relay, readFileSync('packages/runtime/src/rows.mysql.ts', 'utf8'));

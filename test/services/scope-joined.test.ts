@@ -11,7 +11,7 @@ import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
 import { describeDriver } from '../drivers/table.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
@@ -24,15 +24,15 @@ const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
 const prismas = client.available ? [prisma(client.url)] : [];
 const everywhere = [typeorm(), knex, sequelize, drizzle(), kysely(), ...prismas];
 const onPostgres = [
-  pg,
-  typeorm('typeorm-0.2'),
+  ...withoutRerun(pg, typeorm('typeorm-0.2')),
   ...repetitions(objection, typeorm('typeorm-1'), mikroOrm(5), kysely(true)),
-  mikroOrm(6),
-  drizzle(true),
+  ...withoutRerun(mikroOrm(6), drizzle(true)),
 ];
 
-for (const stack of [...everywhere, ...onPostgres]) describeDriver(stack, 'postgresql', postgres, 'joinPool');
-for (const stack of [mysql2, ...repetitions(...everywhere)]) describeDriver(stack, 'mariadb', mariadb, 'joinPool');
+for (const stack of [...withoutRerun(...everywhere), ...onPostgres])
+  describeDriver(stack, 'postgresql', postgres, 'joinPool');
+for (const stack of [...withoutRerun(mysql2), ...repetitions(...everywhere)])
+  describeDriver(stack, 'mariadb', mariadb, 'joinPool');
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mysql', mysql, 'joinPool');
-for (const stack of [mongodb(6), mongoose(9), ...repetitions(mongodb(7), mongoose(8))])
+for (const stack of [...withoutRerun(mongodb(6), mongoose(9)), ...repetitions(mongodb(7), mongoose(8))])
   describeDriver(stack, 'mongodb', mongo, 'joinPool');

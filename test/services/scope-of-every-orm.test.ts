@@ -10,7 +10,7 @@ import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
 import { describeDriver } from '../drivers/table.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mysql, mariadb, mongo, client] = await Promise.all([
@@ -26,14 +26,16 @@ const builders = [objection, drizzle(), kysely()];
 // test/database/scope.test.ts has TypeORM, Knex and pg on PostgreSQL. scope-joined.test.ts runs the same drivers on the other
 // versions, and those of Sequelize and Prisma.
 for (const stack of [
-  ...builders,
-  mikroOrm(7),
+  ...withoutRerun(...builders, mikroOrm(7)),
   ...repetitions(sequelize, ...prismas, typeorm('typeorm-1'), mikroOrm(5), mikroOrm(6)),
 ])
   describeDriver(stack, 'postgresql', postgres);
-for (const stack of [mysql2, ...repetitions(mikroOrm(7), ...prismas, sequelize, ...builders, typeorm(), knex)])
+for (const stack of [
+  ...withoutRerun(mysql2),
+  ...repetitions(mikroOrm(7), ...prismas, sequelize, ...builders, typeorm(), knex),
+])
   describeDriver(stack, 'mysql', mysql);
 // Only Prisma differs between the two: it has savepoints on MariaDB.
 for (const stack of repetitions(mysql2, ...prismas)) describeDriver(stack, 'mariadb', mariadb);
-for (const stack of [mongodb(7), mongoose(8), ...repetitions(mongodb(6), mongoose(9))])
+for (const stack of [...withoutRerun(mongodb(7), mongoose(8)), ...repetitions(mongodb(6), mongoose(9))])
   describeDriver(stack, 'mongodb', mongo);

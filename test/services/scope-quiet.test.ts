@@ -12,7 +12,7 @@ import { pg } from '../drivers/stacks/pg.js';
 import { prisma } from '../drivers/stacks/prisma.js';
 import { sequelize } from '../drivers/stacks/sequelize.js';
 import { typeorm } from '../drivers/stacks/typeorm.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 const [postgres, mariadb, mongo, client] = await Promise.all([
@@ -27,11 +27,15 @@ const builders = [knex, sequelize];
 const onSamePools = repetitions(drizzle(), kysely(), mikroOrm(6));
 const otherVersions = repetitions(typeorm('typeorm-0.2'), typeorm('typeorm-1'), mikroOrm(5), kysely(true));
 
-for (const stack of [pg, typeorm(), ...builders, ...prismas, drizzle(true), ...onSamePools, ...otherVersions])
+for (const stack of [
+  ...withoutRerun(pg, typeorm(), ...builders, ...prismas, drizzle(true)),
+  ...onSamePools,
+  ...otherVersions,
+])
   describeQuiet(stack, 'postgresql', postgres);
-for (const stack of [mysql2, ...repetitions(typeorm(), ...prismas, ...builders, drizzle(), kysely())])
+for (const stack of [...withoutRerun(mysql2), ...repetitions(typeorm(), ...prismas, ...builders, drizzle(), kysely())])
   describeQuiet(stack, 'mariadb', mariadb);
-for (const stack of [mongoose(9), ...repetitions(mongodb(6), mongodb(7), mongoose(8))])
+for (const stack of [...withoutRerun(mongoose(9)), ...repetitions(mongodb(6), mongodb(7), mongoose(8))])
   describeQuiet(stack, 'mongodb', mongo);
 
 const quiet = { quiet: true, idleMs: Infinity };

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { eventually, freePort } from './relay-kit.js';
 import { service } from './service.js';
 import { php, Shop, type Process } from './symfony-runtime/shop.js';
@@ -11,7 +11,7 @@ const redis = await service('redis');
 const inOrder = { OUTBOX_ORDER: 'aggregate' };
 const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, index) => from + index);
 
-describe.each(['postgresql', ...repetitions('mariadb')] as const)(
+describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as const)(
   'the PHP relay on a partitioned outbox of %s',
   (dialect) => {
     describe.skipIf(!php.available || !isHere[dialect])('relay', () => {

@@ -10,7 +10,7 @@ import { onMariadb } from '../symfony/accounts.js';
 import { Shop } from '../symfony/rewrites.js';
 import { installStack } from '../symfony/vendor.js';
 import { collectorFiles, workshopFiles } from '../symfony/workshop.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
 import { service } from './service.js';
 import { isHere, target, type Target } from './target.js';
@@ -49,70 +49,74 @@ $report(null);
 const STORE = 'INSERT (IGNORE )?INTO \\W?outbox';
 const PAY = '$order = new App\\Entity\\Order(); $em->persist($order); $em->flush(); $order->pay();';
 
-describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten handlers on %s', (dialect) => {
-  describe.skipIf(!php.available || !rabbitmq.available || !isHere[dialect])('of the workshop', () => {
-    const hasClients = dialect === 'postgresql';
-    let shop: Shop;
-    let db: Target;
-    let env: NodeJS.ProcessEnv;
-    const run = async (...args: string[]): Promise<string> =>
-      (await promisify(execFile)(php.url, args, { cwd: shop.folder, env, timeout: 60_000 })).stdout;
-    const count = async (from: string): Promise<number> =>
-      Number((await db.query(`SELECT count(*) AS n FROM ${from}`))[0]?.['n']);
-    const call = async (code: string, fatal = '', nth = 1): Promise<object> => ({
-      ...(JSON.parse(await run('call.php', JSON.stringify([code, fatal, nth]))) as object),
-      orders: await count('orders'),
-      paid: await count("orders WHERE status = 'paid'"),
-      stored: await count('outbox'),
-      queued: await count('messenger_messages'),
-    });
-    const rewrite = async (name: string, choice?: string): Promise<void> => {
-      const first = await shop.rewrite(name, 'dual-publish');
-      const answers = Object.fromEntries((first.questions ?? []).map(({ id }) => [id, choice ?? '']));
-      const { reasons } = choice === undefined ? first : await shop.rewrite(name, 'dual-publish', { answers });
-      expect(reasons, name).toEqual([]);
-    };
-
-    beforeAll(async () => {
-      db = await target(dialect);
-      const url = hasClients ? db.url : db.url.replace(/^\w+:/, 'mysql:');
-      env = {
-        ...process.env,
-        APP_ENV: 'prod',
-        DATABASE_URL: url,
-        MESSENGER_TRANSPORT_DSN: 'in-memory://',
-        RABBIT: rabbitmq.url,
-        OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
+describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as const)(
+  'rewritten handlers on %s',
+  (dialect) => {
+    describe.skipIf(!php.available || !rabbitmq.available || !isHere[dialect])('of the workshop', () => {
+      const hasClients = dialect === 'postgresql';
+      let shop: Shop;
+      let db: Target;
+      let env: NodeJS.ProcessEnv;
+      const run = async (...args: string[]): Promise<string> =>
+        (await promisify(execFile)(php.url, args, { cwd: shop.folder, env, timeout: 60_000 })).stdout;
+      const count = async (from: string): Promise<number> =>
+        Number((await db.query(`SELECT count(*) AS n FROM ${from}`))[0]?.['n']);
+      const call = async (code: string, fatal = '', nth = 1): Promise<object> => ({
+        ...(JSON.parse(await run('call.php', JSON.stringify([code, fatal, nth]))) as object),
+        orders: await count('orders'),
+        paid: await count("orders WHERE status = 'paid'"),
+        stored: await count('outbox'),
+        queued: await count('messenger_messages'),
+      });
+      const rewrite = async (name: string, choice?: string): Promise<void> => {
+        const first = await shop.rewrite(name, 'dual-publish');
+        const answers = Object.fromEntries((first.questions ?? []).map(({ id }) => [id, choice ?? '']));
+        const { reasons } = choice === undefined ? first : await shop.rewrite(name, 'dual-publish', { answers });
+        expect(reasons, name).toEqual([]);
       };
-      shop = new Shop({ ...workshopFiles, ...(hasClients ? {} : onMariadb) }, []);
-      expect((await shop.rewrite('Chores.plan', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
-      await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
-      for (const name of ['Parts.import', 'Parts.report', 'DeferredChores.__invoke']) await rewrite(name);
-      await rewrite('Parts.pay');
-      await rewrite('Parts.check');
-      if (hasClients) {
-        for (const name of ['OnChannel.run', 'OnExchange.run', 'OnExchange.again', 'OnCourier.run'])
-          await rewrite(name, 'yes');
-        expect((await shop.rewrite('OnExchange.again', 'outbox-only')).reasons).toEqual([]);
-        await runOk(shop.folder, ['relay', '--force', 'the test reads the queue', '--write'], url);
-      }
-      shop.write(Object.entries(collectorFiles).map(([file, after]) => ({ file, before: null, after })));
-      await runOk(shop.folder, ['update', '--write'], url);
-      await rewrite('Collector.postFlush', 'wait');
-      installStack(shop.folder, php.url);
-      writeFileSync(path.join(shop.folder, 'call.php'), CALL);
-      await run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');
-      await run('bin/console', 'messenger:setup-transports', 'local');
-      await db.run(`CREATE TABLE orders (id ${hasClients ? 'serial' : 'int AUTO_INCREMENT'} PRIMARY KEY, status text)`);
-    });
 
-    beforeEach(() => db.run('DELETE FROM orders; DELETE FROM outbox; DELETE FROM messenger_messages'));
+      beforeAll(async () => {
+        db = await target(dialect);
+        const url = hasClients ? db.url : db.url.replace(/^\w+:/, 'mysql:');
+        env = {
+          ...process.env,
+          APP_ENV: 'prod',
+          DATABASE_URL: url,
+          MESSENGER_TRANSPORT_DSN: 'in-memory://',
+          RABBIT: rabbitmq.url,
+          OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
+        };
+        shop = new Shop({ ...workshopFiles, ...(hasClients ? {} : onMariadb) }, []);
+        expect((await shop.rewrite('Chores.plan', 'dual-publish', { form: 'explicit' })).reasons).toEqual([]);
+        await runOk(shop.folder, ['migration', 'outbox', '--write'], url);
+        for (const name of ['Parts.import', 'Parts.report', 'DeferredChores.__invoke']) await rewrite(name);
+        await rewrite('Parts.pay');
+        await rewrite('Parts.check');
+        if (hasClients) {
+          for (const name of ['OnChannel.run', 'OnExchange.run', 'OnExchange.again', 'OnCourier.run'])
+            await rewrite(name, 'yes');
+          expect((await shop.rewrite('OnExchange.again', 'outbox-only')).reasons).toEqual([]);
+          await runOk(shop.folder, ['relay', '--force', 'the test reads the queue', '--write'], url);
+        }
+        shop.write(Object.entries(collectorFiles).map(([file, after]) => ({ file, before: null, after })));
+        await runOk(shop.folder, ['update', '--write'], url);
+        await rewrite('Collector.postFlush', 'wait');
+        installStack(shop.folder, php.url);
+        writeFileSync(path.join(shop.folder, 'call.php'), CALL);
+        await run('bin/console', 'doctrine:migrations:migrate', '--no-interaction');
+        await run('bin/console', 'messenger:setup-transports', 'local');
+        await db.run(
+          `CREATE TABLE orders (id ${hasClients ? 'serial' : 'int AUTO_INCREMENT'} PRIMARY KEY, status text)`,
+        );
+      });
 
-    const IMPORT = "$get('Parts')->import([1, 2, 3, 4, 5]);";
-    const DEFERRED = "(fn () => $this->bus)->call($get('Parts'))->dispatch(new App\\Service\\PlanLater());";
-    const QUEUE = 'INSERT INTO messenger_messages';
-    // prettier-ignore
-    it.each<[string, Parameters<typeof call>, object]>([
+      beforeEach(() => db.run('DELETE FROM orders; DELETE FROM outbox; DELETE FROM messenger_messages'));
+
+      const IMPORT = "$get('Parts')->import([1, 2, 3, 4, 5]);";
+      const DEFERRED = "(fn () => $this->bus)->call($get('Parts'))->dispatch(new App\\Service\\PlanLater());";
+      const QUEUE = 'INSERT INTO messenger_messages';
+      // prettier-ignore
+      it.each<[string, Parameters<typeof call>, object]>([
       ['commits and sends every batch', [IMPORT], { error: null, orders: 5, stored: 5, sent: 5, level: 0 }],
       ['keeps the finished batches and their messages in a crash', [IMPORT, 'INSERT INTO orders', 4], { orders: 2, stored: 2, sent: 2 }],
       ['keeps them after an error, and sends what was dispatched before it', ["$get('Parts')->import([1, 2, 3, 'bad']);"], { error: 'TypeError', orders: 2, stored: 3, sent: 3, level: 0 }],
@@ -136,66 +140,67 @@ describe.each(['postgresql', ...repetitions('mariadb')] as const)('rewritten han
       expect(await call(...args)).toMatchObject(expected);
     });
 
-    if (!hasClients) return;
+      if (!hasClients) return;
 
-    it("leaves a caller's transaction at its level if the work flushes after a caught error", async () => {
-      const work = `try { $db->fetchOne('SELECT 1 / 0'); } catch (Exception) {} ${PAY}`;
-      const code = `$db = $em->getConnection(); $db->setNestTransactionsWithSavepoints(true); $db->beginTransaction();
+      it("leaves a caller's transaction at its level if the work flushes after a caught error", async () => {
+        const work = `try { $db->fetchOne('SELECT 1 / 0'); } catch (Exception) {} ${PAY}`;
+        const code = `$db = $em->getConnection(); $db->setNestTransactionsWithSavepoints(true); $db->beginTransaction();
         (fn () => $this->outbox)->call($get('Parts'))->transactional(function () use ($db, $em) { ${work} });`;
 
-      expect(await call(code)).toMatchObject({ error: 'DriverException', level: 1 });
-    });
+        expect(await call(code)).toMatchObject({ error: 'DriverException', level: 1 });
+      });
 
-    async function newQueue(options: object = {}) {
-      const connection = await amqp.connect(rabbitmq.url);
-      onTestFinished(() => connection.close());
-      const channel = await connection.createChannel();
-      const { queue } = await channel.assertQueue(randomUUID(), { exclusive: true, arguments: options });
-      const messages: amqp.GetMessage[] = [];
-      const next = async () =>
-        messages.push(...[await channel.get(queue, { noAck: true })].filter((each) => each !== false));
-      return { queue, take: (length: number) => eventually(next, (now) => now === length).then(() => messages) };
-    }
-    const relay = () => run('bin/console', 'app:outbox:dispatch', '--once');
+      async function newQueue(options: object = {}) {
+        const connection = await amqp.connect(rabbitmq.url);
+        onTestFinished(() => connection.close());
+        const channel = await connection.createChannel();
+        const { queue } = await channel.assertQueue(randomUUID(), { exclusive: true, arguments: options });
+        const messages: amqp.GetMessage[] = [];
+        const next = async () =>
+          messages.push(...[await channel.get(queue, { noAck: true })].filter((each) => each !== false));
+        return { queue, take: (length: number) => eventually(next, (now) => now === length).then(() => messages) };
+      }
+      const relay = () => run('bin/console', 'app:outbox:dispatch', '--once');
 
-    it.each([
-      { name: 'OnChannel', body: 'bytes\0\xff', hasId: true, headers: { tries: 3 } },
-      { name: 'OnExchange', body: 'new', hasId: true },
-      { name: 'OnCourier', body: '{"b":1,"a":2}', hasId: false },
-    ])('has the relay repeat the call of $name', async ({ name, body, hasId, headers }) => {
-      const { queue, take } = await newQueue();
-      const code = `$get('${name}')->run('${queue}');`;
+      it.each([
+        { name: 'OnChannel', body: 'bytes\0\xff', hasId: true, headers: { tries: 3 } },
+        { name: 'OnExchange', body: 'new', hasId: true },
+        { name: 'OnCourier', body: '{"b":1,"a":2}', hasId: false },
+      ])('has the relay repeat the call of $name', async ({ name, body, hasId, headers }) => {
+        const { queue, take } = await newQueue();
+        const code = `$get('${name}')->run('${queue}');`;
 
-      expect(await call(code, 'COMMIT')).toMatchObject({ error: 'died', orders: 0 });
-      expect(await call(code)).toMatchObject({ error: null, orders: 1, stored: 1 });
-      await relay();
+        expect(await call(code, 'COMMIT')).toMatchObject({ error: 'died', orders: 0 });
+        expect(await call(code)).toMatchObject({ error: null, orders: 1, stored: 1 });
+        await relay();
 
-      const [row] = await db.query('SELECT id FROM outbox');
-      const [first, copy] = await take(2);
-      expect(first?.content.toString('latin1')).toBe(body);
-      expect(first?.properties.messageId).toBe(hasId ? row?.['id'] : undefined);
-      expect(first?.properties.headers ?? {}).toEqual(headers ?? {});
-      expect(copy).toMatchObject({
-        content: first?.content,
-        properties: first?.properties,
-        fields: { messageCount: 0 },
+        const [row] = await db.query('SELECT id FROM outbox');
+        const [first, copy] = await take(2);
+        expect(first?.content.toString('latin1')).toBe(body);
+        expect(first?.properties.messageId).toBe(hasId ? row?.['id'] : undefined);
+        expect(first?.properties.headers ?? {}).toEqual(headers ?? {});
+        expect(copy).toMatchObject({
+          content: first?.content,
+          properties: first?.properties,
+          fields: { messageCount: 0 },
+        });
+      });
+
+      it('leaves the call to the relay at outbox-only', async () => {
+        const { queue, take } = await newQueue();
+        await call(`$get('OnExchange')->again('${queue}');`);
+        await relay();
+
+        expect(await take(1)).toMatchObject([{ fields: { messageCount: 0 } }]);
+      });
+
+      it.each(['OnChannel', 'OnExchange'])('does not mark a call of %s that RabbitMQ refuses', async (name) => {
+        const { queue } = await newQueue({ 'x-max-length': 0, 'x-overflow': 'reject-publish' });
+        await call(`$get('${name}')->run('${queue}');`);
+        await relay().catch(() => null);
+
+        expect(await count("outbox WHERE status = 'pending'")).toBe(1);
       });
     });
-
-    it('leaves the call to the relay at outbox-only', async () => {
-      const { queue, take } = await newQueue();
-      await call(`$get('OnExchange')->again('${queue}');`);
-      await relay();
-
-      expect(await take(1)).toMatchObject([{ fields: { messageCount: 0 } }]);
-    });
-
-    it.each(['OnChannel', 'OnExchange'])('does not mark a call of %s that RabbitMQ refuses', async (name) => {
-      const { queue } = await newQueue({ 'x-max-length': 0, 'x-overflow': 'reject-publish' });
-      await call(`$get('${name}')->run('${queue}');`);
-      await relay().catch(() => null);
-
-      expect(await count("outbox WHERE status = 'pending'")).toBe(1);
-    });
-  });
-});
+  },
+);

@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { runMigration } from '../../src/cli/migration/index.js';
 import { runUpdate } from '../../src/cli/update/index.js';
 import { flatLayout, temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { connectWithTables } from './generated-tables.js';
 import { freshDatabase, service } from './service.js';
 
@@ -87,7 +87,7 @@ async function run(_: unknown, statement: string, values: unknown[] = []) {
 describe.skipIf(!database.available)('the tests that a service in the flat layout gets', () => {
   beforeAll(async () => (await connectWithTables(database.url)).destroy());
 
-  it.each(['knex', ...repetitions('typeorm')])(
+  it.each([...withoutRerun('knex'), ...repetitions('typeorm')])(
     'pass on its own database through %s, fail where the code ignores the transaction, and say when they are skipped',
     async (orm) => {
       const { cwd, tests } = await generate({ [orm]: '*', vitest: '*' });
@@ -115,7 +115,10 @@ describe.skipIf(!database.available)('the tests that a service in the flat layou
     },
   );
 
-  const typings = [['with global functions', { '@types/jest': '*' }], ...repetitions(['with @jest/globals', {}])];
+  const typings = [
+    ...withoutRerun(['with global functions', { '@types/jest': '*' }]),
+    ...repetitions(['with @jest/globals', {}]),
+  ];
   it.skipIf(!jestTool.available).each(typings)('pass by Jest as the Nest starter has it, %s', async (_, types) => {
     const { cwd, tests } = await generate(
       {},

@@ -7,7 +7,7 @@ import { closeGaps } from '../codemods/publish-kit.js';
 import { repository } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
 import { temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { service } from './service.js';
 
 // Each handler runs twelve times at once on a pool of three: as it was, rewritten, and rewritten with an outbox that rejects its row.
@@ -307,7 +307,7 @@ const projects = [
   { orm: 'sequelize', source: onSequelize, jobs: 2, quietQuestions: { create: ['gap'] }, questions: { create: [] } },
 ];
 
-const cases = ['a quiet scope', ...repetitions('one transaction')].flatMap((scope) =>
+const cases = [...withoutRerun('a quiet scope'), ...repetitions('one transaction')].flatMap((scope) =>
   projects.map((each) => ({ ...each, scope })),
 );
 

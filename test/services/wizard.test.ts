@@ -12,7 +12,7 @@ import { copyOfProject, temporaryProject } from '../project.js';
 import { hasTerminal, keys, onTerminal } from '../wizard/terminal.js';
 import { createDatabase } from '../drivers/server.js';
 import { query } from '../release/fixture.js';
-import { isLong, repetitions } from '../repetitions.js';
+import { isLong, repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { freshDatabase, service } from './service.js';
 
 const postgres = await service('postgres');
@@ -85,6 +85,7 @@ require('../src/orders').place(1);
 
 describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test('leads from the first scan to a pull request, and resumes there', async () => {
+    skipRerun();
     const root = temporaryProject({ ...orderProject, ...withTool, '.github/CODEOWNERS': '' });
     const { bin, env, calls } = createRepository(root);
     writeFileSync(path.join(bin, 'yarn'), '#!/bin/sh\n', { mode: 0o755 });
@@ -131,6 +132,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   }, 180_000);
 
   test('proposes the set-up as a pull request, and builds the next one on it', async () => {
+    skipRerun();
     const root = temporaryProject({ ...orderProject, '.gitlab-ci.yml': '' });
     const { git, env, calls } = createRepository(root);
     const terminal = onTerminal([], root, env);
@@ -157,6 +159,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   }, 180_000);
 
   test('opens one pull request of one commit for each service, also after a failed gh', async () => {
+    skipRerun();
     const files = ['billing', 'orders'].flatMap((name) =>
       Object.entries(orderProject).map(([file, text]) => [`${name}/${file}`, text.replace('"orders"', `"${name}"`)]),
     );
@@ -197,6 +200,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   }, 180_000);
 
   test('leaves no set-up behind if its commit would hold an uncommitted edit', async () => {
+    skipRerun();
     const root = committed(
       temporaryProject({ ...orderProject, '.gitlab-ci.yml': '', '.prettierrc': '{}', '.prettierignore': '' }),
     );
@@ -217,6 +221,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test.skipIf(!postgres.available)(
     'leads through cut-over, relay and health to outbox-only',
     async () => {
+      skipRerun();
       const root = await atDualPublish();
       const database = await createDatabase('postgresql', postgres.url);
       const store = (at) =>
@@ -256,6 +261,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   );
 
   test('offers a handler without a question first, and shows the reasons and the snippet for a refused one', async () => {
+    skipRerun();
     const source = asking[SERVICE].replace(
       'announce(): Promise<void> {',
       `hold(order: Order) {
@@ -297,6 +303,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   );
 
   test('marks a handler with a gap, and shows the lines in that gap', async () => {
+    skipRerun();
     const source = provable['src/orders.js'].replace('[id]);', "[id]);\n  await fetch('/charge', { method: 'POST' });");
     const terminal = onTerminal(
       [],
@@ -315,6 +322,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('asks a question that Enter alone does not answer, and leaves uncommitted changes out of its commit', async () => {
+    skipRerun();
     const root = await prepared(asking);
     writeFileSync(path.join(root, 'notes.txt'), 'mine');
     const terminal = onTerminal([], root);
@@ -336,6 +344,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   test.skipIf(!proofDatabase.available)(
     'proves a rewrite before its pull request, and keeps nothing of a failed try',
     async () => {
+      skipRerun();
       const root = temporaryProject(provable);
       symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'));
       for (const args of [
@@ -367,12 +376,14 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   );
 
   test('shows no menu where there is nothing to migrate', async () => {
+    skipRerun();
     const terminal = onTerminal([], temporaryProject(safeProject));
     expect(await terminal.done).toBe(0);
     expect(terminal.shown()).toContain('Nothing is left to migrate.');
   });
 
   test('does not call a project migrated while a finding rests on a guess', async () => {
+    skipRerun();
     const terminal = onTerminal(
       [],
       temporaryProject({
@@ -390,6 +401,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('offers no pull request for a handler whose outbox is not committed', async () => {
+    skipRerun();
     const root = committed(temporaryProject(orderProject));
     const terminal = onTerminal([], root, withoutOrigin);
     await terminal.choose('What next?', 'Set up the project');
@@ -405,6 +417,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('outside git it only writes, and goes on after a command that fails', async () => {
+    skipRerun();
     const root = temporaryProject({ ...orderProject, 'src/outbox/routes.ts': '// mine\n' });
     const terminal = onTerminal(['--cwd', '.'], root, withoutOrigin);
     await terminal.until('This is not a git repository');
@@ -423,7 +436,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   const toSetUp = ['What next?', 'Set up'];
 
   test.each([
-    { prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] },
+    ...withoutRerun({ prompt: 'Keep this change?', project: () => prepared(orderProject), before: [toRewrite] }),
     ...repetitions(
       { prompt: 'What next?', project: fresh, before: [] },
       { prompt: 'Set it up?', project: fresh, before: [toSetUp] },
@@ -449,6 +462,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
   });
 
   test('Ctrl-C where a connection string is asked for', async () => {
+    skipRerun();
     const root = await atDualPublish();
     const terminal = onTerminal([], root);
     await terminal.choose('What next?', 'Cut over');

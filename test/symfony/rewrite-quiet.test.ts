@@ -6,7 +6,7 @@ import { findingsOfHandler, planRewrite } from '../../src/rewrite/planner.js';
 import { defaultConfig } from '../../src/workspace/config.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { outboxify } from '../cli/in-process.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { onMariadb } from './accounts.js';
 import type { Shop } from './rewrites.js';
 import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
@@ -79,6 +79,7 @@ describe("a handler that calls a bundle's flush", () => {
     ['', '\\Sonata\\AdminBundle\\Model\\ModelManagerInterface', `$this->inner->update($order); ${SEND}`, /dualPublish\([^]*inner->update[^]*dispatch/],
     ['', '\\FOS\\UserBundle\\Model\\UserManagerInterface', `$this->inner->updateUser($order); ${SEND}`, /dualPublish\([^]*updateUser[^]*dispatch/],
   ])('has it in the scope: %s %s', async (head, type, body, scope) => {
+skipRerun();
     const hook = php(`class Hook ${head}
 {
     public function __construct(private ${type} $inner, private MessageBusInterface $bus)
@@ -160,6 +161,7 @@ describe('the default rewrite', () => {
     ["a dispatch's result", `${FLUSH} $sent = ${SEND}`, 'all-writes', 'withdraw[ flush dispatch ]'],
     ["a caller's transaction", `${FLUSH} ${HTTP} ${SEND}`, 'all-writes', 'flush request inTransaction[ dispatch ]', IN_TRANSACTION],
   ])('of a handler with %s', async (_, body, protection, expected, files) => {
+skipRerun();
     const shop = subject(body, files);
     const input = inputOf(shop);
     const finding = input.analysis.result.findings.find(({ handler }) => handler.name === 'Subject.run');
@@ -180,6 +182,7 @@ describe('the default rewrite', () => {
     ['a call', HTTP, '[ flush dispatch ] request [ dispatch ]'],
     ['a helper that sometimes writes and calls', 'if ($rows) { $this->both(); }', '[ flush dispatch ] both [ dispatch ]'],
   ])('protects the first message although the second waits for %s', async (_, between, expected) => {
+skipRerun();
     const shop = subject(`${FLUSH}\n${SEND}\n${between}\n${OTHER}`);
     const scan = async (): Promise<unknown> => {
       const { stdout } = await outboxify(['scan', '--format', 'json'], { cwd: shop.folder });
@@ -206,6 +209,7 @@ describe('the default rewrite', () => {
     ['a later flush', `${FLUSH} ${PERSIST} $sent = ${SEND} ${FLUSH}`, /is sent before .*flush.* Move the publish/],
     ['a loop', `${FLUSH} foreach ($rows as $row) { $sent = ${SEND} }`, /Move the write into that loop/],
   ])('is refused if a failed send is withdrawn and %s makes a gap', async (_, body, move) => {
+skipRerun();
     const { reasons } = await subject(body).rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
 
     expect(reasons).toEqual([{ code: 'nothing-to-protect', message: expect.stringMatching(move) }]);
@@ -240,6 +244,7 @@ describe('the default rewrite', () => {
     ['last-write', `${INSERT} ${INSERT} ${SEND}`],
     ['last-write', `${FLUSH} ${HTTP} ${FLUSH} ${SEND} ${INSERT}`],
   ])('with the protection %s goes to outbox-only and back', async (protection, body) => {
+    skipRerun();
     const shop = subject(body);
     const original = shop.files();
     await shop.rewrite('Subject.run', 'dual-publish', { answers: { [GAP]: 'as-is' } });
@@ -269,6 +274,7 @@ describe('the default rewrite', () => {
     ['before a throw that may not come', `${FLUSH} ${SEND} if ($rows) { ${THROW} }`, ''],
     ['in a catch that goes on', `${FLUSH} try { $rows[0](); } catch (\\Exception) { ${SEND} }`, ''],
   ])("judges a message %s, in a caller's transaction", async (_, body, outcome) => {
+skipRerun();
     expect(outcomeOf(await subject(body, IN_TRANSACTION).rewrite('Subject.run', 'dual-publish'))).toBe(outcome);
   });
 
@@ -276,6 +282,7 @@ describe('the default rewrite', () => {
     [`${SEND} $this->db->rollBack();`, 'publish-in-catch'],
     [`$this->db->rollBack(); ${SEND}`, ''],
   ])('judges a message beside the rollback of its own transaction: %s', async (reaction, outcome) => {
+    skipRerun();
     const work = `${FLUSH} $this->db->commit(); ${SEND}`;
     const shop = subject(
       `$this->db->beginTransaction(); try { ${work} } catch (\\Exception $e) { ${reaction} throw $e; }`,
@@ -308,6 +315,7 @@ describe('the default rewrite', () => {
 
 describe('the rewrites to redo', () => {
   it('include a quiet scope whose message a rollback always drops', async () => {
+    skipRerun();
     const shop = subject(`${FLUSH} ${SEND} $this->check();`, IN_TRANSACTION);
     await shop.rewrite('Subject.run', 'dual-publish');
     const env = { DATABASE_URL: 'postgres://127.0.0.1:1/shop' };
@@ -340,10 +348,9 @@ describe('the rewrites to redo', () => {
   const THROUGH_PORT = `${FLUSH} $this->publisher->publish(new StockChanged('a', 1));`;
 
   it.each([
-    ['recover', `${FLUSH} ${SEND}`, {}],
-    ['withdraw', `${FLUSH} $sent = ${SEND}`, {}],
+    ...withoutRerun(['recover', `${FLUSH} ${SEND}`, {}], ['withdraw', `${FLUSH} $sent = ${SEND}`, {}]),
     ...repetitions(['recover', `${FLUSH} ${FLUSH} ${SEND}`, {}], ['recover', THROUGH_PORT, port('')]),
-    ['withdraw', THROUGH_PORT, port(INSERT)],
+    ...withoutRerun(['withdraw', THROUGH_PORT, port(INSERT)]),
   ])('include a released quiet scope, which gets `%s` as a new one does: %s', async (option, body, files) => {
     const shop = subject(body, files);
     const answers = { 'duplicates:App\\Message\\StockChanged': 'yes' };
@@ -367,6 +374,7 @@ describe('the rewrites to redo', () => {
   });
 
   it('include an explicit form under a catch that writes, which is no longer written', async () => {
+    skipRerun();
     const work = `\n${FLUSH}\n${SEND}\n`;
     // The explicit form is refused for a file that names a deferring stamp.
     const plain = (body: string): Shop => {
@@ -404,6 +412,7 @@ describe('the rewrites to redo', () => {
       ['moved after the commit'],
     ],
   ])('with %s', async (_, body, wishes, reasons) => {
+    skipRerun();
     const shop = subject(body);
     expect((await shop.rewrite('Subject.run', 'dual-publish', wishes)).reasons).toEqual([]);
 

@@ -2,7 +2,7 @@ import path from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { loadPhpParser } from '../../src/frontends/php/parse.js';
 import { readTree } from '../codemods/harness.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { cases, fixtures, Shop, shopFiles } from './rewrites.js';
 
 await loadPhpParser();
@@ -11,6 +11,7 @@ const classOf = (handler: string): string => handler.replace(/\..*/, '');
 
 describe('each shape of a Symfony handler', () => {
   it.each(cases)('$name is rewritten, and undone byte for byte', async ({ name, stages, needs, wishes }) => {
+    skipRerun();
     const shop = new Shop(shopFiles([classOf(name), ...needs]));
     const states = [];
     for (const stage of stages) {
@@ -32,7 +33,7 @@ describe.each([
     convert: (text: string) => text.replace(/^(?: {4})+/gm, (spaces) => '\t'.repeat(spaces.length / 4)),
   },
 ])('a file with $style', ({ convert }) => {
-  it.each(['ClassicConstructor.run', 'EachRound.run', ...repetitions('Direct.run')])(
+  it.each([...withoutRerun('ClassicConstructor.run', 'EachRound.run'), ...repetitions('Direct.run')])(
     'keeps its style in %s',
     async (name) => {
       const [files, file] = [shopFiles([classOf(name)]), `src/Service/${classOf(name)}.php`];

@@ -7,14 +7,14 @@ import { readTemplate } from '../../src/scaffold/common/files.js';
 import { inLanguage } from '../../src/scaffold/node/javascript/convert.js';
 import { relayParts } from '../../src/scaffold/node/relay-parts.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 import { renderApart } from './render-apart.js';
 import { shippedNames } from './shipped.js';
 
 const templates = shippedNames.map((file) => ({ file, content: readTemplate(`outbox/${file}`) }));
 const globals = Object.fromEntries(Object.getOwnPropertyNames(globalThis).map((name) => [name, false]));
 
-it.each(['ts', ...repetitions('cjs', 'esm')] as const)(
+it.each([...withoutRerun('ts'), ...repetitions('cjs', 'esm')] as const)(
   'generates %s that passes the recommended rules without inline comments',
   (language) => {
     const style = { language, importExtension: '.js', quotes: 'single' } as const;

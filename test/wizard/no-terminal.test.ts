@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { outboxify } from '../cli/run.js';
 import { orderProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';
-import { repetitions } from '../repetitions.js';
+import { repetitions, withoutRerun } from '../repetitions.js';
 
 describe('without a terminal nothing is asked', () => {
   test('outboxify alone says what is next', async () => {
@@ -30,7 +30,7 @@ describe('without a terminal nothing is asked', () => {
   });
 
   test.each([
-    { args: ['init'], code: 0 },
+    ...withoutRerun({ args: ['init'], code: 0 }),
     ...repetitions(
       { args: ['scan'], code: 1 },
       { args: ['explain', 'OrderService.place'], code: 0 },
@@ -38,12 +38,14 @@ describe('without a terminal nothing is asked', () => {
       { args: ['status'], code: 0 },
       { args: ['check'], code: 1 },
     ),
-    { args: ['migration', 'outbox'], code: 0 },
-    { args: ['rewrite', 'OrderService.place', '--to', 'dual-publish'], code: 1 },
-    { args: ['inbox', 'Nobody.onPlaced'], code: 2 },
-    { args: ['relay'], code: 2 },
+    ...withoutRerun(
+      { args: ['migration', 'outbox'], code: 0 },
+      { args: ['rewrite', 'OrderService.place', '--to', 'dual-publish'], code: 1 },
+      { args: ['inbox', 'Nobody.onPlaced'], code: 2 },
+      { args: ['relay'], code: 2 },
+    ),
     ...repetitions({ args: ['ops', 'lag'], code: 2 }),
-    { args: ['ops', 'cut-over'], code: 2 },
+    ...withoutRerun({ args: ['ops', 'cut-over'], code: 2 }),
   ])('$args ends by itself with standard input closed', async ({ args, code }) => {
     const result = await outboxify(args, { cwd: temporaryProject(orderProject) });
     expect({ code: result.code, isBug: result.stderr.includes('This is a bug') }).toEqual({ code, isBug: false });
