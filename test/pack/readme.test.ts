@@ -1,10 +1,12 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { globSync } from 'tinyglobby';
 import { describe, expect, test } from 'vitest';
 import { createProgram } from '../../src/cli/program.js';
 import { questionKinds } from '../../src/rewrite/engine/questions/kinds.js';
 import { outboxify } from '../cli/in-process.js';
+import { unusedTarball } from '../cli/tarball.js';
+import { temporaryProject } from '../project.js';
 
 const read = (file: string): string => readFileSync(file, 'utf8').replaceAll('\r\n', '\n');
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, match = '']) => match);
@@ -58,10 +60,15 @@ describe('the README', () => {
     for (const block of blocks) expect(withoutTime(stdout)).toContain(block);
   });
 
-  test('shows the real rewrite of a handler', async () => {
-    const { stdout } = await outboxify(['explain', 'TicketService.open', '--cwd', 'fixtures/apps/tickets']);
-    const bare = (text) => text.replace(/^ +/gm, '');
-    expect(bare(stdout)).toContain(bare(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)[0]));
+  test('shows the whole patch of a rewrite', async () => {
+    const cwd = temporaryProject(unusedTarball);
+    cpSync('fixtures/apps/tickets', cwd, { recursive: true });
+    await outboxify(['init', '--runtime', 'package'], { cwd });
+    await outboxify(['migration', 'outbox', '--write'], { cwd });
+    const { stdout } = await outboxify(['rewrite', 'TicketService.open', '--to', 'dual-publish'], { cwd });
+    // The page leaves out git's extra headers, and the space of an empty context line.
+    const patch = stdout.replace(/^(?:diff --git|new file mode) .*\n| $/gm, '');
+    expect(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)).toEqual([patch]);
   });
 
   test("shows the tutorial's proof, which a long test runs", () => {
