@@ -28,7 +28,7 @@ export default tseslint.config(
   {
     // The runtime's lines go through its logger. The self-test prints its result, and the relay redirects the console.
     files: ['packages/runtime/src/**/*.ts', 'templates/outbox/**/*.ts'],
-    ignores: ['packages/runtime/src/{logger,check/main,relay/log}.ts'],
+    ignores: ['packages/runtime/src/{telemetry/logger,telemetry/relay-log,self-test/main}.ts'],
     rules: { 'no-restricted-globals': ['error', { name: 'console', message: "Use 'log' of logger.ts." }] },
   },
   {

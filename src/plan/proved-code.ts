@@ -12,6 +12,7 @@ import { checksumOf } from '../workspace/checksum.js';
 import { parseLooseJson, toObject } from '../workspace/json.js';
 import { isRuntimeCode, isSettingsFile, nameInLayout, pathInLayout } from '../workspace/layout.js';
 import { joinPath } from '../workspace/paths.js';
+import { toModuleName } from '../workspace/runtime-modules.js';
 import { packageName } from '../workspace/runtime-package.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { HandlerState } from './handlers.js';
@@ -114,7 +115,7 @@ const runtimeOf = oncePerPair((project: ProjectCode, service: ServiceConfig): Re
   for (const file of project.workspace.files()) {
     const isSettings = isSettingsFile(file) && file.startsWith(pathInLayout(service, 'runtime-settings'));
     const name = isSettings || isRuntimeCode(service, file) ? nameInLayout(service, file) : null;
-    if (name !== null && !/^(?:relay|check|routes)\/|^index\./i.test(name))
+    if (name !== null && !/^(?:relay|check|routes)\/|^index\./i.test(toModuleName(name)))
       checksums.set(name, checksumOf(textOf(project, file)));
   }
   for (const manifest of ['package.json', joinPath(service.root, 'package.json')]) {

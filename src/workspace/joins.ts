@@ -6,7 +6,7 @@ import { isInFolder, isOfTests } from './paths.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { sharedPoolOf } from './shared-pools.js';
-import { pathInLayout } from './layout.js';
+import { pathInCopy, pathInLayout } from './layout.js';
 
 type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
@@ -44,7 +44,10 @@ export function assumeJoined(workspace: Workspace, service: Service): void {
 
 export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Service, 'outbox' | 'runtime'>): boolean {
   return ['join.ts', 'join.js'].some(
-    (name) => workspace.read(pathInLayout(service, name))?.includes('joinPool') === true,
+    (name) =>
+      (workspace.read(pathInCopy(service, name)) ?? workspace.read(pathInLayout(service, name)))?.includes(
+        'joinPool',
+      ) === true,
   );
 }
 

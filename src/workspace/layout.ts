@@ -3,6 +3,7 @@
 import path from 'node:path';
 import type { ServiceConfig } from '../core/config.js';
 import { isInFolder, joinPath } from './paths.js';
+import { toSourcePath } from './runtime-modules.js';
 import type { Workspace } from './workspace.js';
 import { recordedRuntime } from './shared-runtimes.js';
 import { usesPackage } from './runtime-package.js';
@@ -41,13 +42,27 @@ export function isRuntimeCode(service: Layout, file: string): boolean {
   return isInFolder(file, service.outbox) && !TEAM_FILES.test(nameInLayout(service, file).replace(/\.\w+$/, ''));
 }
 
-/** Returns the path of a Node service's generated file. `name` is its path in the flat layout, such as `relay/rows.ts`. */
+/** Returns the path by which a Node service imports a generated file. `name` is that of its module, such as `relay/rows.ts`. */
 export function pathInLayout(service: Layout, name: string): string {
   const stem = name.replace(/\.[jt]s$/, '');
   // Services that share a copy of the runtime share its settings.
   const isOwn = TEAM_FILES.test(stem) && !(isSettingsFile(name) && sharesRuntime(service) && !usesPackage(service));
   if (service.runtime === undefined || isOwn) return joinPath(service.outbox, name);
   return joinPath(PER_SERVICE.test(stem) ? ownRuntime(service) : service.runtime, name);
+}
+
+/** Returns the file that has a module's code. It differs from `pathInLayout` only in a copy, which has the sources' folders. */
+export function pathInCopy(service: Layout, name: string): string {
+  const file = pathInLayout(service, name);
+  return isRuntimeFile(service, file) && !usesPackage(service) ? pathInLayout(service, toSourcePath(name)) : file;
+}
+
+/** True for a copy of release 0.3 to 0.6, which has the code of each module under its name, until `update` moves it. */
+export function hasOlderCopy(workspace: Pick<Workspace, 'read'>, service: Layout): boolean {
+  return ['rows.ts', 'rows.js'].some(
+    (name) =>
+      workspace.read(pathInLayout(service, name)) !== null && workspace.read(pathInCopy(service, name)) === null,
+  );
 }
 
 /** The reverse of `pathInLayout`. */

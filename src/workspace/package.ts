@@ -28,12 +28,6 @@ export function readPackageFile(file: string): string {
 
 export const runtimeSources = 'packages/runtime/src';
 
-/** True if the Node runtime has a file of this name, such as `relay/rows.js`, in either language. */
-export function isInLibrary(name: string): boolean {
-  // A relay with a driver of its own has a second copy of `database`.
-  return hasPackageFile(`${runtimeSources}/${name.replace('relay/database.', 'database.').replace(/\.js$/, '.ts')}`);
-}
-
 /** Version of outboxify. */
 export function version(): string {
   return String(toObject(parseLooseJson(readPackageFile('package.json')))['version']);

@@ -5,8 +5,9 @@ import { shellWord } from '../core/invocation.js';
 import type { ServiceConfig } from '../core/config.js';
 import { readObject, toObject } from './json.js';
 import { foldersUp, joinPath } from './paths.js';
+import { readRuntimeModule } from './runtime-modules.js';
 import type { Workspace } from './workspace.js';
-import { hasPackageFile, packageRoot, readPackageFile, runtimeSources } from './package.js';
+import { packageRoot, runtimeSources } from './package.js';
 
 export const packageName = '@outboxify/runtime';
 
@@ -45,14 +46,12 @@ export function isPackageSource(file: string): boolean {
 /** Returns the text of one of the package's TypeScript files, or null if there is no such file. */
 export function readPackageSource(file: string): string | null {
   const name = file.slice(packagePlace.runtime.length + 1);
-  return name.endsWith('.ts') && hasPackageFile(`${runtimeSources}/${name}`)
-    ? readPackageFile(`${runtimeSources}/${name}`).replaceAll('\r\n', '\n')
-    : null;
+  return name.endsWith('.ts') ? readRuntimeModule(name) : null;
 }
 
 /** Returns the source that a specifier such as `@outboxify/runtime/scope` stands for, or null. */
 export function findPackageSource(specifier: string): string | null {
   if (!specifier.startsWith(`${packageName}/`)) return null;
   const name = `${specifier.slice(packageName.length + 1)}.ts`;
-  return hasPackageFile(`${runtimeSources}/${name}`) ? `${packagePlace.runtime}/${name}` : null;
+  return readRuntimeModule(name) !== null ? `${packagePlace.runtime}/${name}` : null;
 }

@@ -1,7 +1,7 @@
 // The record of a service says where its runtime is, so that a command finds it without the monorepo's configuration too.
 import type { ServiceConfig } from '../core/config.js';
 import { parseLooseJson, toObject } from './json.js';
-import { isInLibrary } from './package.js';
+import { isInLibrary } from './runtime-modules.js';
 import { joinPath } from './paths.js';
 import { findIn } from './style-tools.js';
 import type { Workspace } from './workspace.js';

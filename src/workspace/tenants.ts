@@ -47,7 +47,7 @@ export const findTenantSwitches = oncePerPair(
 
 /** The runtime restores a search path itself. A library or a nested service may have a copy of it. */
 function isGeneratedSession(workspace: Workspace, file: string): boolean {
-  const sibling = file.replace(/\/pool\/session\./, '/pool/joined-scope.');
+  const sibling = file.replace(/(\/(?:pool|scope\/connection))\/session\./, '$1/shared-connection.');
   return sibling !== file && workspace.read(sibling) !== null;
 }
 

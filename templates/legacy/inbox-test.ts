@@ -1,8 +1,8 @@
 import { randomBytes } from 'crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { inTransaction, run } from './database.js';
-import { isFirstDelivery } from './inbox.js';
-import { openDatabase } from './relay/open-database.js';
+import { inTransaction, run } from './store/shared/database.js';
+import { isFirstDelivery } from './inbox/first-delivery.js';
+import { openDatabase } from './dispatch/relay/open-database.js';
 
 /** A database that the migrations were run on, and that no relay works on. */
 const url = process.env['OUTBOX_TEST_DATABASE_URL'] ?? '';

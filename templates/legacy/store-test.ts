@@ -1,9 +1,9 @@
 import { randomBytes } from 'crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { inTransaction, run, type Transaction } from './database.js';
-import { integrationEvent } from './integration-event.js';
-import { store } from './store.js';
-import { openDatabase } from './relay/open-database.js';
+import { inTransaction, run, type Transaction } from './store/shared/database.js';
+import { integrationEvent } from './message/integration-event.js';
+import { store } from './scope/explicit-store.js';
+import { openDatabase } from './dispatch/relay/open-database.js';
 
 /** A database that the migrations were run on, and that no relay works on. */
 const url = process.env['OUTBOX_TEST_DATABASE_URL'] ?? '';

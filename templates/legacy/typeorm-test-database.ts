@@ -1,5 +1,5 @@
 import { DataSource } from 'typeorm';
-import type { Database } from './database.js';
+import type { Database } from './store/shared/database.js';
 
 /** The database of the tests. */
 export async function openDatabase(url: string): Promise<{ readonly database: Database; close(): Promise<unknown> }> {

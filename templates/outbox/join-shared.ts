@@ -1,7 +1,9 @@
-import { capture, captureCall } from './capture.js';
-import { joinPool as joinHere } from './join.js';
+import { capture, captureCall } from './scope/capture/capture.js';
+import { joinPool as joinHere } from './orms/join.js';
 import { registry } from './pool-registry.js';
-import { frames, joins, runtime } from './scope.js';
+import { frames } from './scope/state/frames.js';
+import { joins } from './scope/state/join-link.js';
+import { runtime } from './scope/state/shared-functions.js';
 
 // Loading this file joins a pool that several packages use, so each file with a scope imports it.
 

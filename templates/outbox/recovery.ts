@@ -1,4 +1,4 @@
-import { startRecovery } from './recovery/start.js';
+import { startRecovery } from './dispatch/recovery/start.js';
 
 // Sends the events that were stored but never sent, as after a crash.
 // OUTBOX_RECOVERY=off turns that off. A cron job can call recoverOnce().

@@ -1,4 +1,4 @@
-import type { Route } from './route-types.js';
+import type { Route } from './message/route-types.js';
 
 /**
  * Where the relay sends each type of event that is saved with `store`.

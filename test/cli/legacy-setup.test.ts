@@ -75,7 +75,7 @@ describe('an old Mongoose', () => {
   test("gets the driver's types from the driver in version 6", async () => {
     const { run, read } = open(project('^6.2.0'));
     await run('migration outbox --write');
-    expect(read('src/outbox/runtime/database.ts')).toContain("import type * as mongo from 'mongodb';");
+    expect(read('src/outbox/runtime/store/shared/database.ts')).toContain("import type * as mongo from 'mongodb';");
   });
 });
 

@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { inboxMetrics } from '../../packages/runtime/src/inbox-metrics.js';
-import { isFirstDelivery } from '../../packages/runtime/src/inbox.js';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { inboxMetrics } from '../../packages/runtime/src/telemetry/inbox-metrics.js';
+import { isFirstDelivery } from '../../packages/runtime/src/inbox/first-delivery.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
 import { connectWithTables } from '../services/generated-tables.js';
 import { freshDatabase } from '../services/service.js';
 

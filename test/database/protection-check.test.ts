@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
-import { bullmqBus } from '../../packages/runtime/src/buses/bullmq.js';
+import { bullmqBus } from '../../packages/runtime/src/brokers/bull/bullmq-bus.js';
 import { failure, ignore, useJoinedPool } from '../drivers/joined-kit.js';
 import { service } from '../services/service.js';
 

@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { BrokerFault } from '../../packages/runtime/src/relay/publisher.js';
+import { BrokerFault } from '../../packages/runtime/src/brokers/shared/publisher.js';
 import { connectWithTables } from '../services/generated-tables.js';
 import { createTestRelay, eventually, fakePublisher, statusCounts, storeEvents } from '../services/relay-kit.js';
 import { freshDatabase } from '../services/service.js';

@@ -105,15 +105,36 @@ it.each([100, 400])('a backlog ends under 100 requests a second, with a broker %
 
 /** Each takes one mechanism out of the engine. The seed is where the search for a failure begins. */
 const mutations = [
-  ['sends that start together', 'recovery/lane', 'batchSize = 500', 'batchSize = 1', /^(order|end)/, 76],
+  ['sends that start together', 'dispatch/recovery/lane', 'batchSize = 500', 'batchSize = 1', /^(order|end)/, 76],
   ['sends key by key', 'recovery/send-rows', "order === 'connection'", 'true', /^order/, 2],
   ['the bound on bytes', 'recovery/claim', /maxBatchBytes = \S+;/, 'maxBatchBytes = Infinity;', /^memory/, 33],
-  ["a handler's wait for the end", 'recovery/hold', 'return this.isShort &&', 'return false &&', /^(end|order)/, 76],
-  ['the end of that wait in an outage', 'recovery/hold', 'return this.isShort &&', 'return true ||', /^wait/, 1],
-  ['asking after the end', 'recovery/lane', /lingerMs = \S+;/, 'lingerMs = 0;', /^order/, 30],
-  ['the end of a growing hold', 'recovery/hold', 'if (sample === null)', 'if (true)', /^end/, 181],
-  ['the witness', 'recovery/lane', 'this.limit === 1', 'false', /^stall/, 5],
-  ['the witness that goes alone', 'recovery/witness', 'wasUnreached && isDoubtful(headFault)', 'false', /^stall/, 54],
+  [
+    "a handler's wait for the end",
+    'dispatch/recovery/hold',
+    'return this.isShort &&',
+    'return false &&',
+    /^(end|order)/,
+    76,
+  ],
+  [
+    'the end of that wait in an outage',
+    'dispatch/recovery/hold',
+    'return this.isShort &&',
+    'return true ||',
+    /^wait/,
+    1,
+  ],
+  ['asking after the end', 'dispatch/recovery/lane', /lingerMs = \S+;/, 'lingerMs = 0;', /^order/, 30],
+  ['the end of a growing hold', 'dispatch/recovery/hold', 'if (sample === null)', 'if (true)', /^end/, 181],
+  ['the witness', 'dispatch/recovery/lane', 'this.limit === 1', 'false', /^stall/, 5],
+  [
+    'the witness that goes alone',
+    'dispatch/recovery/witness',
+    'wasUnreached && isDoubtful(headFault)',
+    'false',
+    /^stall/,
+    54,
+  ],
   ["trust after a witness's evidence", 'recovery/send-rows', /provenMs = \S+;/, 'provenMs = 0;', /^(end|stall)/, 15],
   [
     'a nack as an answer',
@@ -124,9 +145,16 @@ const mutations = [
     33,
   ],
   ['names left out of the wording', 'recovery/backlog', '({ names }) => names', '() => []', /^wording/, 19],
-  ['passing a silent row', 'recovery/choose-rows', '< settings.freshClaimMs', '< Infinity', /^stall/, 18],
-  ['a hold that only attempts renew', 'recovery/lane', '|| isTried ||', '|| true ||', /^end/, 14],
-  ['leaving out unknown types', 'recovery/lane', '? sendable :', "? [...sendable, 'unknown'] :", /^(stall|end)/, 19],
+  ['passing a silent row', 'dispatch/recovery/choose-rows', '< settings.freshClaimMs', '< Infinity', /^stall/, 18],
+  ['a hold that only attempts renew', 'dispatch/recovery/lane', '|| isTried ||', '|| true ||', /^end/, 14],
+  [
+    'leaving out unknown types',
+    'dispatch/recovery/lane',
+    '? sendable :',
+    "? [...sendable, 'unknown'] :",
+    /^(stall|end)/,
+    19,
+  ],
 ];
 
 it.each(mutations)('the simulation fails without %s', async (_, file, from, to, rule, start) => {

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { redisPubSubBus } from '../../packages/runtime/src/buses/redis.js';
-import type { InboxOptions } from '../../packages/runtime/src/with-inbox.js';
+import { redisPubSubBus } from '../../packages/runtime/src/brokers/redis/bus.js';
+import type { InboxOptions } from '../../packages/runtime/src/inbox/with-inbox.js';
 import type { Runtime } from './runtime.js';
 import type { TestDatabase } from './server.js';
 import type { Insert, Queries } from './stack.js';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import type { Bus } from '../../packages/runtime/src/capture.js';
-import type * as LegacySend from '../../packages/runtime/src/legacy-send.js';
+import type { Bus } from '../../packages/runtime/src/scope/capture/capture.js';
+import type * as LegacySend from '../../packages/runtime/src/brokers/direct-publish.js';
 import type { Kit } from './inbox-table.js';
 
 const [sent, notConfirmed] = ['legacy publish: sent', 'legacy publish: not confirmed'];

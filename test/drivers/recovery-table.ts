@@ -45,7 +45,7 @@ export function describeRecovery(stack, engine, server) {
     const start = (options) => (recoverOnce = runtime.load('./recovery/start.js').startRecovery(options));
     /** The recovery of another process, whose timers are this many times as fast. By default, a busy machine ends no wait. */
     const loop = (speed = 0.01, own = {}) => {
-      const { processHost } = runtime.load('./recovery/host.js');
+      const { processHost } = runtime.load('./dispatch/recovery/host.js');
       const after = (delayMs, ...rest) => processHost.clock.after(delayMs / speed, ...rest);
       const host = { ...processHost, clock: { ...processHost.clock, after }, ...own };
       return new (runtime.load('./recovery/loop.js').RecoveryLoop)({ relay: 'none' }, host);

@@ -7,11 +7,11 @@ import type { OrmId, ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { inLanguage } from '../../src/scaffold/node/javascript/convert.js';
 import { placeWithImports } from '../../src/scaffold/node/place.js';
-import type * as Capture from '../../packages/runtime/src/capture.js';
-import type * as Enlist from '../../packages/runtime/src/enlist.js';
-import type * as Scope from '../../packages/runtime/src/scope.js';
-import type * as Notes from '../../packages/runtime/src/send-notes.js';
-import type * as Inbox from '../../packages/runtime/src/with-inbox.js';
+import type * as Capture from '../../packages/runtime/src/scope/capture/capture.js';
+import type * as Enlist from '../../packages/runtime/src/scope/enlist/enlist.js';
+import type * as Scope from '../../packages/runtime/src/scope/api.js';
+import type * as Notes from '../../packages/runtime/src/scope/sends/mark-sent.js';
+import type * as Inbox from '../../packages/runtime/src/inbox/with-inbox.js';
 import { linkPackages, type InstalledTool } from '../tools/link.js';
 import type { Engine } from './server.js';
 import { forgetRuntimes } from '../new-process.js';
@@ -86,9 +86,9 @@ export function placeRuntime(
   const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
   const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs, hasOldTypeorm } as const;
   const names = ['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', 'join.ts', 'recovery/start.ts'];
-  for (const name of ['dispatch', 'pool', 'recovery', 'relay']) mkdirSync(path.join(folder, name));
   for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {
     const text = cachedText([converter, content], () => inLanguage([{ file, content }], style)[0]?.content ?? '');
+    mkdirSync(path.join(folder, file, '..'), { recursive: true });
     writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);
   }
   forgetRuntimes();

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { Bus } from '../../packages/runtime/src/capture.js';
-import type { ScopeOptions } from '../../packages/runtime/src/scope.js';
+import type { Bus } from '../../packages/runtime/src/scope/capture/capture.js';
+import type { ScopeOptions } from '../../packages/runtime/src/scope/api.js';
 import { describeInbox, type Kit } from './inbox-table.js';
 import { describeSwitches } from './trace-table.js';
 import { describeJoin } from './join-table.js';

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import type * as Confluent from '@confluentinc/kafka-javascript';
 import { describe, it, onTestFinished } from 'vitest';
-import { kafkaBus } from '../../packages/runtime/src/buses/kafkajs.js';
-import { rdkafkaBus } from '../../packages/runtime/src/buses/node-rdkafka.js';
+import { kafkaBus } from '../../packages/runtime/src/brokers/kafka/kafkajs-bus.js';
+import { rdkafkaBus } from '../../packages/runtime/src/brokers/kafka/rdkafka-bus.js';
 import { subscribeTo, variedMessages } from '../services/captured-kafka.js';
 import { buffers, sendThreeWays } from '../services/captured-kit.js';
 import { service } from '../services/service.js';
@@ -19,7 +19,7 @@ describe.skipIf(!kafka.available || !confluent.available)("captured messages of 
 
   // Imported late: the package loads only after the service has built its native part.
   async function load() {
-    const { ConfluentPublisher } = await import('../../packages/runtime/src/relay/confluent-publisher.js');
+    const { ConfluentPublisher } = await import('../../packages/runtime/src/brokers/kafka/confluent-publisher.js');
     const publisher = new ConfluentPublisher({ kafkaJS });
     onTestFinished(() => publisher.close());
     return {

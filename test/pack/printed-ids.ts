@@ -39,9 +39,11 @@ function literalsOf(node: ts.Expression): readonly ts.StringLiteral[] {
 
 /** Returns the events of the relay's log, and the reasons for an early commit. */
 export function findLoggedIds(): readonly string[] {
-  const relay = globSync('packages/runtime/src/relay/*.ts').map((file) => readFileSync(file, 'utf8'));
+  const relay = globSync('packages/runtime/src/{brokers,dispatch/engine,dispatch/relay}/**/*.ts').map((file) =>
+    readFileSync(file, 'utf8'),
+  );
   const calls = relay.join('\n').match(/\blog\([^{)]*\{/g) ?? [];
-  const reports = readFileSync('packages/runtime/src/scope-reports.ts', 'utf8');
+  const reports = readFileSync('packages/runtime/src/telemetry/scope-reports.ts', 'utf8');
   const reasons = reports.match(/const (?:early|planned)Reasons = \{[^]*?\} as const/g)?.join('\n') ?? '';
   return [
     ...calls.flatMap((call) => call.match(/(?<=[ (]')(?!info|warn|error)[a-z-]+(?=')/g) ?? []),

@@ -16,10 +16,11 @@ async function openService(folder: string) {
 
 async function addInboxScope(folder: string): Promise<void> {
   const { workspace, config, service } = await openService(folder);
-  mkdirSync(path.join(folder, 'src/outbox/dispatch'), { recursive: true });
   for (const name of ['with-inbox.ts', 'capture.ts'])
-    for (const { file, content } of renderSupportFiles(workspace, service, config.tables, name))
+    for (const { file, content } of renderSupportFiles(workspace, service, config.tables, name)) {
+      mkdirSync(path.join(folder, file, '..'), { recursive: true });
       writeFileSync(path.join(folder, file), content);
+    }
 }
 
 async function canCapture(folder: string): Promise<boolean> {

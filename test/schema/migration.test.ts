@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { planMigration, type MigrationPlan } from '../../src/generate/set-up/plan.js';
 import type { Config } from '../../src/core/config.js';
+import { importsOf } from '../../src/scaffold/node/place.js';
 import { createStatements } from '../../src/sql/create.js';
 import { outboxTable } from '../../src/sql/tables.js';
 import { resolveServices } from '../../src/workspace/services.js';
@@ -58,81 +59,28 @@ function migrationOf({ changes }: MigrationPlan): { file: string; text: string }
   return { file: change.file, text: change.after ?? '' };
 }
 
+/** Returns the named files of the outbox folder, and then those that they import. */
+function withImportedFiles(changes, names) {
+  const files = new Set(names.split(' ').map((name) => `src/outbox/${name}.ts`));
+  for (const file of files)
+    for (const imported of importsOf(file, changes.find((each) => each.file === file).after)) files.add(imported);
+  return [...files];
+}
+
 describe('the migration of the outbox', () => {
   it('comes with the entity and the code of the step', () => {
-    expect(plan({}).changes.map(({ file }) => file)).toEqual([
-      'src/migrations/1750000000000-create-outbox.ts',
-      'src/outbox/outbox-message.entity.ts',
-      'src/outbox/types.ts',
-      'src/outbox/database.ts',
-      'src/outbox/rows.ts',
-      'src/outbox/integration-event.ts',
-      'src/outbox/store.ts',
-      'src/outbox/routes.ts',
-      ...[
-        'scope',
-        'enlist',
-        'capture',
-        'delivery-column',
-        'row-batches',
-        'row-trace',
-        'run',
-        'sql-names',
-        'aggregate-id',
-        'legacy-send',
-        'note-rows',
-        'send-notes',
-        'conflicts',
-        'crash-pass',
-        'delivery',
-        'logger',
-        'process-wide',
-        'recovered-send',
-        'scope-quiet',
-        'scope-reports',
-        'scope-switch',
-        'scope-trace',
-        'scope-trace-text',
-        'scope-transaction',
-        'under-way',
-        'driver-types',
-        'driver',
-        'scope-turns',
-        'capture-quiet',
-        'mocks',
-        'scope-trace-messages',
-        'payload-cipher',
-        'current-settings',
-        'trace-context',
-        'amqp-confirms',
-        'dispatch/notes',
-        'read-back',
-        'error-text',
-        'scope-metrics',
-        'scope-trace-calls',
-        'pending-call',
-        'runtime-settings',
-        'metric-sources',
-      ].map((name) => `src/outbox/${name}.ts`),
-    ]);
-    expect(plan({}, { role: 'inbox' }).changes.map(({ file }) => file)).toEqual([
-      'src/migrations/1750000000000-create-inbox.ts',
-      'src/outbox/inbox-message.entity.ts',
-      'src/outbox/types.ts',
-      'src/outbox/database.ts',
-      'src/outbox/rows.ts',
-      'src/outbox/inbox.ts',
-      'src/outbox/inbox-metrics.ts',
-      'src/outbox/row-batches.ts',
-      'src/outbox/row-trace.ts',
-      'src/outbox/run.ts',
-      'src/outbox/sql-names.ts',
-      'src/outbox/process-wide.ts',
-      'src/outbox/payload-cipher.ts',
-      'src/outbox/current-settings.ts',
-      'src/outbox/trace-context.ts',
-      'src/outbox/runtime-settings.ts',
-    ]);
+    const code = {
+      outbox: 'types database rows integration-event store routes scope enlist capture delivery-column',
+      inbox: 'types database rows inbox inbox-metrics',
+    };
+    for (const [role, names] of Object.entries(code)) {
+      const { changes } = plan({}, { role });
+      expect(changes.map(({ file }) => file)).toEqual([
+        `src/migrations/1750000000000-create-${role}.ts`,
+        `src/outbox/${role}-message.entity.ts`,
+        ...withImportedFiles(changes, names),
+      ]);
+    }
   });
 
   it('is a class as TypeORM writes it', () => {
@@ -263,7 +211,7 @@ describe('what is there already', () => {
       'src/migrations/1740000000000-own.ts': `export class Own1740000000000 { async up(queryRunner) { ${body} } }`,
     };
     expect(plan(files).changes.map(({ file }) => file)).not.toContainEqual(expect.stringContaining('migrations/'));
-    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 24 } });
+    expect(plan(files)).toMatchObject({ refusals: [], changes: { length: 25 } });
   });
 
   it('a second table of another name is known to the statements of an earlier release', () => {

@@ -3,17 +3,17 @@ import { ClientRMQ, RmqRecordBuilder } from '@nestjs/microservices';
 import { connect as connectManaged } from 'amqp-connection-manager';
 import amqp, { type Channel, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { channelWrapperBus } from '../../packages/runtime/src/buses/amqp-connection-manager.js';
-import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
-import { golevelupBus } from '../../packages/runtime/src/buses/golevelup.js';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import { capture } from '../../packages/runtime/src/capture.js';
-import { amqpResender } from '../../packages/runtime/src/recovery/resend/amqp.js';
-import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
-import { AmqpPublisher } from '../../packages/runtime/src/relay/amqp-publisher.js';
-import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
-import { DestinationFull } from '../../packages/runtime/src/relay/publisher.js';
-import { withOutbox } from '../../packages/runtime/src/scope.js';
+import { channelWrapperBus } from '../../packages/runtime/src/brokers/amqp/connection-manager-bus.js';
+import { amqpBus } from '../../packages/runtime/src/brokers/amqp/amqplib-bus.js';
+import { golevelupBus } from '../../packages/runtime/src/brokers/amqp/golevelup-bus.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import { capture } from '../../packages/runtime/src/scope/capture/capture.js';
+import { amqpResender } from '../../packages/runtime/src/brokers/amqp/resend.js';
+import { nestResender } from '../../packages/runtime/src/brokers/nest/resend.js';
+import { AmqpPublisher } from '../../packages/runtime/src/brokers/amqp/publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/brokers/nest/publisher.js';
+import { DestinationFull } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import { withOutbox } from '../../packages/runtime/src/scope/api.js';
 import {
   buffers,
   captureRows,

@@ -4,14 +4,14 @@ import { DeleteMessageCommand, SendMessageBatchCommand, SendMessageCommand, SQS 
 import { SqsService } from '@ssut/nestjs-sqs';
 import { Producer } from 'sqs-producer';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { eventBridgeBus, snsBus, sqsBus } from '../../packages/runtime/src/buses/aws.js';
-import { nestSqsBus } from '../../packages/runtime/src/buses/nestjs-sqs.js';
-import { sqsProducerBus } from '../../packages/runtime/src/buses/sqs-producer.js';
-import { eventBridgeResender, snsResender, sqsResender } from '../../packages/runtime/src/recovery/resend/aws.js';
-import { findDestinations } from '../../packages/runtime/src/relay/destinations.js';
-import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
-import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
-import { SqsPublisher } from '../../packages/runtime/src/relay/sqs-publisher.js';
+import { eventBridgeBus, snsBus, sqsBus } from '../../packages/runtime/src/brokers/aws/bus.js';
+import { nestSqsBus } from '../../packages/runtime/src/brokers/aws/nestjs-sqs-bus.js';
+import { sqsProducerBus } from '../../packages/runtime/src/brokers/aws/sqs-producer-bus.js';
+import { eventBridgeResender, snsResender, sqsResender } from '../../packages/runtime/src/brokers/aws/resend.js';
+import { findDestinations } from '../../packages/runtime/src/dispatch/engine/destinations.js';
+import { EventBridgePublisher } from '../../packages/runtime/src/brokers/aws/eventbridge-publisher.js';
+import { SnsPublisher } from '../../packages/runtime/src/brokers/aws/sns-publisher.js';
+import { SqsPublisher } from '../../packages/runtime/src/brokers/aws/sqs-publisher.js';
 import {
   captureRows,
   relayCall,

@@ -1,12 +1,12 @@
 import { ClientKafka } from '@nestjs/microservices';
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { kafkaBus } from '../../packages/runtime/src/buses/kafkajs.js';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
-import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
-import { KafkajsPublisher } from '../../packages/runtime/src/relay/kafkajs-publisher.js';
-import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
+import { kafkaBus } from '../../packages/runtime/src/brokers/kafka/kafkajs-bus.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import { kafkaResender } from '../../packages/runtime/src/brokers/kafka/resend.js';
+import { nestResender } from '../../packages/runtime/src/brokers/nest/resend.js';
+import { KafkajsPublisher } from '../../packages/runtime/src/brokers/kafka/kafkajs-publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/brokers/nest/publisher.js';
 import { subscribeTo, variedMessages } from './captured-kafka.js';
 import { buffers, relayCall, sendThreeWays, values } from './captured-kit.js';
 import { service } from './service.js';

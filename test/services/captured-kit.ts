@@ -1,13 +1,18 @@
 import { inspect } from 'node:util';
 import pg from 'pg';
 import { afterAll, expect } from 'vitest';
-import { capture, type Bus } from '../../packages/runtime/src/capture.js';
-import type { CapturedRoute, Delivery } from '../../packages/runtime/src/delivery.js';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import type { Resender } from '../../packages/runtime/src/recovery/types.js';
-import { BrokerFault, type CapturedOutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import { openFrame, withOutbox } from '../../packages/runtime/src/scope.js';
-import type { OutboxRow } from '../../packages/runtime/src/types.js';
+import { capture, type Bus } from '../../packages/runtime/src/scope/capture/capture.js';
+import type { CapturedRoute, Delivery } from '../../packages/runtime/src/message/delivery.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import type { Resender } from '../../packages/runtime/src/brokers/shared/resender.js';
+import {
+  BrokerFault,
+  type CapturedOutboxMessage,
+  type Publisher,
+} from '../../packages/runtime/src/brokers/shared/publisher.js';
+import { openFrame } from '../../packages/runtime/src/scope/state/frames.js';
+import { withOutbox } from '../../packages/runtime/src/scope/api.js';
+import type { OutboxRow } from '../../packages/runtime/src/store/shared/types.js';
 import { countWrite } from '../templates/count-write.js';
 import { eventually } from './relay-kit.js';
 import { freshDatabase } from './service.js';

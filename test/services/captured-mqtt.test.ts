@@ -4,12 +4,12 @@ import { ClientMqtt, MqttRecordBuilder } from '@nestjs/microservices';
 import aedes from 'aedes';
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { callBus } from '../../packages/runtime/src/buses/call.js';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import { callResender } from '../../packages/runtime/src/recovery/resend/call.js';
-import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
-import { CallPublisher } from '../../packages/runtime/src/relay/call-publisher.js';
-import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
+import { callBus } from '../../packages/runtime/src/brokers/call/bus.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import { callResender } from '../../packages/runtime/src/brokers/call/resend.js';
+import { nestResender } from '../../packages/runtime/src/brokers/nest/resend.js';
+import { CallPublisher } from '../../packages/runtime/src/brokers/call/publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/brokers/nest/publisher.js';
 import { sendThreeWays, takeFrom, type Arrival } from './captured-kit.js';
 
 it("keeps the options of a record of Nest's MQTT client, and of a plain call", async () => {

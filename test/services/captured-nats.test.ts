@@ -3,13 +3,13 @@ import * as natsIo from '@nats-io/transport-node';
 import { ClientNats, NatsRecordBuilder } from '@nestjs/microservices';
 import * as nats from 'nats';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { jetStreamBus, natsBus } from '../../packages/runtime/src/buses/nats.js';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import { natsResender } from '../../packages/runtime/src/recovery/resend/nats.js';
-import { nestResender } from '../../packages/runtime/src/recovery/resend/nest.js';
-import { NatsIoPublisher } from '../../packages/runtime/src/relay/nats-io-publisher.js';
-import { NatsPublisher } from '../../packages/runtime/src/relay/nats-publisher.js';
-import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
+import { jetStreamBus, natsBus } from '../../packages/runtime/src/brokers/nats/bus.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import { natsResender } from '../../packages/runtime/src/brokers/nats/resend.js';
+import { nestResender } from '../../packages/runtime/src/brokers/nest/resend.js';
+import { NatsIoPublisher } from '../../packages/runtime/src/brokers/nats/nats-io-publisher.js';
+import { NatsPublisher } from '../../packages/runtime/src/brokers/nats/nats-publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/brokers/nest/publisher.js';
 import {
   buffers,
   captureRows,

@@ -1,8 +1,8 @@
 import { connect, headers } from '@nats-io/transport-node';
 import { NatsRecord } from '@nestjs/microservices';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import { toCapturedEmit } from '../../packages/runtime/src/relay/nest-captured.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import { toCapturedEmit } from '../../packages/runtime/src/brokers/nest/stored-message.js';
 import { captureRows } from './captured-kit.js';
 import { service } from './service.js';
 

@@ -9,9 +9,9 @@ import {
 } from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import { afterAll, expect, it } from 'vitest';
-import { pubSubBus } from '../../packages/runtime/src/buses/pubsub.js';
-import { pubSubResender } from '../../packages/runtime/src/recovery/resend/pubsub.js';
-import { PubsubPublisher } from '../../packages/runtime/src/relay/pubsub-publisher.js';
+import { pubSubBus } from '../../packages/runtime/src/brokers/google-pubsub/bus.js';
+import { pubSubResender } from '../../packages/runtime/src/brokers/google-pubsub/resend.js';
+import { PubsubPublisher } from '../../packages/runtime/src/brokers/google-pubsub/publisher.js';
 import { buffers, sendThreeWays, takeFrom, values, type Arrival } from './captured-kit.js';
 
 process.env['METADATA_SERVER_DETECTION'] = 'none'; // this is no machine of Google's

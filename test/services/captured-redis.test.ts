@@ -4,16 +4,16 @@ import { RedisPubSub } from 'graphql-redis-subscriptions';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { bullBus } from '../../packages/runtime/src/buses/bull.js';
-import { bullmqBus } from '../../packages/runtime/src/buses/bullmq.js';
-import { graphqlRedisBus } from '../../packages/runtime/src/buses/graphql-subscriptions.js';
-import { redisPubSubBus, redisStreamBus } from '../../packages/runtime/src/buses/redis.js';
-import { jobResender } from '../../packages/runtime/src/recovery/resend/jobs.js';
-import { redisResender } from '../../packages/runtime/src/recovery/resend/redis.js';
-import { BullPublisher } from '../../packages/runtime/src/relay/bull-publisher.js';
-import { BullmqPublisher } from '../../packages/runtime/src/relay/bullmq-publisher.js';
-import { IoredisPublisher } from '../../packages/runtime/src/relay/ioredis-publisher.js';
-import { RedisPublisher } from '../../packages/runtime/src/relay/redis-publisher.js';
+import { bullBus } from '../../packages/runtime/src/brokers/bull/bull-bus.js';
+import { bullmqBus } from '../../packages/runtime/src/brokers/bull/bullmq-bus.js';
+import { graphqlRedisBus } from '../../packages/runtime/src/brokers/redis/graphql-subscriptions-bus.js';
+import { redisPubSubBus, redisStreamBus } from '../../packages/runtime/src/brokers/redis/bus.js';
+import { jobResender } from '../../packages/runtime/src/brokers/bull/resend.js';
+import { redisResender } from '../../packages/runtime/src/brokers/redis/resend.js';
+import { BullPublisher } from '../../packages/runtime/src/brokers/bull/bull-publisher.js';
+import { BullmqPublisher } from '../../packages/runtime/src/brokers/bull/bullmq-publisher.js';
+import { IoredisPublisher } from '../../packages/runtime/src/brokers/redis/ioredis-publisher.js';
+import { RedisPublisher } from '../../packages/runtime/src/brokers/redis/node-redis-publisher.js';
 import {
   buffers,
   captureRows,

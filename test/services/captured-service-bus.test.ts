@@ -1,8 +1,8 @@
 import { ServiceBusClient } from '@azure/service-bus';
 import { afterAll, expect, it, vi } from 'vitest';
-import { serviceBusBus } from '../../packages/runtime/src/buses/service-bus.js';
-import { serviceBusResender } from '../../packages/runtime/src/recovery/resend/service-bus.js';
-import { ServiceBusPublisher } from '../../packages/runtime/src/relay/service-bus-publisher.js';
+import { serviceBusBus } from '../../packages/runtime/src/brokers/service-bus/bus.js';
+import { serviceBusResender } from '../../packages/runtime/src/brokers/service-bus/resend.js';
+import { ServiceBusPublisher } from '../../packages/runtime/src/brokers/service-bus/publisher.js';
 import { captureRows, relayCall, sendThreeWays, values, type Arrival } from './captured-kit.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 

@@ -1,9 +1,9 @@
 import { createPostgresBackend, Queue } from 'bullmq';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { requireKept } from '../../scripts/services/npm-packages.mjs';
-import { bullmqBus } from '../../packages/runtime/src/buses/bullmq.js';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import { redisStreamBus } from '../../packages/runtime/src/buses/redis.js';
+import { bullmqBus } from '../../packages/runtime/src/brokers/bull/bullmq-bus.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import { redisStreamBus } from '../../packages/runtime/src/brokers/redis/bus.js';
 import { freshDatabase } from './service.js';
 
 // What the buses read from versions and kinds of clients that the other tests do not use.

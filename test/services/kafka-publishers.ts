@@ -9,8 +9,8 @@ import {
   type KafkaMessage,
 } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import type { Publisher } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { eventually } from './relay-kit.js';
 import { ownBroker, service, type OwnBroker } from './service.js';

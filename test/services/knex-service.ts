@@ -9,8 +9,8 @@ import { placeWithImports, renderOutboxFiles } from '../../src/scaffold/node/pla
 import { renderRelayFiles } from '../../src/scaffold/node/relay-files.js';
 import { temporaryProject } from '../project.js';
 import { openKnex } from './with-knex.js';
-import type * as Rows from '../../packages/runtime/src/rows.js';
-import type { OutboxRow } from '../../packages/runtime/src/types.js';
+import type * as Rows from '../../packages/runtime/src/store/rows.js';
+import type { OutboxRow } from '../../packages/runtime/src/store/shared/types.js';
 import { target, type Dialect } from './target.js';
 
 /** The generated CommonJS of a service on Knex, with its table. */
@@ -31,15 +31,16 @@ export async function open(dialect: Dialect, tables: TablesConfig, hasDelivery: 
   } as const;
   const style = { importExtension: '', quotes: 'single', language: 'cjs' } as const;
   const root = temporaryProject({});
-  for (const name of ['dispatch', 'relay']) mkdirSync(path.join(root, 'outbox', name), { recursive: true });
   for (const { file, content } of [
     ...renderOutboxFiles(own, tables, style, { hasDelivery }),
     ...inLanguage(placeWithImports({ service: own, tables, style }, ['stored-events.ts']), style),
     ...(dialect === 'sqlite'
       ? []
       : renderRelayFiles(own, tables, { style, transports: ['http'], appModule: null, hasDelivery })),
-  ])
+  ]) {
+    mkdirSync(path.join(root, file, '..'), { recursive: true });
     writeFileSync(path.join(root, file), content);
+  }
   symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
   const require = createRequire(path.join(root, 'outbox/index.js'));
   const load = <Module>(file: string): Module => require(`./${file}`) as Module;

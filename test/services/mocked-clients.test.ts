@@ -20,7 +20,7 @@ const jest = new (load('jest-mock').ModuleMocker)(globalThis);
 
 const buses = Object.assign(
   {},
-  ...Object.values(import.meta.glob('../../packages/runtime/src/buses/*.ts', { eager: true })),
+  ...Object.values(import.meta.glob('../../packages/runtime/src/brokers/*/*bus.ts', { eager: true })),
 );
 
 const body = { id: 'a' };

@@ -4,9 +4,9 @@ import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import { afterAll, describe, expect, it } from 'vitest';
 import { codeStyleOf } from '../../src/scaffold/node/code-style.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { countDelivery } from '../../packages/runtime/src/inbox-metrics.opentelemetry.js';
-import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/relay/metrics.js';
-import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.opentelemetry.js';
+import { countDelivery } from '../../packages/runtime/src/telemetry/opentelemetry/inbox-metrics.js';
+import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/opentelemetry/relay-metrics.js';
 import { renderAll } from '../templates/render.js';
 
 class Reader extends MetricReader {

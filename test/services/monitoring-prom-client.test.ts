@@ -1,10 +1,10 @@
 import type { AddressInfo } from 'node:net';
 import { Counter, register } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
-import { countDelivery } from '../../packages/runtime/src/inbox-metrics.prom-client.js';
-import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/relay/metrics.js';
-import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.prom-client.js';
-import { serveMonitoring } from '../../packages/runtime/src/relay/monitoring.js';
+import { countDelivery } from '../../packages/runtime/src/telemetry/prom-client/inbox-metrics.js';
+import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/prom-client/relay-metrics.js';
+import { serveMonitoring } from '../../packages/runtime/src/dispatch/relay/process/monitoring.js';
 import { freePort } from './relay-kit.js';
 
 describe('metrics of a service that has prom-client', () => {

@@ -44,7 +44,7 @@ it.each(['text', 'prom-client', 'opentelemetry'] as const)(
       quotes: 'single',
       ...(kind === 'text' ? {} : { metrics: kind }),
     } as const;
-    const files = renderWithImports({ service, tables, style }, ['recovery/metrics.ts', 'scope-metrics.ts']);
+    const files = renderWithImports({ service, tables, style }, ['telemetry/recovery-metrics.ts', 'scope-metrics.ts']);
     const cwd = temporaryProject({
       'package.json': '{}',
       ...Object.fromEntries(files.map(({ file, content }) => [file, content])),

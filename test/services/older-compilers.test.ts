@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -10,6 +10,7 @@ import { placeWithImports } from '../../src/scaffold/node/place.js';
 import { renderApart } from '../templates/render-apart.js';
 import { renderAll, renderJoin, renderStandalone, renderTestsOf, service } from '../templates/render.js';
 import { isLong, repetitions } from '../repetitions.js';
+import { shippedNames } from '../templates/shipped.js';
 
 const repository = fileURLToPath(new URL('../..', import.meta.url));
 const cache = path.join(repository, 'node_modules', '.cache');
@@ -30,7 +31,7 @@ const joinedStacks = [
 /** Returns the errors in the generated files. Packages are untyped here, because TypeScript 4.1 cannot read today's typings. */
 function compile(ts: typeof current, style: CodeStyle, { node = 16, strictNullChecks = true } = {}): string[] {
   const root = mkdtempSync(path.join(directory, 'project-'));
-  const buses = readdirSync(path.join(repository, 'packages/runtime/src/buses')).map((name) => `buses/${name}`);
+  const buses = shippedNames.filter((name) => name.startsWith('buses/'));
   const stack = { orm: 'knex', database: 'postgresql' } as const;
   const projects = {
     nest: renderAll(style, ['nest', 'amqp', 'kafkajs']),

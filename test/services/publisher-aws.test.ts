@@ -11,11 +11,11 @@ import {
   type Message,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EventBridgePublisher } from '../../packages/runtime/src/relay/eventbridge-publisher.js';
-import type { Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import { SnsPublisher } from '../../packages/runtime/src/relay/sns-publisher.js';
-import { SqsPublisher } from '../../packages/runtime/src/relay/sqs-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { EventBridgePublisher } from '../../packages/runtime/src/brokers/aws/eventbridge-publisher.js';
+import type { Publisher } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import { SnsPublisher } from '../../packages/runtime/src/brokers/aws/sns-publisher.js';
+import { SqsPublisher } from '../../packages/runtime/src/brokers/aws/sqs-publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, service, type OwnBroker } from './service.js';

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { afterAll, expect, it, vi } from 'vitest';
-import { BullmqPublisher } from '../../packages/runtime/src/relay/bullmq-publisher.js';
+import { BullmqPublisher } from '../../packages/runtime/src/brokers/bull/bullmq-publisher.js';
 
 const opened = vi.hoisted((): object[] => []);
 

@@ -1,8 +1,8 @@
 import { Queue, Worker } from 'bullmq';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BullmqPublisher } from '../../packages/runtime/src/relay/bullmq-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { BullmqPublisher } from '../../packages/runtime/src/brokers/bull/bullmq-publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { eventually } from './relay-kit.js';

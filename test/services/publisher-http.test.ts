@@ -1,8 +1,8 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { HttpPublisher } from '../../packages/runtime/src/relay/http-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { HttpPublisher } from '../../packages/runtime/src/brokers/http/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { messageOf, nowhere, outcomeOf, silentServer } from './publisher-kit.js';
 
 describe('HttpPublisher', () => {

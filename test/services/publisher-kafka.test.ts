@@ -1,10 +1,10 @@
 import { connect } from 'node:net';
 import { Kafka, logLevel, type Admin, type ISocketFactory, type Producer, type ProducerConfig } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { watchSend } from '../../packages/runtime/src/legacy-send.js';
-import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
-import { KafkajsPublisher } from '../../packages/runtime/src/relay/kafkajs-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { watchSend } from '../../packages/runtime/src/brokers/direct-publish.js';
+import { kafkaResender } from '../../packages/runtime/src/brokers/kafka/resend.js';
+import { KafkajsPublisher } from '../../packages/runtime/src/brokers/kafka/kafkajs-publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { kafka, testKafkaPublisher } from './kafka-publishers.js';
 import { messageOf, outcomeOf, publishWhenBack } from './publisher-kit.js';

@@ -1,9 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, vi } from 'vitest';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { BrokerFault, type OutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import {
+  BrokerFault,
+  type OutboxMessage,
+  type Publisher,
+} from '../../packages/runtime/src/brokers/shared/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { eventually } from './relay-kit.js';
 
 /** The port of the discard protocol: nobody listens. */

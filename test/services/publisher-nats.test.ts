@@ -1,9 +1,9 @@
 import { connect, type JetStreamManager, type NatsConnection } from 'nats';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NatsIoPublisher } from '../../packages/runtime/src/relay/nats-io-publisher.js';
-import { NatsPublisher } from '../../packages/runtime/src/relay/nats-publisher.js';
-import type { Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { NatsIoPublisher } from '../../packages/runtime/src/brokers/nats/nats-io-publisher.js';
+import { NatsPublisher } from '../../packages/runtime/src/brokers/nats/nats-publisher.js';
+import type { Publisher } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, type OwnBroker, service } from './service.js';

@@ -9,8 +9,8 @@ import {
 } from '@grpc/grpc-js';
 import { fromJSON } from '@grpc/proto-loader';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { PubsubPublisher } from '../../packages/runtime/src/relay/pubsub-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { PubsubPublisher } from '../../packages/runtime/src/brokers/google-pubsub/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 
 interface PublishRequest {

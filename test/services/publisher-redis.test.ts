@@ -1,8 +1,8 @@
 import { Redis } from 'ioredis';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { IoredisPublisher } from '../../packages/runtime/src/relay/ioredis-publisher.js';
-import { RedisPublisher } from '../../packages/runtime/src/relay/redis-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { IoredisPublisher } from '../../packages/runtime/src/brokers/redis/ioredis-publisher.js';
+import { RedisPublisher } from '../../packages/runtime/src/brokers/redis/node-redis-publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { repetitions } from '../repetitions.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 import { ownBroker, type OwnBroker, service } from './service.js';

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ServiceBusPublisher } from '../../packages/runtime/src/relay/service-bus-publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import { ServiceBusPublisher } from '../../packages/runtime/src/brokers/service-bus/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 

@@ -1,11 +1,11 @@
 // Nest's clients end the process if their broker's package is missing, and only the service tests have all of those.
 import { ClientMqtt, ClientNats, ClientRedis, ClientRMQ, NatsContext } from '@nestjs/microservices';
 import { describe, expect, it } from 'vitest';
-import { nestBus } from '../../packages/runtime/src/buses/nest.js';
-import '../../packages/runtime/src/capture.js';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { messageIdOf } from '../../packages/runtime/src/message-id.js';
-import { withOutbox } from '../../packages/runtime/src/scope.js';
+import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
+import '../../packages/runtime/src/scope/capture/capture.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import { messageIdOf } from '../../packages/runtime/src/inbox/message-id.js';
+import { withOutbox } from '../../packages/runtime/src/scope/api.js';
 
 const { eventId: id } = integrationEvent({});
 const body = { storm: 1, at: 'east' };

@@ -7,9 +7,9 @@ import { Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import { Kafka } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { watchSend } from '../../packages/runtime/src/legacy-send.js';
-import { isOutageOfSend, toFault } from '../../packages/runtime/src/recovery/faults.js';
-import { sqsResender } from '../../packages/runtime/src/recovery/resend/aws.js';
+import { watchSend } from '../../packages/runtime/src/brokers/direct-publish.js';
+import { isOutageOfSend, toFault } from '../../packages/runtime/src/brokers/classify-error.js';
+import { sqsResender } from '../../packages/runtime/src/brokers/aws/resend.js';
 import { ownBroker, service } from './service.js';
 
 const [redis, rabbitmq] = await Promise.all([service('redis'), service('rabbitmq')]);

@@ -6,10 +6,10 @@ import { Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import { Kafka, Partitioners } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { toFault } from '../../packages/runtime/src/recovery/faults.js';
-import { amqpResender } from '../../packages/runtime/src/recovery/resend/amqp.js';
-import { jobResender } from '../../packages/runtime/src/recovery/resend/jobs.js';
-import { kafkaResender } from '../../packages/runtime/src/recovery/resend/kafka.js';
+import { toFault } from '../../packages/runtime/src/brokers/classify-error.js';
+import { amqpResender } from '../../packages/runtime/src/brokers/amqp/resend.js';
+import { jobResender } from '../../packages/runtime/src/brokers/bull/resend.js';
+import { kafkaResender } from '../../packages/runtime/src/brokers/kafka/resend.js';
 import { service } from './service.js';
 
 const [redis, rabbitmq, kafka] = await Promise.all([service('redis'), service('rabbitmq'), service('kafka')]);

@@ -6,7 +6,7 @@ import type { DataSource } from 'typeorm';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { renderDeploymentFiles } from '../../src/scaffold/node/deployment.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { readRelayOptions } from '../../packages/runtime/src/relay/options.js';
+import { readRelayOptions } from '../../packages/runtime/src/dispatch/relay/read-options.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { service as ledger } from '../templates/render.js';

@@ -3,8 +3,8 @@ import { DataSource } from 'typeorm';
 import { describe, expect, it } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, specOf } from '../../src/sql/tables.js';
-import { claimRows, holdAtMost } from '../../packages/runtime/src/relay/rows.mysql.js';
-import { insertRows } from '../../packages/runtime/src/rows.mysql.js';
+import { claimRows, holdAtMost } from '../../packages/runtime/src/store/mysql/relay-rows.js';
+import { insertRows } from '../../packages/runtime/src/store/mysql/rows.js';
 import { isHere, target } from './target.js';
 
 describe.each((['mysql', 'mariadb'] as const).filter((dialect) => isHere[dialect]))(

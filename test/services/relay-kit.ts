@@ -1,18 +1,18 @@
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import type { DataSource } from 'typeorm';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { lowPriority } from '../../packages/runtime/src/relay/back-pressure.js';
-import { ordering } from '../../packages/runtime/src/relay/in-order.js';
-import { leadByRow } from '../../packages/runtime/src/relay/lead-by-row.js';
-import { listen } from '../../packages/runtime/src/relay/listen.js';
-import type { LogFields } from '../../packages/runtime/src/relay/log.js';
-import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
-import { readRelayOptions, type RelayOptions } from '../../packages/runtime/src/relay/options.js';
-import type { OutboxMessage, Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import { Relay } from '../../packages/runtime/src/relay/relay.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
-import { store } from '../../packages/runtime/src/store.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import { lowPriority } from '../../packages/runtime/src/dispatch/relay/back-pressure.js';
+import { ordering } from '../../packages/runtime/src/dispatch/relay/in-order.js';
+import { leadByRow } from '../../packages/runtime/src/dispatch/relay/leaders/lead-by-row.js';
+import { listen } from '../../packages/runtime/src/dispatch/relay/listen.js';
+import type { LogFields } from '../../packages/runtime/src/telemetry/relay-log.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
+import { readRelayOptions, type RelayOptions } from '../../packages/runtime/src/dispatch/relay/read-options.js';
+import type { OutboxMessage, Publisher } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import { Relay } from '../../packages/runtime/src/dispatch/relay/relay.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
+import { store } from '../../packages/runtime/src/scope/explicit-store.js';
 
 /** The id that every release has derived from the name 'example-service'. */
 export const leadId = 'acac0a3c-fc65-9b93-92c4-2a643065965e';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource } from 'typeorm';
 import { afterEach, expect, it } from 'vitest';
-import type { RelayOptions } from '../../packages/runtime/src/relay/options.js';
+import type { RelayOptions } from '../../packages/runtime/src/dispatch/relay/read-options.js';
 import { createTestRelay, eventually, fakePublisher, storeEvents, type StartedRelay, leadId } from './relay-kit.js';
 
 const routes = { 'order.placed': { transport: 'nest', client: 'ORDERS', pattern: 'order.placed' } } as const;

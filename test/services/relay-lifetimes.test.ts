@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { AmqpPublisher } from '../../packages/runtime/src/relay/amqp-publisher.js';
-import { findDestinations } from '../../packages/runtime/src/relay/destinations.js';
-import { Undeliverable } from '../../packages/runtime/src/relay/publisher.js';
+import { AmqpPublisher } from '../../packages/runtime/src/brokers/amqp/publisher.js';
+import { findDestinations } from '../../packages/runtime/src/dispatch/engine/destinations.js';
+import { Undeliverable } from '../../packages/runtime/src/brokers/shared/publisher.js';
 import { sendNotes } from '../../src/ops/figures.js';
 import { service } from './service.js';
 

@@ -7,8 +7,11 @@ import { testOrder } from './relay-order.js';
 import { isHere, target } from './target.js';
 
 // As `outboxify relay` places them for a service on MySQL or MariaDB.
-vi.mock('../../packages/runtime/src/rows.js', () => import('../../packages/runtime/src/rows.mysql.js'));
-vi.mock('../../packages/runtime/src/relay/rows.js', () => import('../../packages/runtime/src/relay/rows.mysql.js'));
+vi.mock('../../packages/runtime/src/store/rows.js', () => import('../../packages/runtime/src/store/mysql/rows.js'));
+vi.mock(
+  '../../packages/runtime/src/store/relay-rows.js',
+  () => import('../../packages/runtime/src/store/mysql/relay-rows.js'),
+);
 
 describe.each(([...repetitions('mysql'), ...withoutRerun('mariadb')] as const).filter((dialect) => isHere[dialect]))(
   'the order of an aggregate, on %s',

@@ -7,16 +7,16 @@ import amqp, { type GetMessage } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { AmqpPublisher } from '../../packages/runtime/src/relay/amqp-publisher.js';
-import { NestPublisher } from '../../packages/runtime/src/relay/nest-publisher.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import { AmqpPublisher } from '../../packages/runtime/src/brokers/amqp/publisher.js';
+import { NestPublisher } from '../../packages/runtime/src/brokers/nest/publisher.js';
 import {
   BrokerFault,
   DestinationFull,
   type OutboxMessage,
   type Publisher,
-} from '../../packages/runtime/src/relay/publisher.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+} from '../../packages/runtime/src/brokers/shared/publisher.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { service } from './service.js';
 
 const rabbitmq = await service('rabbitmq');

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
 import type { DataSource } from 'typeorm';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { wakeOnCommit } from '../../packages/runtime/src/relay/wake-on-commit.js';
+import { wakeOnCommit } from '../../packages/runtime/src/orms/typeorm/wake-on-commit.js';
 import { connectWithTables } from './generated-tables.js';
 import { buildRelayApp } from './relay-app.js';
 import { createTestRelay, eventually, fakePublisher, storeEvents } from './relay-kit.js';

@@ -1,9 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DataSource } from 'typeorm';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { BrokerFault, type OutboxMessage, type Publisher } from '../../packages/runtime/src/relay/publisher.js';
-import { readRelayOptions, type RelayOptions } from '../../packages/runtime/src/relay/options.js';
-import type { Route } from '../../packages/runtime/src/route-types.js';
+import {
+  BrokerFault,
+  type OutboxMessage,
+  type Publisher,
+} from '../../packages/runtime/src/brokers/shared/publisher.js';
+import { readRelayOptions, type RelayOptions } from '../../packages/runtime/src/dispatch/relay/read-options.js';
+import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { connectWithTables, outboxRows } from './generated-tables.js';
 import {
   createTestRelay,

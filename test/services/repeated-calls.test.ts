@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import aedes from 'aedes';
 import { Redis } from 'ioredis';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { callBus } from '../../packages/runtime/src/buses/call.js';
+import { callBus } from '../../packages/runtime/src/brokers/call/bus.js';
 import { project, script } from '../codemods/publish-kit.js';
 import { query } from '../release/fixture.js';
 import { freshDatabase, service } from './service.js';

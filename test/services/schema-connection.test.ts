@@ -54,8 +54,8 @@ describe.skipIf(!pgbouncer.available || !database.available)('through PgBouncer,
 
   it('probes', async () => {
     const statements = ownStatements(
-      readFileSync('packages/runtime/src/relay/rows.ts', 'utf8'),
-      readFileSync('packages/runtime/src/rows.ts', 'utf8'),
+      readFileSync('packages/runtime/src/store/postgresql/relay-rows.ts', 'utf8'),
+      readFileSync('packages/runtime/src/store/postgresql/rows.ts', 'utf8'),
     );
     expect(
       await probeUrl(pooled(), { tables: defaultTables, roles: ['outbox', 'inbox'], statements, isScratch: false }),

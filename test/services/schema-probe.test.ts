@@ -11,8 +11,8 @@ import { freshDatabase } from './service.js';
 import { isHere, target, type Target } from './target.js';
 import { installedBin } from '../pack/installed.js';
 
-const relay = readFileSync('packages/runtime/src/relay/rows.ts', 'utf8');
-const inbox = readFileSync('packages/runtime/src/rows.ts', 'utf8');
+const relay = readFileSync('packages/runtime/src/store/postgresql/relay-rows.ts', 'utf8');
+const inbox = readFileSync('packages/runtime/src/store/postgresql/rows.ts', 'utf8');
 const options = {
   tables: defaultTables,
   statements: ownStatements(relay, inbox),
@@ -133,7 +133,7 @@ describe.skipIf(!postgres.available)('the probe on PostgreSQL', () => {
 const mysqls = ([...withoutRerun('mysql'), ...repetitions('mariadb')] as const).filter((dialect) => isHere[dialect]);
 
 describe.each(mysqls)('the probe on %s', (dialect) => {
-  const statements = ownStatements(relay, readFileSync('packages/runtime/src/rows.mysql.ts', 'utf8'));
+  const statements = ownStatements(relay, readFileSync('packages/runtime/src/store/mysql/rows.ts', 'utf8'));
   let at: Target;
   beforeAll(async () => {
     at = await target(dialect);

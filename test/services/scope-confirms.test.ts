@@ -1,8 +1,8 @@
 // `waitForConfirms` of amqplib after the scope: the code gets the error or the event follows, never both.
 import amqp from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
-import { isOutageOfSend } from '../../packages/runtime/src/recovery/faults.js';
+import { amqpBus } from '../../packages/runtime/src/brokers/amqp/amqplib-bus.js';
+import { isOutageOfSend } from '../../packages/runtime/src/brokers/classify-error.js';
 import { ignore, useJoinedPool } from '../drivers/joined-kit.js';
 import { service } from './service.js';
 

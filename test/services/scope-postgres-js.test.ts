@@ -3,7 +3,7 @@ import type * as Library from 'kysely';
 import type * as Dialect from 'kysely-postgres-js';
 import postgres from 'postgres';
 import { expect, it, onTestFinished } from 'vitest';
-import { redisPubSubBus } from '../../packages/runtime/src/buses/redis.js';
+import { redisPubSubBus } from '../../packages/runtime/src/brokers/redis/bus.js';
 import { placeRuntime } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
 import { service } from './service.js';

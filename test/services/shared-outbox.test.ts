@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { afterAll, describe, expect, test } from 'vitest';
-import { prepareLeadership, takeLead } from '../../packages/runtime/src/relay/rows.js';
+import { prepareLeadership, takeLead } from '../../packages/runtime/src/store/relay-rows.js';
 import { outboxify } from '../cli/in-process.js';
 import { orderProject } from '../cli/project.js';
 import { temporaryProject } from '../project.js';

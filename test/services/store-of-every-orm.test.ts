@@ -19,13 +19,13 @@ import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, specOf, type Dialect } from '../../src/sql/tables.js';
 import { placeTemplate, placeWithImports } from '../../src/scaffold/node/place.js';
 import { service as ledger } from '../templates/render.js';
-import type { Database as PrismaDatabase } from '../../packages/runtime/src/database.prisma.js';
-import type * as Inbox from '../../packages/runtime/src/inbox.js';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
-import type { OutboxMessage } from '../../packages/runtime/src/relay/publisher.js';
-import type * as RelayModule from '../../packages/runtime/src/relay/relay.js';
-import type * as Store from '../../packages/runtime/src/store.js';
+import type { Database as PrismaDatabase } from '../../packages/runtime/src/orms/prisma/database.js';
+import type * as Inbox from '../../packages/runtime/src/inbox/first-delivery.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
+import type { OutboxMessage } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import type * as RelayModule from '../../packages/runtime/src/dispatch/relay/relay.js';
+import type * as Store from '../../packages/runtime/src/scope/explicit-store.js';
 import { repetitions } from '../repetitions.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
 import { service } from './service.js';
@@ -325,10 +325,10 @@ async function generated(orm: string, dialect: Dialect) {
   if (dialect === 'mysql' || dialect === 'mariadb')
     files.push(
       placeTemplate(target, { template: 'outbox/relay/rows.mysql.ts', target: 'relay/rows.ts' }),
-      ...placeWithImports(target, ['dispatch/store-mysql.ts']),
+      ...placeWithImports(target, ['store/mysql/row-store.ts']),
     );
-  for (const name of ['dispatch', 'relay']) mkdirSync(path.join(folder, name));
   for (const { file, content: text } of files) {
+    mkdirSync(path.join(folder, file, '..'), { recursive: true });
     writeFileSync(
       path.join(folder, file.replace(/ts$/, 'js')),
       transpile(text, { compilerOptions: { module: 'esnext', target: 'es2022' } }),

@@ -1,17 +1,17 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
 import { isLong, repetitions } from '../repetitions.js';
 // This is a second copy of the module, as in another bundle. The generated one has to find its cipher.
-import { setPayloadCipher, type PayloadCipher } from '../../packages/runtime/src/payload-cipher.js';
-import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
-import type { RelayOptions } from '../../packages/runtime/src/relay/options.js';
-import type { OutboxMessage } from '../../packages/runtime/src/relay/publisher.js';
-import type * as RelayModule from '../../packages/runtime/src/relay/relay.js';
-import type * as RelayRows from '../../packages/runtime/src/relay/rows.js';
-import type * as Database from '../../packages/runtime/src/database.js';
-import type * as Rows from '../../packages/runtime/src/rows.js';
-import type { OutboxRow } from '../../packages/runtime/src/types.js';
+import { setPayloadCipher, type PayloadCipher } from '../../packages/runtime/src/store/shared/payload-cipher.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
+import type { RelayOptions } from '../../packages/runtime/src/dispatch/relay/read-options.js';
+import type { OutboxMessage } from '../../packages/runtime/src/brokers/shared/publisher.js';
+import type * as RelayModule from '../../packages/runtime/src/dispatch/relay/relay.js';
+import type * as RelayRows from '../../packages/runtime/src/store/relay-rows.js';
+import type * as Database from '../../packages/runtime/src/store/shared/database.js';
+import type * as Rows from '../../packages/runtime/src/store/rows.js';
+import type { OutboxRow } from '../../packages/runtime/src/store/shared/types.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { open } from './knex-service.js';

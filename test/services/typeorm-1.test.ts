@@ -3,9 +3,9 @@ import { DataSource } from 'typeorm-1';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, specOf } from '../../src/sql/tables.js';
-import { isFirstDelivery } from '../../packages/runtime/src/inbox.js';
-import { integrationEvent } from '../../packages/runtime/src/integration-event.js';
-import { store } from '../../packages/runtime/src/store.js';
+import { isFirstDelivery } from '../../packages/runtime/src/inbox/first-delivery.js';
+import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
+import { store } from '../../packages/runtime/src/scope/explicit-store.js';
 import { createTestRelay, eventually, fakePublisher } from './relay-kit.js';
 import { freshDatabase } from './service.js';
 

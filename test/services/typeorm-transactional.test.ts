@@ -1,7 +1,10 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { defaultCodeStyle } from '../../src/scaffold/node/code-style.js';
+import { placeWithImports } from '../../src/scaffold/node/place.js';
+import { defaultTables } from '../../src/sql/tables.js';
 import { createProject, fixtures, readCases, root } from '../codemods/harness.js';
 import { freshDatabase } from './service.js';
 
@@ -35,31 +38,13 @@ describe.skipIf(!database.available)('a rewritten handler where typeorm-transact
 
   beforeAll(() => {
     cpSync(path.join(fixtures, 'dual-publish-direct', name, 'expected'), project.folder, { recursive: true });
-    for (const file of [
+    const service = { orm: 'typeorm', database: 'postgresql', outbox: 'src/outbox' };
+    for (const { file, content } of placeWithImports({ service, tables: defaultTables, style: defaultCodeStyle }, [
       'store.ts',
-      'types.ts',
-      'database.ts',
-      'rows.ts',
-      'run.ts',
-      'current-settings.ts',
-      'sql-names.ts',
-      'row-trace.ts',
-      'trace-context.ts',
-      'integration-event.ts',
-      'aggregate-id.ts',
-      'payload-cipher.ts',
-      'process-wide.ts',
-      'row-batches.ts',
-      'legacy-send.ts',
-      'amqp-confirms.ts',
-      'send-notes.ts',
-      'note-rows.ts',
-      'under-way.ts',
-      'logger.ts',
-      'error-text.ts',
-      'dispatch/notes.ts',
-    ])
-      cpSync(path.join(root, 'packages/runtime/src', file), path.join(project.folder, 'src/outbox', file));
+    ])) {
+      mkdirSync(path.join(project.folder, file, '..'), { recursive: true });
+      writeFileSync(path.join(project.folder, file), content);
+    }
     execFileSync(process.execPath, [
       path.join(root, 'node_modules/typescript/bin/tsc'),
       '-p',

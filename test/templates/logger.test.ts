@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { log, setLogger } from '../../packages/runtime/src/logger.js';
-import { jsonLog } from '../../packages/runtime/src/relay/log.js';
+import { log, setLogger } from '../../packages/runtime/src/telemetry/logger.js';
+import { jsonLog } from '../../packages/runtime/src/telemetry/relay-log.js';
 
 function collectLines(): string[] {
   const lines: string[] = [];

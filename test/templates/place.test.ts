@@ -11,7 +11,7 @@ import { codeStyleOf, defaultCodeStyle } from '../../src/scaffold/node/code-styl
 import { renderDeploymentFiles } from '../../src/scaffold/node/deployment.js';
 import { renderRelayFiles } from '../../src/scaffold/node/relay-files.js';
 import { readRoutes } from '../../src/scaffold/node/routes.js';
-import { RelayMetrics } from '../../packages/runtime/src/relay/metrics.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
 import { renderAll, service } from './render.js';
 import { hasTool } from '../tool.js';

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { amqpBus } from '../../packages/runtime/src/buses/amqplib.js';
-import type { Delivery } from '../../packages/runtime/src/delivery.js';
-import { contentOf, headersOf } from '../../packages/runtime/src/relay/captured.js';
+import { amqpBus } from '../../packages/runtime/src/brokers/amqp/amqplib-bus.js';
+import type { Delivery } from '../../packages/runtime/src/message/delivery.js';
+import { contentOf, headersOf } from '../../packages/runtime/src/brokers/shared/stored-message.js';
 
 /** Passes JSON text through a JSON column of a database. */
 export type RoundTrip = (json: string) => Promise<string>;

@@ -38,9 +38,13 @@ test('projects with other tables and formatters get the same runtime, which is t
   expect(other).toEqual(usual);
   expect(Object.keys(usual)).toContain('with-inbox.ts');
   expect(Object.keys(usual)).not.toContain('enlist.ts');
-  const withoutPaths = (text) => text.replace(/from '\.[^']+'/g, '');
+  const withoutPaths = (text) =>
+    text.replace(/from '\.[^']+'|\n\/\/ Earlier releases defined.*\n(?:export .*\n)+$/g, '');
+  const isForwarder = (text) => /^\/\/.*\nexport \* from '.*';\n$/.test(text);
   const library = new Set([...readTree('packages/runtime/src').values()].map(withoutPaths));
-  expect(Object.keys(usual).filter((name) => !library.has(withoutPaths(usual[name])))).toEqual(['current-settings.ts']);
+  expect(
+    Object.keys(usual).filter((name) => !isForwarder(usual[name]) && !library.has(withoutPaths(usual[name]))),
+  ).toEqual(['common/settings.ts']);
 });
 
 test('update moves the name of a MongoDB database from an older runtime into the settings', async () => {
@@ -50,16 +54,16 @@ test('update moves the name of a MongoDB database from an older runtime into the
   });
   await run(cwd, 'migration', 'outbox');
   const at = (name) => path.join(cwd, 'src/outbox', name);
-  const today = readFileSync(at('runtime/database.js'), 'utf8');
+  const today = readFileSync(at('runtime/store/shared/database.js'), 'utf8');
   const older = (name) => today.replace(/client\.db\(.*?\)/, `client.db(${name})`);
   const workspace = openWorkspace(cwd, { exclude: [] });
   const service = { root: '.', outbox: 'src/outbox', runtime: 'src/outbox/runtime' };
   const record = readGenerated(workspace, service);
-  record.files.set('runtime/database.js', older(''));
+  record.files.set('runtime/store/shared/database.js', older(''));
   writeFileSync(at('.generated.json'), writeGenerated(workspace, service, record).after);
-  writeFileSync(at('runtime/database.js'), older("'library'"));
+  writeFileSync(at('runtime/store/shared/database.js'), older("'library'"));
   await run(cwd, 'update');
   await run(cwd, 'update');
-  expect(readFileSync(at('runtime/database.js'), 'utf8')).toBe(today);
+  expect(readFileSync(at('runtime/store/shared/database.js'), 'utf8')).toBe(today);
   expect(toMongodbTarget({ workspace, config: defaultConfig }, { url: '', service }).database).toBe('library');
 });

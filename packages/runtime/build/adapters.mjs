@@ -1,5 +1,5 @@
 // Says which variant of each module an adapter loads. `database.knex` is the variant `knex` of the module `database`.
-// The file with the plain name, which is for TypeORM on PostgreSQL, is the variant `default`.
+// The variant `default` is for TypeORM on PostgreSQL.
 
 /** @typedef {{ kind: string, name: string, path: string, modules: Record<string, string> }} Adapter */
 

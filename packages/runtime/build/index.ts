@@ -1,5 +1,5 @@
 // The package's entry. A copy of the run time has none, because it holds only the variants that its project uses.
-import type { RuntimeSettings } from './current-settings.js';
+import type { RuntimeSettings } from './common/settings.js';
 
 /** A data layer, a dialect, or a library for metrics or traces. It loads its own variants of the run time's modules. */
 export interface Adapter<Kind extends string = string> {

@@ -1,10 +1,11 @@
-// Compiles src/ to CommonJS for Node 12 in dist/. A module with variants becomes one that forwards to the configured variant.
+// Compiles src/ to CommonJS for Node 12 in dist/. A selector loads the configured variant, and each module's name gets a forwarder.
 // It checks no types, so it needs none of the optional peers. `npm run typecheck:templates` in the repository does that.
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { posix as path } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Project, ts } from 'ts-morph';
 import { kindOf, listAdapters } from './adapters.mjs';
+import { entryPoints, movedExports, sources, variantsByModule } from './modules.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 
@@ -13,10 +14,7 @@ const stems = readdirSync('src', { recursive: true })
   .map((file) => file.replaceAll('\\', '/').slice(0, -'.ts'.length))
   .sort();
 
-/** @type {Map<string, string[]>} */
-const variantsByModule = new Map();
-for (const [module, variant] of stems.map((stem) => stem.split('.')))
-  if (variant !== undefined) variantsByModule.set(module, [...(variantsByModule.get(module) ?? ['default']), variant]);
+const names = new Map(Object.entries(sources).map(([name, stem]) => [stem, name]));
 
 const project = new Project({
   useInMemoryFileSystem: true,
@@ -48,25 +46,48 @@ const specifier = (from, to) => `'${'../'.repeat(from.split('/').length - 1) || 
 
 /** @type {(stem: string) => string} Reads a source, and points its imports of the database to the configured one. */
 function readSource(stem) {
-  return readFileSync(`src/${stem}.ts`, 'utf8').replace(
-    /'\.\.?\/database(?:\.[\w-]+)?\.js'/g,
-    specifier(stem, stem.startsWith('relay/') ? 'relay/database' : 'database'),
-  );
+  const database = names.get(stem)?.startsWith('relay/') ? 'relay/database' : sources.database;
+  return readFileSync(`src/${stem}.ts`, 'utf8').replace(/(?<!\* from )'(\.\.?\/[\w/.-]+)\.js'/g, (whole, relative) => {
+    const [module] = names.get(path.join(stem, '..', relative))?.split('.') ?? [];
+    return module === 'database' ? specifier(stem, database) : whole;
+  });
 }
 
-/** @type {(module: string, source?: string) => void} */
-function writeForwarder(module, source = module) {
-  const variants = variantsByModule.get(source);
-  /** The first variant that exports each name. */
+/** @type {(module: string) => Map<string, string>} Returns the source of each export. Of variants, it is the first that has it. */
+function locateExports(module) {
   const homes = new Map();
-  for (const stem of variants.map((variant) => `${source}.${variant}`))
-    for (const symbol of project.getSourceFileOrThrow(`/${stem}.ts`).getExportSymbols())
-      if (!homes.has(symbol.getName())) homes.set(symbol.getName(), stem);
-  const isOptional = ['metrics', 'tracing'].includes(kindOf(variants));
-  const fallback = isOptional ? `, () => require(${specifier(module, `${source}.default`)})` : '';
+  for (const name of variantsByModule.get(module)?.map((variant) => `${module}.${variant}`) ?? [module])
+    for (const symbol of project.getSourceFileOrThrow(`/${sources[name]}.ts`).getExportSymbols())
+      if (!homes.has(symbol.getName())) homes.set(symbol.getName(), sources[name]);
+  return homes;
+}
+
+/** @type {(module: string) => void} Writes a module under its name. What is not public is marked as deprecated. */
+function writeForwarder(module) {
+  const moved = Object.entries(movedExports[module] ?? {}).flatMap(([stem, list]) => list.map((name) => [name, stem]));
+  const movedValues = moved.filter(([name]) => !name.startsWith('type '));
   write(
     `${module}.js`,
-    `const { loadVariant } = require(${specifier(module, 'index')});`,
+    `module.exports = require(${specifier(module, sources[module])});`,
+    ...movedValues.map(([name, stem]) => `module.exports.${name} = require(${specifier(module, stem)}).${name};`),
+  );
+  const own = [...locateExports(module).keys()].map((name) => [name, sources[module]]);
+  const declarations = [...own, ...moved].map(([name, stem]) => {
+    const warning = entryPoints[module]?.includes(name) ? '' : '/** @deprecated Not part of the public API. */ ';
+    return `export { ${warning}${name.replace('type ', '')} } from ${specifier(module, stem)};`;
+  });
+  write(`${module}.d.ts`, ...declarations, 'export {};');
+}
+
+/** @type {(module: string, source?: string) => void} Writes the file that loads the configured variant of `source`. */
+function writeSelector(module, source = module) {
+  const file = sources[module] ?? module;
+  const homes = locateExports(source);
+  const isOptional = ['metrics', 'tracing'].includes(kindOf(variantsByModule.get(source)));
+  const fallback = isOptional ? `, () => require(${specifier(file, sources[`${source}.default`])})` : '';
+  write(
+    `${file}.js`,
+    `const { loadVariant } = require(${specifier(file, 'index')});`,
     `module.exports = loadVariant('${module}'${fallback});`,
     '// Node reads the names that an ES module can import from this line.',
     `0 && (module.exports = { ${[...homes.keys()].join(', ')} });`,
@@ -75,14 +96,14 @@ function writeForwarder(module, source = module) {
   const declarations =
     source === 'database'
       ? [
-          `import type { DataLayers } from ${specifier(module, 'index')};`,
+          `import type { DataLayers } from ${specifier(file, 'index')};`,
           `type Member<Name extends string> = DataLayers[keyof DataLayers]['${module}'] extends Record<Name, infer Type> ? Type : never;`,
           ...[...homes.keys()].map(
             (name) => `export ${types.includes(name) ? `type ${name} =` : `declare const ${name}:`} Member<'${name}'>;`,
           ),
         ]
-      : [...homes].map(([name, stem]) => `export { ${name} } from ${specifier(module, stem)};`);
-  write(`${module}.d.ts`, ...declarations);
+      : [...homes].map(([name, stem]) => `export { ${name} } from ${specifier(file, stem)};`);
+  write(`${file}.d.ts`, ...declarations);
 }
 
 /** @type {(adapter: import('./adapters.mjs').Adapter) => void} */
@@ -90,11 +111,11 @@ function writeAdapter({ kind, name, path: stem, modules }) {
   write(
     `${stem}.js`,
     `exports.${kind} = { kind: '${kind}', name: '${name}', modules: {`,
-    ...Object.entries(modules).map(([module, variant]) => `  '${module}': () => require('../${variant}.js'),`),
+    ...Object.entries(modules).map(([module, variant]) => `  '${module}': () => require('../${sources[variant]}.js'),`),
     '} };',
   );
   const types = [
-    `import * as database from '../${modules.database}.js';`,
+    `import * as database from '../${sources[modules.database]}.js';`,
     'type Own = typeof database & { Database: database.Database; Transaction: database.Transaction };',
     `type Relay = ${'relay/database' in modules ? 'Own' : '{ Database: object; Transaction: object }'};`,
     `declare module '../index.js' { interface DataLayers { '${name}': { database: Own; 'relay/database': Relay } } }`,
@@ -107,14 +128,11 @@ function writeAdapter({ kind, name, path: stem, modules }) {
   );
 }
 
-for (const stem of stems) {
-  project.createSourceFile(`/${stem}.ts`, readSource(stem));
-  if (variantsByModule.has(stem)) project.createSourceFile(`/${stem}.default.ts`, readSource(stem));
-}
+for (const stem of stems) project.createSourceFile(`/${stem}.ts`, readSource(stem));
 project.createSourceFile('/index.ts', readFileSync('build/index.ts', 'utf8'));
 // Drizzle declares `SQL` once for CommonJS and once for ES modules, and neither is assignable to the other.
 project
-  .getSourceFileOrThrow('/database.drizzle.ts')
+  .getSourceFileOrThrow('/orms/drizzle/database.ts')
   .getInterfaceOrThrow('Transaction')
   .getMethodOrThrow('execute')
   .getParameterOrThrow('query')
@@ -124,9 +142,10 @@ if (output.getEmitSkipped()) throw new Error(project.formatDiagnosticsWithColorA
 
 rmSync('dist', { recursive: true, force: true });
 for (const { filePath, text } of output.getFiles()) write(filePath, text);
-for (const module of variantsByModule.keys()) writeForwarder(module);
-writeForwarder('relay/database', 'database');
+for (const module of variantsByModule.keys()) writeSelector(module);
+writeSelector('relay/database', 'database');
+for (const module of Object.keys(sources)) writeForwarder(module);
 for (const adapter of listAdapters(variantsByModule)) writeAdapter(adapter);
-write('current-settings.js', "exports.settings = { ...require('./index.js').configuration(), name: 'package' };");
+write('common/settings.js', "exports.settings = { ...require('../index.js').configuration(), name: 'package' };");
 // The sources are ES modules, and the build is not.
 write('package.json', '{ "type": "commonjs" }');

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { Frontier } from '../src/relay/frontier.js';
+import { Frontier } from '../src/dispatch/relay/frontier.js';
 
 const start = new Date('2026-03-01T00:00:00Z');
 const after = (seconds: number): number => start.getTime() + seconds * 1_000;

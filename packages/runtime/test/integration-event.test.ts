@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { integrationEvent, isUuid } from '../src/integration-event.js';
+import { integrationEvent, isUuid } from '../src/message/integration-event.js';
 
 describe('integrationEvent', () => {
   it('copies the message and leaves it as it is', () => {

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setImmediate as turn } from 'node:timers/promises';
 import { defer, of, Subject } from 'rxjs';
 import { expect, test, vi } from 'vitest';
-import { expectEvent, noteSend } from '../src/legacy-send.js';
+import { expectEvent, noteSend } from '../src/brokers/direct-publish.js';
 
 function storedEvent() {
   const event = { eventId: randomUUID() };

@@ -1,11 +1,11 @@
 import { KafkaContext, NatsContext, RmqContext } from '@nestjs/microservices';
 import { describe, expect, it } from 'vitest';
-import { amqpBus } from '../src/buses/amqplib.js';
-import { NatsHeaders } from '../src/buses/nats-headers.js';
-import { redisStreamBus } from '../src/buses/redis.js';
-import { messageIdOf } from '../src/message-id.js';
-import { toCapturedEmit } from '../src/relay/nest-captured.js';
-import type { CapturedOutboxMessage } from '../src/relay/publisher.js';
+import { amqpBus } from '../src/brokers/amqp/amqplib-bus.js';
+import { NatsHeaders } from '../src/brokers/nats/capture-headers.js';
+import { redisStreamBus } from '../src/brokers/redis/bus.js';
+import { messageIdOf } from '../src/inbox/message-id.js';
+import { toCapturedEmit } from '../src/brokers/nest/stored-message.js';
+import type { CapturedOutboxMessage } from '../src/brokers/shared/publisher.js';
 
 const id = '0199a1b2-0000-7000-8000-00000000000a';
 const other = '0199a1b2-0000-7000-8000-00000000000b';

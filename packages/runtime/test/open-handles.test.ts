@@ -13,7 +13,7 @@ test("loading the run time leaves no resource that Jest's --detectOpenHandles wo
     destroy: (id) => void open.delete(id),
   }).enable();
   try {
-    await import('../src/recovery/start.js');
+    await import('../src/dispatch/recovery/start.js');
     expect(made).toEqual(['OutboxNotes', 'OutboxRecovery']);
     await vi.waitFor(() => expect([...open.values()]).toEqual([]));
   } finally {

@@ -1,19 +1,19 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { amqpBus } from '../src/buses/amqplib.js';
-import { eventBridgeBus, sqsBus } from '../src/buses/aws.js';
-import { bullmqBus } from '../src/buses/bullmq.js';
-import { kafkaBus } from '../src/buses/kafkajs.js';
-import { natsBus } from '../src/buses/nats.js';
-import { rdkafkaBus } from '../src/buses/node-rdkafka.js';
-import { pubSubBus } from '../src/buses/pubsub.js';
-import { redisPubSubBus } from '../src/buses/redis.js';
-import { serviceBusBus } from '../src/buses/service-bus.js';
-import { capture, type Bus, type ClientCall } from '../src/capture.js';
-import { integrationEvent } from '../src/integration-event.js';
-import { identify, messageIdOf } from '../src/message-id.js';
-import { withOutbox, type ScopeOptions } from '../src/scope.js';
-import { fromMessage } from '../src/with-inbox.js';
+import { amqpBus } from '../src/brokers/amqp/amqplib-bus.js';
+import { eventBridgeBus, sqsBus } from '../src/brokers/aws/bus.js';
+import { bullmqBus } from '../src/brokers/bull/bullmq-bus.js';
+import { kafkaBus } from '../src/brokers/kafka/kafkajs-bus.js';
+import { natsBus } from '../src/brokers/nats/bus.js';
+import { rdkafkaBus } from '../src/brokers/kafka/rdkafka-bus.js';
+import { pubSubBus } from '../src/brokers/google-pubsub/bus.js';
+import { redisPubSubBus } from '../src/brokers/redis/bus.js';
+import { serviceBusBus } from '../src/brokers/service-bus/bus.js';
+import { capture, type Bus, type ClientCall } from '../src/scope/capture/capture.js';
+import { integrationEvent } from '../src/message/integration-event.js';
+import { identify, messageIdOf } from '../src/inbox/message-id.js';
+import { withOutbox, type ScopeOptions } from '../src/scope/api.js';
+import { fromMessage } from '../src/inbox/with-inbox.js';
 
 type Fields = Record<string, unknown>;
 

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { processHost } from '../src/recovery/host.js';
-import { runToEnd } from '../src/relay/process.js';
+import { processHost } from '../src/dispatch/recovery/host.js';
+import { runToEnd } from '../src/dispatch/relay/process/process.js';
 
 test("recovery does not poll in the relay's process, even with the service's environment", () => {
   const methods = { ...console };

@@ -1,8 +1,8 @@
 import { afterEach, expect, test } from 'vitest';
-import { settings } from '../src/current-settings.js';
-import * as postgresql from '../src/rows.js';
-import * as mysql from '../src/rows.mysql.js';
-import * as sqlite from '../src/rows.sqlite.js';
+import { settings } from '../src/common/settings.js';
+import * as postgresql from '../src/store/rows.js';
+import * as mysql from '../src/store/mysql/rows.js';
+import * as sqlite from '../src/store/sqlite/rows.js';
 
 const defaults = { ...settings };
 afterEach(() => void Object.assign(settings, defaults));

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { classify } from '../src/pool/statements.js';
+import { classify } from '../src/scope/connection/classify-statement.js';
 
 const summaryOf = ({ kind, reason, locks, settings }) =>
   [kind, reason, locks, ...(settings ?? [])].filter(Boolean).join(' ');

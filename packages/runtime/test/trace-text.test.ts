@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { withoutValues } from '../src/pool/statements.js';
-import { describeError, shapeOf } from '../src/scope-trace-text.js';
+import { withoutValues } from '../src/scope/connection/classify-statement.js';
+import { describeError, shapeOf } from '../src/prove/trace-text.js';
 
 it.each([
   ['postgresql', "INSERT INTO t (a, b) VALUES ('O''Hara', -1.5), ($1, NULL)", 'INSERT INTO t (a, b) VALUES (?)'],

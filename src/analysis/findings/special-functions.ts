@@ -2,11 +2,12 @@ import { posix } from 'node:path';
 import type { Config, WrapperConfig } from '../../core/config.js';
 import { getOrMake } from '../../core/memo.js';
 import { packageName } from '../../ir/modules.js';
+import { toModuleName, toSourcePath } from '../../workspace/runtime-modules.js';
 import { functionRef, type InterpreterState, type SpecialFunction } from '../interpreter/state.js';
 import type { Program } from '../symbols/program.js';
 import { wrappedFunctions } from '../symbols/wrappers.js';
 
-/** Exports of the generated outbox code, by file. */
+/** Exports of the generated outbox code, by the name of their module. */
 const GENERATED = [
   { file: 'store', name: 'store', kind: 'store' },
   { file: 'store', name: 'storeAll', kind: 'store-all' },
@@ -30,7 +31,9 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|capture-quiet|pending-call|decorator|scope|scope-[\w-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|capture-quiet|pending-call|decorator|scope|scope[-/][\w/-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+
+const inBothLanguages = (stem: string): string[] => [`${stem}.ts`, `${stem}.js`];
 
 interface Project {
   readonly program: Program;
@@ -54,7 +57,8 @@ export function specialFunctions({
   const inFile = (file: string): Map<string, SpecialFunction> => getOrMake(byFile, file, () => new Map());
   for (const outbox of outboxes) {
     for (const { file, name, kind } of GENERATED)
-      for (const extension of ['ts', 'js']) inFile(posix.join(outbox, `${file}.${extension}`)).set(name, { kind });
+      for (const each of [file, toSourcePath(file)].flatMap(inBothLanguages))
+        inFile(posix.join(outbox, each)).set(name, { kind });
   }
   const byModule = new Map<string, SpecialFunction>();
   const imported = new Set([...program.importedModules()].map(packageName));
@@ -77,13 +81,15 @@ export function specialFunctions({
   // A folder of the project's own may have the outbox's name, and some of its file names.
   const withScopes = outboxes.filter((outbox) =>
     ['enlist', 'scope-transaction', 'join-shared'].some((name) =>
-      ['ts', 'js'].some((extension) => program.files.has(posix.join(outbox, `${name}.${extension}`))),
+      [name, toSourcePath(name)].flatMap(inBothLanguages).some((file) => program.files.has(posix.join(outbox, file))),
     ),
   );
   return {
     isScopeRuntime: (file) =>
       isRuntime(file) ||
-      withScopes.some((outbox) => file.startsWith(`${outbox}/`) && SCOPE_RUNTIME.test(file.slice(outbox.length + 1))),
+      withScopes.some(
+        (outbox) => file.startsWith(`${outbox}/`) && SCOPE_RUNTIME.test(toModuleName(file.slice(outbox.length + 1))),
+      ),
     special: (file, name) => byFile.get(file)?.get(name),
     specialExternal: (module, name) => byModule.get(`${module}#${name}`),
   };

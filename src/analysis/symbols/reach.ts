@@ -9,7 +9,7 @@ import { specifiersOf } from './declarations.js';
 import { isPackageSource } from '../../workspace/runtime-package.js';
 
 interface Reach extends Pick<ModuleLinks, 'resolve'>, Pick<Frontend, 'isSource'> {
-  /** The analysis has a model of the runtime, so it reads only those of its files that other code imports. */
+  /** The analysis has a model of the runtime, so it reads only those of its files that other code imports, through their forwarders. */
   readonly isRuntime?: (file: string) => boolean;
   readonly onProgress?: OnProgress;
 }
@@ -31,8 +31,10 @@ export function readReached(
     const found = read(file);
     if (found === null) continue;
     facts.set(file, found);
-    if (isRuntime?.(file) === true) continue;
-    for (const specifier of specifiersOf(found)) {
+    const specifiers = new Set(specifiersOf(found));
+    const mayBeForwarder = specifiers.size === 1;
+    if (isRuntime?.(file) === true && !mayBeForwarder) continue;
+    for (const specifier of specifiers) {
       const target = resolve(specifier, file);
       if (target === null) continue;
       if (own.has(target) || (isBeside(target) && isSource(target)) || isDeclaration(target) || isPackageSource(target))

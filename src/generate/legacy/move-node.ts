@@ -22,12 +22,14 @@ import {
   isRuntimeFile,
   isSettingsFile,
   nameInLayout,
+  pathInCopy,
   pathInLayout,
   sharesRuntime,
   TEAM_FILES,
 } from '../../workspace/layout.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { toModuleName } from '../../workspace/runtime-modules.js';
 import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
@@ -149,7 +151,7 @@ function findLeaving(
   const folder = from.runtime ?? from.outbox;
   const known = recorded.map((name) => joinPath(from.outbox, name));
   const templates = filesIn(workspace, folder).filter((file) =>
-    hasTemplate(`outbox/${withoutExtension(nameInLayout(from, file))}.ts`),
+    hasTemplate(`outbox/${toModuleName(withoutExtension(nameInLayout(from, file)))}.ts`),
   );
   return [...new Set([...known, ...templates])].filter(
     (file) =>
@@ -253,8 +255,9 @@ function findLostImports(move: Move, after: Workspace, users: readonly string[])
       const isShared = to.runtimeImport !== undefined && literal.text.startsWith(`${to.runtimeImport}/`);
       const target = resolve(literal.text, file) ?? joinPath(file, '..', literal.text);
       if (!isShared && !isRuntimeFile(to, target) && !split.includes(withoutExtension(target))) return [];
+      const code = after.read(pathInCopy(to, nameInLayout(to, target))) ?? '';
       return names
-        .filter((name) => !exportsName(after.read(target) ?? '', name))
+        .filter((name) => !exportsName(code, name))
         .map((name) => {
           const home = filesIn(after, to.runtime ?? '').find((each) => exportsName(after.read(each) ?? '', name));
           const fix =

@@ -16,6 +16,7 @@ import { renderRelayFiles } from '../../scaffold/node/relay-files.js';
 import { publishersIn } from '../../scaffold/node/publishers.js';
 import { withChosenUnits } from '../../scaffold/common/relay-units.js';
 import { routeTransports } from '../../scaffold/legacy/route-types.js';
+import { inFolders, renderForwarders } from '../../scaffold/node/runtime-folders.js';
 import { renderUsedRuntime } from '../../scaffold/node/support-files.js';
 import { renderSymfonyAgain } from '../../scaffold/symfony/place.js';
 import { renderFlatRuntime, renderRecordedTests } from './legacy/flat-update.js';
@@ -74,7 +75,12 @@ export function renderAgain(
       : []),
     ...(has('routes') ? renderRoutesFile(service, style, routeTransports(textOf(`routes${extension}`))) : []),
   ];
-  return [...new Map(rendered.map((each) => [each.file, each])).values()];
+  const moved = style.hasOlderCopy === true ? inFolders(service, rendered, style) : rendered;
+  // A path that the copy has had keeps working. `--move-runtime` asks for one by an empty text in the record.
+  const forwarders = renderForwarders(service, moved, style).filter(
+    ({ file }) => workspace.read(file) !== null || files.get(path.posix.relative(service.outbox, file)) === '',
+  );
+  return [...new Map([...moved, ...forwarders].map((each) => [each.file, each])).values()];
 }
 
 /** Names of services whose code was written from other templates than those of today. */

@@ -1,5 +1,5 @@
 import type { ServiceConfig } from '../../core/config.js';
-import { sharesRuntime, isRuntimeFile, pathInLayout, type Layout } from '../../workspace/layout.js';
+import { sharesRuntime, isRuntimeFile, pathInCopy, pathInLayout, type Layout } from '../../workspace/layout.js';
 import { isNodeModule } from '../../workspace/module-kind.js';
 import { isOfTests, joinPath } from '../../workspace/paths.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
@@ -39,7 +39,7 @@ export const outboxLanguage = whileUnchanged((workspace: Workspace, service: Pla
   return modules.length > scripts.length ? 'esm' : 'cjs';
 });
 
-/** Returns the path of a generated file such as `store` or `relay/rows`, in either language; null if it is missing. */
+/** Returns the file with the code of a generated module such as `store` or `relay/rows`, in either language; null if it is missing. */
 export function findCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout, name: string): string | null {
   // A shared runtime also holds what only the other services have.
   if (sharesRuntime(service) && isRuntimeFile(service, pathInLayout(service, name))) {
@@ -48,10 +48,10 @@ export function findCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout
       : findEntry(workspace, service);
     if (own === null) return null;
   }
-  return (
-    ['ts', 'js'].map((end) => pathInLayout(service, `${name}.${end}`)).find((file) => workspace.read(file) !== null) ??
-    null
+  const files = [pathInCopy, pathInLayout].flatMap((place) =>
+    ['ts', 'js'].map((end) => place(service, `${name}.${end}`)),
   );
+  return files.find((file) => workspace.read(file) !== null) ?? null;
 }
 
 /** Returns the text of a generated file, in either language; null if it is missing. */
@@ -60,12 +60,11 @@ export function readCodeFile(workspace: Pick<Workspace, 'read'>, service: Layout
   return file === null ? null : workspace.read(file);
 }
 
-/** Returns the path that a generated file has, or would get. */
+/** Returns the path by which a generated file is imported, even if it is yet to be written. */
 export function codeFile(workspace: Workspace, service: Placed, name: string): string {
-  return (
-    findCodeFile(workspace, service, name) ??
-    pathInLayout(service, `${name}${extensionOf(outboxLanguage(workspace, service))}`)
-  );
+  const extension =
+    findCodeFile(workspace, service, name)?.slice(-3) ?? extensionOf(outboxLanguage(workspace, service));
+  return pathInLayout(service, name + extension);
 }
 
 export function extensionOf(language: Language = 'ts'): '.ts' | '.js' {

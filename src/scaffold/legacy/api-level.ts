@@ -11,7 +11,7 @@ export type CodeOwner = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime' | 'orm
 type Sign = readonly [level: number, files: readonly string[], text: RegExp, beside?: string];
 
 const LIBRARY: readonly Sign[] = [
-  [3, ['capture'], /notesSend/],
+  [3, ['capture'], /notesSend|shared\/bus/],
   [3, ['buses/message'], /hashedAt/],
   [5, ['buses/event-id'], /isQuiet/],
   [6, ['legacy-send'], /wasCalled/],
@@ -26,7 +26,7 @@ const NODE: readonly Sign[] = [
   [4, ['pool/postgres-js'], /[.']file\b/],
   [5, ['scope'], /\bquiet\b/],
   [5, ['message-id'], /eventFor/],
-  [6, ['scope'], /findRecoveredSends/],
+  [6, ['scope'], /findRecoveredSends|dualPublish/],
   [7, ['scope'], /\bdualPublish\b/],
   [7, ['capture'], /'withdrawn'/],
 ];
@@ -35,10 +35,14 @@ const FLAT_NODE: readonly Sign[] = [
   [2, ['rows'], /[{,]\s+delivery\b/, 'delivery-column'],
   [2, ['store'], /toAggregateId/, 'delivery-column'],
   [2, ['relay/rows'], /storedDelivery/, 'delivery-column'],
-  ...[/\.isolation/, /commitSoFar/, /isKept/, /hasCommittedEarly/].map((text): Sign => [3, ['scope'], text]),
+  ...[/\.isolation|openScope/, /commitSoFar/, /isKept|openScope/, /hasCommittedEarly|openScope/].map((text): Sign => [
+    3,
+    ['scope'],
+    text,
+  ]),
   [3, ['rows'], /forgetDelivery/],
   [3, ['store'], /noteSendIn/],
-  [3, ['enlist'], /joins/],
+  [3, ['enlist'], /joins|isPoolJoined/],
   [3, ['capture'], /ownRoutes/],
   [3, ['with-inbox'], /recordInScope/],
   [3, ['with-inbox'], /hasFailed/],

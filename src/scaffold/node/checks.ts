@@ -1,7 +1,7 @@
-import path from 'node:path';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import type { TableRole } from '../../sql/tables.js';
+import { endsLikeModule } from '../../workspace/runtime-modules.js';
 import type { CodeStyle } from './code-style.js';
 import { renderWithImports } from './place.js';
 
@@ -15,8 +15,7 @@ export function renderCheck(
   code: readonly NewFile[],
 ): NewFile[] {
   const { service } = target;
-  if (service.database === 'sqlite' || code.every(({ file }) => path.posix.parse(file).name !== tested[role]))
-    return [];
+  if (service.database === 'sqlite' || code.every(({ file }) => !endsLikeModule(file, tested[role]))) return [];
   return renderWithImports(target, ['check/main.ts', `check/${role}.ts`]).filter(({ file }) =>
     code.every((each) => each.file !== file),
   );
@@ -24,5 +23,5 @@ export function renderCheck(
 
 /** Whether the check of the outbox is among the names of recorded files. */
 export function hasOutboxCheck(names: Iterable<string> = []): boolean {
-  return [...names].some((name) => /\/check\/outbox\.[jt]s$/.test(name));
+  return [...names].some((name) => endsLikeModule(name, 'check/outbox'));
 }

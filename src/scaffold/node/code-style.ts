@@ -1,5 +1,6 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { parseLooseJson, toObject } from '../../workspace/json.js';
+import { hasOlderCopy, type Layout } from '../../workspace/layout.js';
 import { type Workspace } from '../../workspace/workspace.js';
 import { isBefore, type Version } from '../../core/version-range.js';
 import { findOldestVersion } from '../../workspace/versions.js';
@@ -34,6 +35,8 @@ export interface CodeStyle extends ImportStyle {
   readonly hasMysql?: boolean;
   /** Whether it depends on Postgres.js. */
   readonly hasPostgresJs?: boolean;
+  /** Whether its copy of the runtime has each module under its name, so that new ones have to go there too. */
+  readonly hasOlderCopy?: boolean;
 }
 
 /** @internal For tests that render code without a project. */
@@ -41,7 +44,7 @@ export const defaultCodeStyle: CodeStyle = { importExtension: '', quotes: 'singl
 
 /** The style of a service, by majority of what its own sources do; its configuration decides where there are none. */
 export const codeStyleOf = whileUnchanged(
-  (workspace: Workspace, service: Pick<ServiceConfig, 'root'> & Partial<Pick<ServiceConfig, 'outbox'>>): CodeStyle => {
+  (workspace: Workspace, service: Pick<ServiceConfig, 'root'> & Partial<Layout>): CodeStyle => {
     const { root, outbox } = service;
     const language = outbox === undefined ? 'ts' : outboxLanguage(workspace, { ...service, outbox });
     const prefix = service.root === '.' ? '' : `${service.root}/`;
@@ -49,6 +52,7 @@ export const codeStyleOf = whileUnchanged(
       ...(language === 'ts' ? {} : { language }),
       ...importStyleOf(workspace, { root, outbox, language }),
       ...librariesOf(workspace, prefix),
+      ...(outbox !== undefined && hasOlderCopy(workspace, { ...service, outbox }) ? { hasOlderCopy: true } : {}),
       ...(hasOldTypeorm(workspace, service) ? { hasOldTypeorm: true } : {}),
       ...(hasMongoose5(workspace, root) ? { hasMongoose5: true } : {}),
       ...(findRange(workspace, root, 'postgres') === null ? {} : { hasPostgresJs: true }),
@@ -82,7 +86,7 @@ export function forLibraries(template: string, { metrics, tracing, hasPostgresJs
   if (hasMysql === true && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
     return template.replace('mysql2', 'mysql');
   if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
-  const library = /(?:relay\/|-)metrics\.ts$/.test(template)
+  const library = /^outbox\/(?:relay\/|\w+-)metrics\.ts$/.test(template)
     ? metrics
     : template.endsWith('/trace-context.ts')
       ? tracing

@@ -42,8 +42,8 @@ export function renderDeploymentFiles(workspace: Workspace, service: ServiceConf
     })),
     ...renderPurgeUnits(service, purgeScript(workspace, service, words), packageOf(workspace, service)),
     renderFlatReadme(service, fill) ?? {
-      file: pathInLayout(service, 'relay/README.md'),
-      content: withFileNames(readTemplate('outbox/relay/README.md'), { language }),
+      file: pathInLayout(service, 'dispatch/relay/README.md'),
+      content: withFileNames(readTemplate('outbox/dispatch/relay/README.md'), { language }),
     },
   ].filter(({ file }) => !isPackageSource(file));
 }

@@ -4,6 +4,7 @@ import { isRelative, replaceSpecifiers } from '../../core/import-specifiers.js';
 import type { NewFile } from '../../core/outcome.js';
 import { isRuntimeFile, isSettingsFile, pathInLayout } from '../../workspace/layout.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
+import { toSpecifier } from '../../workspace/runtime-modules.js';
 import type { CodeStyle } from './code-style.js';
 import { hasTemplate } from '../common/files.js';
 import {
@@ -14,6 +15,7 @@ import {
   usesPackage,
 } from '../../workspace/runtime-package.js';
 import { layoutOf } from '../legacy/layouts.js';
+import { inFolders } from './runtime-folders.js';
 
 type Placed = Pick<ServiceConfig, 'outbox' | 'runtime' | 'runtimeImport'>;
 
@@ -39,7 +41,8 @@ export function inLayout(service: Placed, files: readonly NewFile[], style: Code
         : specifier,
     ),
   }));
-  return usesPackage(service) ? placed.flatMap((each) => forPackage(service, each, style)) : placed;
+  if (usesPackage(service)) return placed.flatMap((each) => forPackage(service, each, style));
+  return style.hasOlderCopy === true ? placed : inFolders(service, placed, style);
 }
 
 /** A file of the package is given as it is there, so that nothing writes it. A file that loads the package loads the settings first. */
@@ -67,8 +70,7 @@ export function specifierInLayout({ runtime, runtimeImport }: Placed, from: stri
   if (isPackageSource(target)) return packageName + withoutExtension(target).slice(packagePlace.runtime.length);
   if (runtime !== undefined && runtimeImport !== undefined && isInFolder(target, runtime) && !isInFolder(from, runtime))
     return `${runtimeImport}/${path.posix.relative(runtime, target)}`;
-  const relative = path.posix.relative(path.posix.dirname(from), target);
-  return relative.startsWith('../') ? relative : `./${relative}`;
+  return toSpecifier(from, target);
 }
 
 export function withoutExtension(file: string): string {

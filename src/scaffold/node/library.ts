@@ -32,14 +32,7 @@ export function renderPresentLibrary(workspace: Workspace, library: ServiceConfi
 
 /** A library gets these files as a service does. The others forward to the service. */
 function isCopied(name: string): boolean {
-  const copied = [
-    'amqp-confirms.ts',
-    'error-text.ts',
-    'legacy-send.ts',
-    'logger.ts',
-    'pool-registry.ts',
-    'recover-with.ts',
-  ];
+  const copied = ['legacy-send.ts', 'logger.ts', 'pool-registry.ts', 'recover-with.ts'];
   return name.startsWith('buses/') || copied.includes(name);
 }
 
@@ -57,7 +50,7 @@ function placeLibraryFiles(
   if (targets.has('join.ts')) targets.add('service-scope.ts');
   for (const target of targets) {
     const placed = hasTemplate(`outbox/library/${target}`)
-      ? { file: joinPath(library.outbox, target), content: adapt(forwarder(target), style) }
+      ? { file: joinPath(library.outbox, target), content: adapt(readTemplate(`outbox/library/${target}`), style) }
       : placeTemplate({ service: library, tables, style }, { template: `outbox/${target}`, target });
     files.push(placed);
     for (const name of importsOf(target, placed.content)) targets.add(name);
@@ -67,14 +60,4 @@ function placeLibraryFiles(
     content: readTemplate('outbox/gitattributes'),
   };
   return [...inLanguage(withPoolName(files, sharedPoolOf(workspace, library) ?? library.root), style), attributes];
-}
-
-/** The bus files take their types from `capture.ts`, so the library's gets a copy of the service's types. */
-function forwarder(name: string): string {
-  const text = readTemplate(`outbox/library/${name}`);
-  if (name !== 'capture.ts') return text;
-  const types = readTemplate('outbox/capture.ts').match(/^(?:\/\*\*.*\*\/\n)?export interface [^]*?^\}\n/gm) ?? [];
-  return text
-    .replace(/^import type .*/, "import type { Delivery } from './delivery.js';")
-    .replace('\n\n', () => `\n\n${types.join('\n')}\n`);
 }

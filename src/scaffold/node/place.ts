@@ -6,6 +6,7 @@ import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { defaultTables } from '../../sql/tables.js';
 import { isRuntimeFile, pathInLayout } from '../../workspace/layout.js';
+import { importAsReleased } from '../../workspace/runtime-modules.js';
 import { forLibraries, type CodeStyle } from './code-style.js';
 import { downlevel, importDriverTypes } from './downlevel.js';
 import { readTemplate, withDatabaseVariable } from '../common/files.js';
@@ -34,6 +35,8 @@ interface Surroundings {
   readonly style: CodeStyle;
   /** True for a file that the project has. It is left out, and so is what only today's version of it imports. */
   readonly has?: (name: string) => boolean;
+  /** True if the project has a module from before `source` was split off it. New files then import that module. */
+  readonly hasUnsplit?: (module: string, source: string) => boolean;
 }
 
 /** The code of the publishing side: events, store, routes, and `withOutbox` for a table with the column `delivery`. */
@@ -120,13 +123,13 @@ export function placeTemplate(surroundings: Surroundings, { template, target }: 
   };
 }
 
-function readSource({ service, tables, style }: Surroundings, template: string): string {
+function readSource({ service, tables, style, hasUnsplit }: Surroundings, template: string): string {
   const name = template.slice('outbox/'.length);
   if (name === 'runtime-settings.ts') return renderSettings(service, tables, style);
   if (name === 'current-settings.ts') return settingsLink;
   const isUntraced = name === 'trace-context.ts' && tables.traceparent !== true;
   const text = readTemplate(isUntraced ? template : forLibraries(template, style));
-  return layoutOf(service).adaptFile(name, text);
+  return layoutOf(service).adaptFile(name, hasUnsplit === undefined ? text : importAsReleased(name, text, hasUnsplit));
 }
 
 /** Sets the extension of relative imports. TypeORM 0.2 and Mongoose before 7 also get their own names for what is imported. */

@@ -1,6 +1,7 @@
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { NewFile } from '../../core/outcome.js';
 import { joinPath } from '../../workspace/paths.js';
+import { toModuleName } from '../../workspace/runtime-modules.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import { codeStyleOf } from './code-style.js';
@@ -8,7 +9,7 @@ import { hasTemplate } from '../common/files.js';
 import { withPoolName } from './join.js';
 import { extensionOf, findCodeFile } from '../common/language.js';
 import { renderRoutesFile, renderWithImports } from './place.js';
-import { isRuntimeFile, nameInLayout, pathInLayout } from '../../workspace/layout.js';
+import { isRuntimeFile, nameInLayout, pathInCopy, pathInLayout } from '../../workspace/layout.js';
 import { withoutExtension } from './layout.js';
 import { exportedStems } from './entry.js';
 import { renderRuntimeNotes } from './runtime-notes.js';
@@ -22,10 +23,15 @@ export function renderSupportFiles(
   ...templates: readonly string[]
 ): NewFile[] {
   const style = codeStyleOf(workspace, service);
+  const place = style.hasOlderCopy === true ? pathInLayout : pathInCopy;
   const has = (name: string): boolean =>
     isPackageSource(pathInLayout(service, name)) ||
-    workspace.read(pathInLayout(service, withoutExtension(name) + extensionOf(style.language))) !== null;
-  return renderWithImports({ service, tables, style, has }, templates);
+    workspace.read(place(service, withoutExtension(name) + extensionOf(style.language))) !== null;
+  const hasUnsplit = (module: string, source: string): boolean => has(module) && !has(source);
+  // In a shared copy that was updated for another service, an older file may still have a forwarder's place.
+  return renderWithImports({ service, tables, style, has, hasUnsplit }, templates).filter(
+    ({ file }) => workspace.read(file) === null,
+  );
 }
 
 /** Returns an empty `routes.ts` for a service whose set-up has left it out. */
@@ -44,7 +50,7 @@ export function renderUsedRuntime(
   const direct = [...recorded]
     .map((name) => joinPath(service.outbox, name))
     .filter((file) => isRuntimeFile(service, file) || withoutExtension(file) === joinPath(service.outbox, 'recovery'))
-    .map((file) => withoutExtension(nameInLayout(service, file)))
+    .map((file) => toModuleName(withoutExtension(nameInLayout(service, file))))
     .filter((stem) =>
       /^(?:(?:buses|check|recovery|recovery\/resend)\/)?[\w-]+$|^relay\/(?:[\w-]+-publisher|setting)$/.test(stem),
     );

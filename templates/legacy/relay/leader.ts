@@ -1,8 +1,8 @@
 import { createHash } from 'crypto';
-import { EtcdLead } from './etcd-lead.js';
-import { IoredisLead } from './ioredis-lead.js';
-import { KeptLead } from './kept-lead.js';
-import { RedisLead } from './redis-lead.js';
+import { EtcdLead } from '../dispatch/relay/leaders/etcd-lead.js';
+import { IoredisLead } from '../dispatch/relay/leaders/ioredis-lead.js';
+import { KeptLead } from '../dispatch/relay/leaders/kept-lead.js';
+import { RedisLead } from '../dispatch/relay/leaders/node-redis-lead.js';
 
 /** Tells which of several relays works, where the outbox itself does not. */
 export interface Leader {

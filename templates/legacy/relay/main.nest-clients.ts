@@ -3,16 +3,16 @@ import { Logger } from '@nestjs/common';
 import { AppModule } from '../../app.module.js';
 import { routes } from '../routes.js';
 import { capturedRoutes } from './captured-routes.js';
-import { jsonLog } from './log.js';
-import { RelayMetrics } from './metrics.js';
-import { NestProviders } from './nest-providers.js';
-import { openDatabase } from './open-database.js';
-import { readRelayOptions } from './options.js';
-import { runProcess } from './process.js';
+import { jsonLog } from '../telemetry/relay-log.js';
+import { RelayMetrics } from '../telemetry/relay-metrics.js';
+import { NestProviders } from '../dispatch/relay/process/nest-providers.js';
+import { openDatabase } from '../dispatch/relay/open-database.js';
+import { readRelayOptions } from '../dispatch/relay/read-options.js';
+import { runProcess } from '../dispatch/relay/process/process.js';
 import { createPublishers } from './publishers.js';
-import { Relay } from './relay.js';
-import { exampleUrl } from './rows.js';
-import { setting } from './setting.js';
+import { Relay } from '../dispatch/relay/relay.js';
+import { exampleUrl } from '../store/relay-rows.js';
+import { setting } from '../dispatch/relay/process/setting.js';
 
 /**
  * The relay as a process of its own, with its own connection to the database of `DATABASE_URL`. Of the application's module it

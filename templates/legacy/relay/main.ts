@@ -3,10 +3,10 @@ import { Logger } from '@nestjs/common';
 import { AppModule } from '../../app.module.js';
 import { createRelay } from './create-relay.js';
 import { findDatabase } from './find-database.js';
-import { RelayMetrics } from './metrics.js';
-import { NestProviders } from './nest-providers.js';
-import { readRelayOptions } from './options.js';
-import { runProcess } from './process.js';
+import { RelayMetrics } from '../telemetry/relay-metrics.js';
+import { NestProviders } from '../dispatch/relay/process/nest-providers.js';
+import { readRelayOptions } from '../dispatch/relay/read-options.js';
+import { runProcess } from '../dispatch/relay/process/process.js';
 
 /**
  * The relay as a process of its own. Of the application's module it creates only the database connection, the broker

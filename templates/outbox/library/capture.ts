@@ -1,5 +1,8 @@
-import type { Bus, ClientCall } from '../capture.js';
+import type { Bus, ClientCall } from './brokers/shared/bus.js';
 import { fromService } from './service-scope.js';
+
+// The buses of earlier releases take their types from this file.
+export type { Bus, CapturedCall, CapturedMessage, ClientCall, LateCall } from './brokers/shared/bus.js';
 
 /** Hands the message of one call to the calling service's scope. Outside a scope it returns the client. */
 export function capture<Client>(bus: Bus, client: Client): Client {

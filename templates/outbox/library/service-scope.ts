@@ -1,4 +1,4 @@
-import { log } from './logger.js';
+import { log } from './telemetry/logger.js';
 
 /** The functions of a service's outbox, by name. */
 type Runtime = Readonly<Record<string, unknown>>;

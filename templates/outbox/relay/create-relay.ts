@@ -1,14 +1,14 @@
 import { routes } from '../routes.js';
 import { capturedRoutes } from './captured-routes.js';
 import { findDatabase } from './find-database.js';
-import { jsonLog } from './log.js';
-import type { RelayMetrics } from './metrics.js';
-import type { RelayOptions } from './options.js';
+import { jsonLog } from '../telemetry/relay-log.js';
+import type { RelayMetrics } from '../telemetry/relay-metrics.js';
+import type { RelayOptions } from '../dispatch/relay/read-options.js';
 import { createPublishers } from './publishers.js';
-import { type FindProvider } from './find-provider.js';
-import type { Publisher } from './publisher.js';
-import { Relay } from './relay.js';
-import { wakeOnCommit } from './wake-on-commit.js';
+import { type FindProvider } from '../dispatch/relay/process/find-provider.js';
+import type { Publisher } from '../brokers/shared/publisher.js';
+import { Relay } from '../dispatch/relay/relay.js';
+import { wakeOnCommit } from '../orms/typeorm/wake-on-commit.js';
 
 export interface CreatedRelay {
   readonly relay: Relay;

@@ -5,7 +5,7 @@ import { capturedRoutes } from './captured-routes.js';
 import { findDatabase } from './find-database.js';
 import { parts } from './parts.js';
 import { createPublishers } from './publishers.js';
-import { runRelay } from './run-nest.js';
+import { runRelay } from '../dispatch/relay/process/run-nest.js';
 
 // The relay: a process beside the service that publishes the stored events.
 // Only a service that needs a cut-over has to set OUTBOX_CUT_OVER_AT.

@@ -1,6 +1,6 @@
 import { DataSource } from 'typeorm';
-import type { Database } from '../database.js';
-import type { FindProvider } from './find-provider.js';
+import type { Database } from '../store/shared/database.js';
+import type { FindProvider } from '../dispatch/relay/process/find-provider.js';
 
 /** The application's own connection. Throws when it has none. */
 export function findDatabase(find: FindProvider): Database {

@@ -1,4 +1,4 @@
-import type { OptionalParts } from './optional-parts.js';
+import type { OptionalParts } from '../dispatch/relay/options.js';
 
 /**
  * Optional features, such as ordering or leader election.

@@ -1,23 +1,23 @@
-import { AmqpPublisher } from './amqp-publisher.js';
-import { BullPublisher } from './bull-publisher.js';
-import { BullmqPublisher } from './bullmq-publisher.js';
-import { CallPublisher } from './call-publisher.js';
-import { ConfluentPublisher } from './confluent-publisher.js';
-import { EventBridgePublisher } from './eventbridge-publisher.js';
-import { HttpPublisher } from './http-publisher.js';
-import { IoredisPublisher } from './ioredis-publisher.js';
-import { KafkajsPublisher } from './kafkajs-publisher.js';
-import { NatsIoPublisher } from './nats-io-publisher.js';
-import { NatsPublisher } from './nats-publisher.js';
-import { NestPublisher } from './nest-publisher.js';
-import type { FindProvider } from './find-provider.js';
-import type { Publisher } from './publisher.js';
-import { PubsubPublisher } from './pubsub-publisher.js';
-import { RedisPublisher } from './redis-publisher.js';
-import { ServiceBusPublisher } from './service-bus-publisher.js';
-import { setting } from './setting.js';
-import { SnsPublisher } from './sns-publisher.js';
-import { SqsPublisher } from './sqs-publisher.js';
+import { AmqpPublisher } from '../brokers/amqp/publisher.js';
+import { BullPublisher } from '../brokers/bull/bull-publisher.js';
+import { BullmqPublisher } from '../brokers/bull/bullmq-publisher.js';
+import { CallPublisher } from '../brokers/call/publisher.js';
+import { ConfluentPublisher } from '../brokers/kafka/confluent-publisher.js';
+import { EventBridgePublisher } from '../brokers/aws/eventbridge-publisher.js';
+import { HttpPublisher } from '../brokers/http/publisher.js';
+import { IoredisPublisher } from '../brokers/redis/ioredis-publisher.js';
+import { KafkajsPublisher } from '../brokers/kafka/kafkajs-publisher.js';
+import { NatsIoPublisher } from '../brokers/nats/nats-io-publisher.js';
+import { NatsPublisher } from '../brokers/nats/nats-publisher.js';
+import { NestPublisher } from '../brokers/nest/publisher.js';
+import type { FindProvider } from '../dispatch/relay/process/find-provider.js';
+import type { Publisher } from '../brokers/shared/publisher.js';
+import { PubsubPublisher } from '../brokers/google-pubsub/publisher.js';
+import { RedisPublisher } from '../brokers/redis/node-redis-publisher.js';
+import { ServiceBusPublisher } from '../brokers/service-bus/publisher.js';
+import { setting } from '../dispatch/relay/process/setting.js';
+import { SnsPublisher } from '../brokers/aws/sns-publisher.js';
+import { SqsPublisher } from '../brokers/aws/sqs-publisher.js';
 
 /** The publishers, by transport. The first that knows a route serves it. */
 export const createPublishers: (find: FindProvider) => Publisher[] = (find) => [

@@ -7,11 +7,11 @@ import {
 } from '@nestjs/common';
 import { ModuleRef } from '@nestjs/core';
 import { createRelay, type CreatedRelay } from './create-relay.js';
-import { jsonLog } from './log.js';
-import { RelayMetrics } from './metrics.js';
-import { readRelayOptions, type RelayOptions } from './options.js';
+import { jsonLog } from '../telemetry/relay-log.js';
+import { RelayMetrics } from '../telemetry/relay-metrics.js';
+import { readRelayOptions, type RelayOptions } from '../dispatch/relay/read-options.js';
 import { parts } from './parts.js';
-import { BrokerFault, reasonOf, within } from './publisher.js';
+import { BrokerFault, reasonOf, within } from '../brokers/shared/publisher.js';
 
 /** Runs the relay as long as the service runs. */
 @Injectable()

@@ -16,12 +16,13 @@ import { projectOf, type Project } from '../../../../editing/project.js';
 import { isJoined } from '../../../../workspace/joins.js';
 import { sharesRuntime } from '../../../../workspace/layout.js';
 import { libraryOutboxes } from '../../../../workspace/library-outboxes.js';
+import { endsLikeModule } from '../../../../workspace/runtime-modules.js';
 import { outboxesOnSamePool } from '../../../../workspace/shared-pools.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { fileOf, rangeOf } from './trace.js';
 
 /** The generated files that define the functions which rewritten code calls. */
-const API_FILES = /(?:^|\/)(?:scope|enlist|capture|store|inbox|with-inbox|integration-event|legacy-send)\.[jt]s$/;
+const API_MODULES = ['scope', 'enlist', 'capture', 'store', 'inbox', 'with-inbox', 'integration-event', 'legacy-send'];
 
 const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
 
@@ -160,7 +161,7 @@ export class Code {
     const [fn] = callee?.kind === 'project' ? callee.functions : [];
     if (fn === undefined) return null;
     if (!this.isGenerated(fn.file)) return null;
-    if (!API_FILES.test(fn.file)) return null;
+    if (!endsLikeModule(fn.file, ...API_MODULES)) return null;
     return fn.name;
   }
 

@@ -1,0 +1,40 @@
+import { propertyOf } from '../../common/reflection.js';
+import { BrokerDown } from '../shared/publisher.js';
+import type { Resender } from '../shared/resender.js';
+import { bytesOf, delayOf, headersOf, optionsOf } from '../shared/stored-message.js';
+import { ConfirmingChannel } from './recovery-channel.js';
+
+/** By connection. All sends share one channel, because only that keeps their order. */
+const channels = new WeakMap<object, ConfirmingChannel>();
+
+/**
+ * Sends on the connection of a channel of amqplib, of a ChannelWrapper, or of golevelup's AmqpConnection. It opens a channel
+ * of its own, which confirms. RabbitMQ closes a channel that publishes to a missing exchange, and that must not be the service's.
+ */
+export const amqpResender: Resender = {
+  order: 'connection',
+  async send(client, message, route) {
+    const { delivery } = message;
+    const delay = delayOf(delivery);
+    const options = {
+      // A delayed-message exchange routes a message only when it is due, so it would return a mandatory one.
+      mandatory: !delay,
+      ...optionsOf(delivery),
+      ...route.options,
+      headers: { ...headersOf(delivery), ...(delay === null ? {} : { 'x-delay': delay }) },
+    };
+    const { destination, name } = delivery;
+    const [exchange, routingKey] = name === undefined ? ['', destination] : [destination, name];
+    const content = bytesOf(message);
+    await getChannel(client).publish({ exchange, routingKey, content, options });
+  },
+};
+
+function getChannel(client: unknown): ConfirmingChannel {
+  const model = [client, propertyOf(client, '_channel')].find((each) => propertyOf(each, 'ch') !== undefined);
+  if (model === undefined) throw new BrokerDown('its client has no open channel');
+  const connection = Object(propertyOf(model, 'connection')) as object;
+  const channel = channels.get(connection) ?? new ConfirmingChannel(model, () => void channels.delete(connection));
+  channels.set(connection, channel);
+  return channel;
+}

@@ -1,0 +1,61 @@
+import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
+import type { MessageKey, TextFields } from '../../message/route-types.js';
+import { idForWindow } from '../shared/deduplication-ids.js';
+import { keyOf } from '../shared/message-key.js';
+import { headersOf, optionsOf, without } from '../shared/stored-message.js';
+
+/** What an entry for SNS and one for SQS have in common. */
+export interface AwsEntry {
+  readonly Id: string;
+  readonly MessageAttributes: Record<string, { readonly DataType: 'String'; readonly StringValue: string }>;
+  readonly MessageGroupId?: string;
+  readonly MessageDeduplicationId?: string;
+}
+
+/** The id of the event is an attribute; a FIFO topic or queue also knows copies by it. */
+export function toAwsEntry(
+  destination: string,
+  route: { readonly attributes?: TextFields; readonly key?: MessageKey },
+  message: OutboxMessage,
+): AwsEntry {
+  const attributes = Object.entries({ ...route.attributes, eventId: message.id }).map(
+    ([name, value]) => [name, { DataType: 'String', StringValue: value }] as const,
+  );
+  const group = isFifo(destination)
+    ? { MessageGroupId: keyOf(route.key, message) ?? message.id, MessageDeduplicationId: message.id }
+    : {};
+  return { Id: message.id, MessageAttributes: Object.fromEntries(attributes), ...group };
+}
+
+/** The entry as the service passed it, without its body. */
+export function toCapturedAwsEntry(message: CapturedOutboxMessage): Pick<AwsEntry, 'Id'> {
+  const { id, delivery } = message;
+  const options = without(optionsOf(delivery), 'target');
+  const attributes = delivery.headers === undefined ? {} : { MessageAttributes: headersOf(delivery) };
+  return {
+    ...options,
+    ...attributes,
+    ...lateDeduplication(message),
+    ...(delivery.key === undefined ? {} : { MessageGroupId: delivery.key }),
+    Id: id,
+  };
+}
+
+/** Codes that blame the caller for what another message would meet as well: too many calls, or credentials that do not work. */
+export const notOfMessage =
+  /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Token|Signature|Expired|UnrecognizedClient|InvalidSecurity|OptInRequired|Internal|Unavailable|Timeout/;
+
+const deduplicationMs = 300_000;
+
+/** AWS remembers an id for five minutes. The event's own id is on no other message, so it stays. */
+function lateDeduplication(message: CapturedOutboxMessage): Pick<AwsEntry, 'MessageDeduplicationId'> {
+  const { id, delivery } = message;
+  const given = delivery.options?.['MessageDeduplicationId'];
+  if (typeof given !== 'string' || given === id) return {};
+  return { MessageDeduplicationId: idForWindow(given, message, deduplicationMs, delivery.hashedAt) };
+}
+
+/** Whether a topic or queue keeps the order of each group. */
+export function isFifo(destination: string): boolean {
+  return destination.endsWith('.fifo');
+}

@@ -1,0 +1,100 @@
+import { Queue } from 'bullmq';
+import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
+import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
+import type { Route } from '../../message/route-types.js';
+import { parseRedisUrl, serverAt } from '../redis/address.js';
+import { toRedisFault } from '../redis/errors.js';
+import { Connection } from '../shared/connection.js';
+import { BrokerFault, reasonOf } from '../shared/publisher.js';
+import type { Publisher } from '../shared/publisher.js';
+import { addCapturedJob } from './stored-job.js';
+
+/** Adds jobs to queues of BullMQ. The id of the job is that of the event: as long as the job is kept, a copy of it is none. */
+export class BullmqPublisher implements Publisher {
+  private readonly queues = new Map<string, Connection<Queue>>();
+
+  private readonly url: string;
+  private readonly prefix;
+
+  /** `prefix` as the service gives it to its queues and workers, if it does. */
+  constructor(url: string, prefix = 'bull') {
+    this.url = url;
+    this.prefix = prefix;
+  }
+
+  server(): RedisServer {
+    return serverAt(this.url);
+  }
+
+  brokerOf(route: Route): string | null {
+    return route.transport === 'bullmq' ? 'bullmq' : null;
+  }
+
+  async publish(route: Route, message: OutboxMessage): Promise<void> {
+    if (route.transport !== 'bullmq') throw new Error(`'${message.type}' does not go to a queue of BullMQ`);
+    const data: unknown = JSON.parse(message.payload);
+    await this.add(this.connectionOf(route.queue, this.prefix), (queue) =>
+      queue.add(route.name, data, { ...route.options, jobId: message.id }),
+    );
+  }
+
+  brokerOfCaptured(route: CapturedRoute): string | null {
+    return route.transport === 'bullmq' ? 'bullmq' : null;
+  }
+
+  async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
+    const { destination, prefix = this.prefix, name = '' } = message.delivery;
+    await this.add(this.connectionOf(destination, prefix), (queue) => addCapturedJob(queue, name, message));
+  }
+
+  private async add(connection: Connection<Queue>, add: (queue: Queue) => Promise<unknown>): Promise<void> {
+    const queue = await connection.get();
+    try {
+      await add(queue);
+    } catch (error) {
+      if (/^[A-Z]+ /.test(reasonOf(error))) throw toRedisFault(error);
+      // BullMQ refuses options before it asks the server; when that still answers, the job is at fault.
+      await queue.count().catch(() => {
+        throw new BrokerFault(reasonOf(error));
+      });
+      throw error;
+    }
+  }
+
+  async reset(): Promise<void> {
+    await Promise.all([...this.queues.values()].map((connection) => connection.drop()));
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.queues.values()].map((connection) => connection.close()));
+  }
+
+  private connectionOf(name: string, prefix: string): Connection<Queue> {
+    const key = `${prefix}:${name}`;
+    const known = this.queues.get(key);
+    if (known !== undefined) return known;
+    const connection = new Connection<Queue>({
+      make: () => this.make(name, prefix),
+      connect: (queue) => queue.waitUntilReady(),
+      end: (queue) => queue.close(),
+    });
+    this.queues.set(key, connection);
+    return connection;
+  }
+
+  /** The relay waits and tries again by itself: a command without a connection is to fail at once. */
+  private make(name: string, prefix: string): Queue {
+    // BullMQ before 5.14 ignores the option `url`, and connects to the local host.
+    const connection = {
+      ...parseRedisUrl(this.url),
+      enableOfflineQueue: false,
+      maxRetriesPerRequest: 0,
+      retryStrategy: (): null => null,
+    };
+    // Opening a queue would otherwise replace the service's settings of it with the defaults.
+    const options = { connection, prefix, skipMetasUpdate: true };
+    const queue = new Queue(name, options);
+    queue.on('error', (): undefined => undefined); // each job says by itself what became of it
+    return queue;
+  }
+}

@@ -1,0 +1,74 @@
+import { idBytes, storeValue, toJson, valueWithId } from '../shared/body.js';
+import type { CapturedMessage } from '../shared/bus.js';
+import { dueAfter, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
+import type { Envelope } from '../shared/captured-message.js';
+import { isCopiedId, ownId, sending } from '../shared/event-id.js';
+import { snapshot } from '../shared/snapshot.js';
+import type { Fields } from '../shared/snapshot.js';
+
+/** What a queue of Bull or BullMQ adds to each job. */
+export interface QueueSettings {
+  readonly name: unknown;
+  readonly prefix: unknown;
+  readonly server?: Envelope['server'];
+  readonly defaults: Fields;
+  /** Set if `add` ignores the option `repeat`, as in BullMQ 6. */
+  readonly ignoresRepeat?: boolean;
+  /** Returns the id under which the queue stores a job, if that is not its `jobId`. */
+  readonly storedId?: (jobId: unknown, data: unknown) => unknown;
+}
+
+export interface Job {
+  readonly name: unknown;
+  readonly data: unknown;
+  readonly opts: unknown;
+}
+
+export interface ReadJob {
+  readonly message: CapturedMessage;
+  /** The job for the deferred call. */
+  readonly sent: Job;
+  /** Stands in for the client's job. It has the fields that are known before the send, and no methods. */
+  readonly result: Fields;
+}
+
+/**
+ * A quiet scope puts the id into the options, and `eventFor` beside it, by which an inbox sees options that were copied from
+ * another job. The queue numbers the job itself, unless the caller gets a stand-in, whose id has to be known before the send.
+ * A repeatable job gets no id: a `jobId` would make a new schedule of each call, and all its runs would have one `eventId`.
+ */
+export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
+  const { isQuiet, isAnswered } = sending();
+  const given = withoutCopiedId(snapshot(fieldsOf(job.opts)));
+  const { delay, ...options } = { ...snapshot(queue.defaults), ...given } as Fields;
+  const repeats = Boolean(options['repeat']) && queue.ignoresRepeat !== true;
+  const keepsJobId = repeats || (isAnswered && !isCopiedId(given['jobId']));
+  const jobId = keepsJobId ? given['jobId'] : ownId(given['jobId'] || undefined, id);
+  const ids = isQuiet && !repeats ? { eventId: id, eventFor: `${toText(queue.name)}/${toText(job.name)}` } : {};
+  const data = valueWithId(
+    job.data,
+    repeats || isQuiet || !hasRoom(job.data, options['sizeLimit']) ? null : id,
+    repeats ? null : id,
+  );
+  const storedId = queue.storedId === undefined ? jobId : queue.storedId(repeats ? jobId : jobId || id, data);
+  const dueAt = dueAfter(delay, Number(options['timestamp']) || Date.now());
+  const envelope = {
+    destination: queue.name,
+    prefix: queue.prefix,
+    server: queue.server,
+    name: job.name,
+    options: { ...options, ...ids, jobId: storedId ?? (isAnswered ? options['jobId'] : undefined) },
+    dueAt,
+  };
+  const sent = { name: job.name, data, opts: { ...given, ...ids, ...(jobId === undefined ? {} : { jobId }) } };
+  return { message: toMessage(id, storeValue(data), envelope), sent, result: { ...snapshot(sent), id: storedId } };
+}
+
+function withoutCopiedId(options: Fields): Fields {
+  const { eventId, eventFor, ...rest } = options;
+  return eventFor !== undefined && isCopiedId(eventId) ? rest : options;
+}
+
+function hasRoom(data: unknown, sizeLimit: unknown): boolean {
+  return !sizeLimit || Buffer.byteLength(toJson(data) ?? '') + idBytes <= Number(sizeLimit);
+}

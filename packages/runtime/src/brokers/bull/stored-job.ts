@@ -1,0 +1,129 @@
+import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
+import { idForWindow, logDrop, wasSentByService } from '../shared/deduplication-ids.js';
+import { jobOptionsOf, optionsOf, valueOf } from '../shared/stored-message.js';
+import type { Fields } from '../shared/stored-message.js';
+
+/** What a job of Bull and one of BullMQ have in common. */
+interface StoredJob {
+  readonly timestamp: number;
+  readonly data: unknown;
+  readonly opts: { readonly delay?: number | undefined };
+}
+
+/** A queue of Bull or BullMQ. */
+interface JobQueue {
+  add(name: string, data: unknown, options: object): Promise<unknown>;
+  getJob(id: string): Promise<StoredJob | null | undefined>;
+  getDeduplicationJobId?(id: string): Promise<string | null>;
+  getDebounceJobId?(id: string): Promise<string | null>;
+}
+
+/** Up to this age a row is no backlog, and the queue decides as it would for the service. */
+const lateAfterMs = 1_000;
+
+/** For each queue, the last addition under each of the caller's ids. The next one has to see its job. */
+const additions = new WeakMap<JobQueue, Map<string, Promise<void>>>();
+
+/** For each queue, resolves when its client has been given every job so far. */
+const turns = new WeakMap<JobQueue, Promise<unknown>>();
+
+/** Adds the job of a row, so that the caller's own ids drop no job that they would have let through at the time of its publish. */
+export async function addCapturedJob(queue: JobQueue, name: string, message: CapturedOutboxMessage): Promise<void> {
+  const options = jobOptionsOf(message.delivery);
+  const key = options['repeat'] ? undefined : (ownJobId(message) ?? deduplicationOf(options)?.id);
+  // The queue may have dropped the service's job, or the service may have cancelled it. No inbox would know of either.
+  const isSent = wasSentByService(message);
+  if (isSent && (deduplicationOf(options) !== undefined || options['delay'] !== undefined)) return;
+  if (isSent || key === undefined) return addInTurn(queue, name, message, Promise.resolve({}));
+  const last = additions.get(queue) ?? new Map<string, Promise<void>>();
+  additions.set(queue, last);
+  const findIds = async (): Promise<Fields> => ({
+    ...(await lateJobId(queue, message)),
+    ...(await lateDeduplication(queue, message)),
+  });
+  const adding = addInTurn(queue, name, message, (last.get(key) ?? Promise.resolve()).then(findIds, findIds));
+  last.set(key, adding);
+  try {
+    await adding;
+  } finally {
+    if (last.get(key) === adding) last.delete(key);
+  }
+}
+
+/** Keeps the order of the calls although some jobs first look up their ids. It does not wait for the answer to an earlier job. */
+async function addInTurn(
+  queue: JobQueue,
+  name: string,
+  message: CapturedOutboxMessage,
+  ids: Promise<Fields>,
+): Promise<void> {
+  const before = turns.get(queue);
+  const given = Promise.all([ids, before]).then(([found]) => ({
+    answer: queue.add(name, valueOf(message), { ...jobOptionsOf(message.delivery), ...found }),
+  }));
+  turns.set(
+    queue,
+    given.then(
+      (): undefined => undefined,
+      () => before,
+    ),
+  );
+  await (
+    await given
+  ).answer;
+}
+
+function ownJobId({ id, delivery }: CapturedOutboxMessage): string | undefined {
+  const { jobId } = optionsOf(delivery);
+  const text = typeof jobId === 'string' || typeof jobId === 'number' ? String(jobId) : '';
+  return text === '' || text.startsWith(id) ? undefined : text;
+}
+
+/** `debounce` is the older name of the option. */
+function deduplicationOf(options: Fields): { option: string; id: string; settings: Fields } | undefined {
+  const option = options['deduplication'] ? 'deduplication' : 'debounce';
+  const settings = Object(options[option]) as Fields;
+  return typeof settings['id'] === 'string' ? { option, id: settings['id'], settings } : undefined;
+}
+
+/** A job id is free again when its job is removed. The id of a job that is kept holds for good. */
+async function lateJobId(queue: JobQueue, message: CapturedOutboxMessage): Promise<Fields> {
+  const jobId = ownJobId(message);
+  if (jobId === undefined) return {};
+  const { removeOnComplete } = optionsOf(message.delivery);
+  const { count = removeOnComplete } = Object(removeOnComplete) as Fields;
+  const isRemoved = count === true || count === 0;
+  return mustPass(await queue.getJob(jobId), message, isRemoved)
+    ? { jobId: `${withoutColons(jobId)}-${message.id}` }
+    : {};
+}
+
+/** BullMQ allows a colon only in certain places of an id. */
+function withoutColons(id: string): string {
+  return id.split(':').join('-');
+}
+
+/** Without a `ttl`, the id holds until its job has ended. With `replace` or `keepLastIfActive`, the newest data is kept anyway. */
+async function lateDeduplication(queue: JobQueue, message: CapturedOutboxMessage): Promise<Fields> {
+  const found = deduplicationOf(optionsOf(message.delivery));
+  if (found === undefined || found.settings['keepLastIfActive']) return {};
+  const { option, settings } = found;
+  const ttl = Number(settings['ttl'] ?? 0);
+  const id = idForWindow(found.id, message, ttl);
+  const holder = await (queue.getDeduplicationJobId?.(id) ?? queue.getDebounceJobId?.(id));
+  const job = holder && !settings['replace'] ? await queue.getJob(holder) : null;
+  return { [option]: { ...settings, id: mustPass(job, message, ttl <= 0) ? `${id}-${message.id}` : id } };
+}
+
+/**
+ * Whether a job needs another id to get past the one that holds its own. That is so if the holder was added after this job's
+ * publish, and might have ended by then had it been on time. Otherwise the queue drops the job, which is logged.
+ */
+function mustPass(holder: StoredJob | null | undefined, message: CapturedOutboxMessage, endsWithJob: boolean): boolean {
+  if (!holder || JSON.stringify([holder.opts, holder.data]).includes(message.id)) return false;
+  const { occurredAt = Date.now() } = message;
+  const isDelayed = Boolean(holder.opts.delay) && holder.timestamp + Number(holder.opts.delay) > occurredAt;
+  if (endsWithJob && !isDelayed && holder.timestamp > occurredAt && Date.now() - occurredAt > lateAfterMs) return true;
+  logDrop(message);
+  return false;
+}

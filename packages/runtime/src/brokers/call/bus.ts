@@ -1,0 +1,50 @@
+import { storeValue, valueWithId } from '../shared/body.js';
+import type { Bus } from '../shared/bus.js';
+import { answerCallback, cannotStore, logFailure, toMessage } from '../shared/captured-message.js';
+import { isObject, setField, snapshot } from '../shared/snapshot.js';
+
+export interface CallShape {
+  /** The path to the message inside its argument, such as `data` or `args.0`. False if the message must not get an id. */
+  readonly idIn?: string | false;
+  /** The client reports to a callback that ends the arguments. */
+  readonly hasCallback?: boolean;
+  /** What the call resolves to in a scope. */
+  readonly result?: unknown;
+}
+
+/**
+ * A publish through a package that has no bus of its own here. The row holds the call's arguments, and the relay repeats
+ * the call. `name` is the route's destination and ends with the method; `bodyAt` is the position of the message.
+ */
+export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }: CallShape = {}): Bus {
+  return {
+    transport: 'call',
+    read(call, newId) {
+      const args = hasCallback === true ? answerCallback(call.args) : call.args;
+      if (args.some((each) => typeof each === 'function')) throw cannotStore(`an argument of '${name}' is a function`);
+      const id = newId();
+      const body = idIn === false ? snapshot(args[bodyAt]) : withIdAt(args[bodyAt], idIn?.split('.') ?? [], id);
+      const others = snapshot(args.map((each, at) => (at === bodyAt ? null : each)));
+      // The first string usually names the event, by which the scope chooses among the routes of one client.
+      const event = others.find((each) => typeof each === 'string' && /^[ -~]{1,255}$/.test(each));
+      const message = toMessage(id, storeValue(body), {
+        destination: name,
+        name: event,
+        options: { args: others, bodyAt, hasCallback },
+      });
+      const sent = others.map((each, at) => (at === bodyAt ? body : each));
+      return {
+        messages: [message],
+        args: hasCallback === true ? [...sent, logFailure] : sent,
+        result: Promise.resolve(result),
+      };
+    },
+  };
+}
+
+function withIdAt(value: unknown, [field, ...rest]: readonly string[], id: string): unknown {
+  if (field === undefined) return valueWithId(value, id);
+  const copy = snapshot(value);
+  if (isObject(copy) && copy[field] !== undefined) setField(copy, field, withIdAt(copy[field], rest, id));
+  return copy;
+}

@@ -1,0 +1,357 @@
+import { EventEmitter } from 'events';
+import { types } from 'util';
+import { followConfirm } from './amqp/wait-for-confirms.js';
+import type { OnSent } from './shared/send-outcome.js';
+
+interface Expected {
+  /** Events that `store` has stored, by id. */
+  readonly events: Map<string, OnSent>;
+  /** The blocks of `captureCall` that are running. */
+  readonly calls: Set<{ readonly args: readonly unknown[]; readonly onSent: OnSent }>;
+}
+
+/** One for the process: a shared library has a copy of this file, and sends what a service has stored. */
+const expectedKey = Symbol.for('outboxify.sends.v1');
+const shared = globalThis as unknown as { [expectedKey]?: Expected };
+const expected = (shared[expectedKey] ??= { events: new Map(), calls: new Set() });
+
+/** Events that are rolled back or never sent are forgotten once this many later ones wait. */
+const maxEvents = 20_000;
+
+/**
+ * Returns a broker's client whose successful sends are noted on their outbox rows, so that the cut-over can tell them from
+ * those that the relay has to deliver: `noteSend(client).emit('order.placed', event)`. Other calls pass through.
+ */
+export function noteSend<Client>(client: Client): Client {
+  const target = Object(client) as object;
+  if (target !== (client as unknown)) return client;
+  const get = (_: object, name: string | symbol): unknown => {
+    const member: unknown = Reflect.get(target, name);
+    if (typeof member !== 'function' || typeof name !== 'string' || name === 'constructor') return member;
+    return (...args: unknown[]): unknown => {
+      const onSent = takeExpected(args);
+      return onSent === null ? Reflect.apply(member, target, args) : watchSend(target, name, args, onSent);
+    };
+  };
+  // A proxy of the client itself could not replace the methods of a frozen one.
+  return new Proxy(Object.create(Object.getPrototypeOf(target) as object | null) as object, {
+    get,
+  }) as unknown as Client;
+}
+
+/** Has `noteSend` report the send of a stored event. */
+export function expectEvent(id: string, onSent: OnSent): void {
+  expected.events.set(id, onSent);
+  if (expected.events.size > maxEvents) expected.events.delete(String(expected.events.keys().next().value));
+}
+
+/** Has `noteSend` report the call with these very arguments while `block` runs. What that throws at once is thrown at once. */
+export function expectCall(args: readonly unknown[], onSent: OnSent, block: () => unknown): Promise<unknown> {
+  const call = { args, onSent };
+  const fail = (error: unknown): never => {
+    onSent.fail?.(error, !expected.calls.delete(call));
+    throw error;
+  };
+  const end = (result: unknown): unknown => {
+    if (expected.calls.delete(call)) onSent.fail?.(undefined, false);
+    return result;
+  };
+  expected.calls.add(call);
+  try {
+    return Promise.resolve(block()).then(end, fail);
+  } catch (error) {
+    return fail(error);
+  }
+}
+
+function takeExpected(args: readonly unknown[]): OnSent | null {
+  const call = Array.from(expected.calls).find(
+    (each) => each.args.length === args.length && each.args.every((value, at) => value === args[at]),
+  );
+  if (call !== undefined && expected.calls.delete(call)) return call.onSent;
+  if (expected.events.size === 0) return null;
+  const waiting = eventIdsIn(args, 0).flatMap((id) => {
+    const onSent = expected.events.get(id);
+    expected.events.delete(id);
+    return onSent ?? [];
+  });
+  return waiting.length === 0 ? null : () => waiting.forEach((onSent) => onSent());
+}
+
+/** An event may be encoded, and inside a record or a command. An event inside another one is only its data. */
+function eventIdsIn(value: unknown, depth: number): string[] {
+  if (depth > 6) return [];
+  if (typeof value === 'string' || value instanceof Uint8Array)
+    return eventIdsIn(parse(Buffer.from(value as Uint8Array).toString()), depth + 1);
+  if (typeof value !== 'object' || value === null) return [];
+  const { eventId } = value as { readonly eventId?: unknown };
+  return typeof eventId === 'string' ? [eventId] : Object.values(value).flatMap((each) => eventIdsIn(each, depth + 1));
+}
+
+function parse(text: string): unknown {
+  try {
+    return text.includes('eventId') ? JSON.parse(text) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the client says if a call succeeded. Without a callback, node-rdkafka only queues a message, even if no broker is up. */
+export function reportsResult(method: string, args: readonly unknown[]): boolean {
+  return method !== 'produce' || typeof args[args.length - 1] === 'function';
+}
+
+/** Calls a method of a client, and `onSent` when the best confirmation that the client has is there. Returns what the method returns. */
+export function watchSend(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
+  if (onSent.outage !== undefined) throw onSent.outage;
+  try {
+    return callClient(client, method, args, onSent);
+  } catch (error) {
+    onSent.fail?.(error);
+    throw error;
+  }
+}
+
+function callClient(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
+  const call = (name: string, given: readonly unknown[]): unknown =>
+    Reflect.apply(Reflect.get(client, name) as () => unknown, client, given);
+  const has = (name: string): boolean => typeof Reflect.get(client, name) === 'function';
+  const last = args[args.length - 1];
+  const isConfirmed = has('waitForConfirms') && /^(?:publish|sendToQueue)$/.test(method);
+  const findRefusal =
+    isConfirmed && has('on') ? watchRefusal(client as Channel, method === 'publish' ? args[0] : '') : null;
+  const confirm = (error: unknown, answer: unknown): void => {
+    if (error === null || error === undefined) report(answer, onSent);
+    else onSent.fail?.(findRefusal?.() ?? error);
+  };
+  if (typeof last === 'function') {
+    const callback = (...answer: unknown[]): unknown => {
+      confirm(answer[0], answer[1]);
+      return Reflect.apply(last, undefined, answer);
+    };
+    return call(method, [...args.slice(0, -1), callback]);
+  }
+  // An AMQP confirm channel takes a callback after its options.
+  if (isConfirmed) {
+    const given = Array.from({ length: method === 'publish' ? 4 : 3 }, (_, at) => args[at]);
+    return followConfirm(client, onSent, confirm, (callback) => call(method, [...given, callback]));
+  }
+  const kafka = has('sendBatch') && /^send(?:Batch)?$/.test(method) ? watchKafkaRecord(args[0]) : null;
+  if (kafka !== null) return watchKafkaResult(call(method, [kafka.record, ...args.slice(1)]), kafka, onSent);
+  const result = call(method, args);
+  // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
+  if (result === undefined && has('flush') && has('drain'))
+    void Promise.resolve(call('flush', [])).then(onSent, () => onSent.fail?.());
+  else if (typeof result === 'boolean' && has('_rpc')) askBroker(client as Channel, onSent);
+  else if (reportsResult(method, args)) return watchResult(method, result, onSent);
+  return result;
+}
+
+/** Calls `onSent` when the result of a send says that it succeeded. Returns a result that the caller uses in its place. */
+export function watchResult(method: string, result: unknown, onSent: OnSent): unknown {
+  const { then, subscribe, promise } = Object(result) as Record<string, unknown>;
+  if (typeof then === 'function') return watchPromise(result, onSent, (answer) => report(answer, onSent));
+  // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
+  if (typeof subscribe === 'function') {
+    if (method === 'emit')
+      Reflect.apply(subscribe, result, [{ complete: onSent, error: (error: unknown) => onSent.fail?.(error) }]);
+    else onSent.assume?.();
+  } else if (typeof promise === 'function') watchRequest(Object(result) as object, onSent);
+  else onSent();
+  return result;
+}
+
+/** Returns a new promise, so that a rejection which nobody handles is still reported. */
+function watchPromise(result: unknown, onSent: OnSent, onAnswer: (answer: unknown) => void): Promise<unknown> {
+  return Promise.resolve(result).then(
+    (answer) => {
+      onAnswer(answer);
+      return answer;
+    },
+    (error: unknown) => {
+      onSent.fail?.(error);
+      throw error;
+    },
+  );
+}
+
+/** A request of AWS SDK v2 is not sent yet. */
+function watchRequest(request: object, onSent: OnSent): void {
+  const on: unknown = Reflect.get(request, 'on');
+  if (typeof on !== 'function') return onSent.assume?.();
+  Reflect.apply(on, request, ['success', ({ data }: { readonly data?: unknown }) => report(data, onSent)]);
+  Reflect.apply(on, request, ['error', (error: unknown) => onSent.fail?.(error)]);
+}
+
+function report(answer: unknown, onSent: OnSent): void {
+  if (isWhole(answer)) onSent();
+  else onSent.fail?.();
+}
+
+/** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. Bull leaves a job without an id. */
+function isWhole(answer: unknown): boolean {
+  const isUnadded = (job: Readonly<Record<string, unknown>>): boolean => 'queue' in job && (job['id'] ?? null) === null;
+  if (Array.isArray(answer)) return !answer.some((each) => isUnadded(Object(each) as Record<string, unknown>));
+  const { Failed: failed, FailedEntryCount: count } = Object(answer) as Record<string, unknown>;
+  return !(Array.isArray(failed) && failed.length > 0) && !(Number(count) > 0);
+}
+
+interface KafkaTopic {
+  readonly topic: unknown;
+  readonly messages: readonly unknown[];
+}
+
+interface KafkaSend {
+  /** A copy, to be sent in place of the record. */
+  readonly record: { readonly acks?: unknown };
+  /** Returns the messages that the producer's answer does not cover. */
+  readonly findMissing: (answer: unknown) => readonly unknown[];
+}
+
+/**
+ * Watches where kafkajs places the messages of a `send` or `sendBatch`. Returns null for any other argument.
+ * Its retry skips the brokers that have already answered, so it drops the messages whose leader has moved to one of them. It also
+ * skips a partition that the topic lacks. Both times it resolves, with the partitions that were acknowledged.
+ */
+export function watchKafkaRecord(given: unknown): KafkaSend | null {
+  const record = Object(given) as { readonly topicMessages?: unknown };
+  const isBatch = Array.isArray(record.topicMessages);
+  const parts = (isBatch ? record.topicMessages : [record]) as readonly KafkaTopic[];
+  if (!parts.every((part) => Array.isArray((Object(part) as KafkaTopic).messages))) return null;
+  const topics = mergeTopics(parts).map(watchPlacements);
+  const watched = topics.map(({ part }) => part);
+  const isSingle = topics.length === 1 && watched[0]?.messages.length === 1;
+  const findMissing = (answer: unknown): readonly unknown[] => {
+    if (!Array.isArray(answer)) return [];
+    const acknowledged = answer as readonly { readonly topicName?: unknown; readonly partition?: unknown }[];
+    const isAcknowledged = (topic: unknown, partitions: ReadonlySet<string>): boolean => {
+      if (isSingle) return acknowledged.length > 0;
+      // A message without a key gets another partition in each attempt, whose answer may be that of an earlier attempt.
+      if (partitions.size > 1) return false;
+      return acknowledged.some((each) => each.topicName === topic && partitions.has(String(each.partition)));
+    };
+    return topics.flatMap(({ part, placements }) =>
+      Array.from(placements)
+        .filter(([, partitions]) => !isAcknowledged(part.topic, partitions))
+        .map(([message]) => message),
+    );
+  };
+  return { record: (isBatch ? { ...record, topicMessages: watched } : watched[0]) as object, findMissing };
+}
+
+/** kafkajs would do the same, with lists that nothing watches. */
+function mergeTopics(parts: readonly KafkaTopic[]): KafkaTopic[] {
+  const merged = new Map<unknown, KafkaTopic & { readonly messages: unknown[] }>();
+  for (const part of parts) {
+    const first = merged.get(part.topic) ?? { ...part, messages: [] as unknown[] };
+    for (const message of part.messages) first.messages.push(message);
+    merged.set(part.topic, first);
+  }
+  return Array.from(merged.values());
+}
+
+/** The partitioner is out of reach. But in each attempt, kafkajs groups the messages by partition with `reduce` of their list. */
+function watchPlacements(part: KafkaTopic): { part: KafkaTopic; placements: Map<unknown, Set<string>> } {
+  const placements = new Map<unknown, Set<string>>();
+  const reduce = (...args: unknown[]): unknown => {
+    const groups: unknown = Reflect.apply(Array.prototype.reduce, part.messages, args);
+    for (const [partition, messages] of Object.entries(Object(groups) as Record<string, unknown>))
+      for (const message of Array.isArray(messages) ? (messages as unknown[]) : [])
+        placements.set(message, (placements.get(message) ?? new Set<string>()).add(partition));
+    return groups;
+  };
+  Object.defineProperty(part.messages, 'reduce', { value: reduce });
+  return { part, placements };
+}
+
+function watchKafkaResult(result: unknown, { record, findMissing }: KafkaSend, onSent: OnSent): unknown {
+  if (!types.isPromise(result)) return watchResult('send', result, onSent);
+  return watchPromise(result, onSent, (answer) => {
+    if (record.acks === 0) onSent.assume?.();
+    else if (findMissing(answer).length === 0) onSent();
+    else onSent.fail?.();
+  });
+}
+
+/** An AMQP channel. Without confirms it only buffers, but a broker that answers a later request has read the messages before. */
+interface Channel extends NodeJS.EventEmitter {
+  readonly connection: NodeJS.EventEmitter;
+  _rpc(method: number, fields: object, expected: number, callback: (error: unknown) => void): void;
+}
+
+/** Unlike a listener of 'error', one of this event leaves an unhandled error unhandled. */
+const { errorMonitor } = EventEmitter as unknown as { readonly errorMonitor: symbol };
+
+/** Why RabbitMQ has closed each confirm channel, or null while it has not. */
+const refusals = new WeakMap<Channel, Error | null>();
+
+/**
+ * RabbitMQ's client tells a confirm's callback only "channel closed", and the channel's listeners why. Returns a function that gives that
+ * reason, unless it names another exchange than this message's.
+ */
+function watchRefusal(channel: Channel, exchange: unknown): () => Error | null {
+  if (!refusals.has(channel)) {
+    refusals.set(channel, null);
+    channel.on(errorMonitor, (error: Error) => refusals.set(channel, error));
+  }
+  return () => {
+    const refusal = refusals.get(channel) ?? null;
+    const named = /exchange '(.*)' in vhost/.exec(refusal?.message ?? '')?.[1];
+    return named === undefined || named === (exchange || 'amq.default') ? refusal : null;
+  };
+}
+
+interface Unanswered {
+  /** Oldest first. */
+  readonly sends: OnSent[];
+  isAsking: boolean;
+}
+
+/** `basic.cancel` needs no permission, and changes nothing for a consumer that does not exist. Its answer has the next id. */
+const basicCancel = (60 << 16) | 30;
+const noConsumer = { consumerTag: 'outboxify-no-consumer', nowait: false };
+
+const channels = new WeakMap<Channel, Unanswered>();
+
+/** Reports the send that was just made once the broker has answered, or once the channel has ended. */
+function askBroker(channel: Channel, onSent: OnSent): void {
+  const unanswered = channels.get(channel) ?? watchChannel(channel);
+  unanswered.sends.push(onSent);
+  if (unanswered.isAsking) return;
+  unanswered.isAsking = true;
+  process.nextTick(ask, channel, unanswered);
+}
+
+/** One request at a time covers all sends before it. If it fails, the channel is ending, and `watchChannel` reports them. */
+function ask(channel: Channel, unanswered: Unanswered): void {
+  const count = unanswered.sends.length;
+  unanswered.isAsking = count > 0;
+  if (count === 0) return;
+  try {
+    channel._rpc(basicCancel, noConsumer, basicCancel + 1, (error) => {
+      if (error !== null) return;
+      for (const onSent of unanswered.sends.splice(0, count)) onSent();
+      process.nextTick(ask, channel, unanswered);
+    });
+  } catch {
+    // The code has begun to close the channel.
+  }
+}
+
+/** A close that the broker has answered is evidence too. */
+function watchChannel(channel: Channel): Unanswered {
+  const unanswered: Unanswered = { sends: [], isAsking: false };
+  let hasFailed = false;
+  const onError = (error?: unknown): void => void (hasFailed ||= error !== undefined);
+  channel.on(errorMonitor, onError);
+  channel.once('close', () => {
+    // A connection closes its channels first, and tells its own error right after.
+    channel.connection.once('close', onError);
+    process.nextTick(() => {
+      channel.connection.removeListener('close', onError);
+      for (const onSent of unanswered.sends.splice(0)) (hasFailed ? onSent.fail : onSent)?.();
+    });
+  });
+  channels.set(channel, unanswered);
+  return unanswered;
+}

@@ -1,0 +1,77 @@
+import { contentWithId, isContent, storeContent } from '../shared/body.js';
+import type { Bus, CapturedMessage } from '../shared/bus.js';
+import {
+  assertMethod,
+  cannotStore,
+  describe,
+  fieldsOf,
+  headersWithId,
+  listOf,
+  toMessage,
+} from '../shared/captured-message.js';
+import { idForBody } from '../shared/event-id.js';
+import { snapshot } from '../shared/snapshot.js';
+import type { Fields } from '../shared/snapshot.js';
+
+/**
+ * `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.
+ * A send keeps its compression. The relay uses gzip for a codec that is not registered in its process.
+ */
+export const kafkaBus: Bus = {
+  transport: 'kafka',
+  read(call, newId) {
+    assertMethod('kafkaBus', call, ['send', 'sendBatch']);
+    const messages: CapturedMessage[] = [];
+    const record = fieldsOf(call.args[0]);
+    const readTopic = (batch: Fields): Fields => ({
+      ...batch,
+      messages: listOf(batch['messages'], "'messages'").map((given) => {
+        const { sent, message } = readMessage(
+          { topic: batch['topic'], compression: record['compression'] },
+          fieldsOf(given),
+          newId(),
+        );
+        messages.push(message);
+        return sent;
+      }),
+    });
+    const sent =
+      call.method === 'send'
+        ? readTopic(record)
+        : {
+            ...record,
+            topicMessages: listOf(record['topicMessages'] ?? [], "'topicMessages'")
+              .map(fieldsOf)
+              .map(readTopic),
+          };
+    return { messages, args: [sent], result: Promise.resolve([]) };
+  },
+};
+
+function readMessage(
+  { topic, compression }: Fields,
+  { value: given, ...rest }: Fields,
+  id: string,
+): { sent: Fields; message: CapturedMessage } {
+  if (given !== null && !isContent(given))
+    throw cannotStore(
+      `its value for the topic '${String(topic)}' is ${describe(given)}, not a string, a Buffer or null`,
+    );
+  const value = isContent(given) ? contentWithId(given, idForBody(id), id) : null;
+  const fields = snapshot(rest);
+  const { key, partition, timestamp } = fields;
+  const headers = headersWithId(fields['headers'], id, value);
+  return {
+    sent: { ...fields, value, headers },
+    message: toMessage(id, storeContent(value), {
+      destination: topic,
+      key,
+      headers,
+      options: {
+        partition: partition ?? undefined,
+        timestamp: timestamp ?? undefined,
+        compression: compression || undefined,
+      },
+    }),
+  };
+}

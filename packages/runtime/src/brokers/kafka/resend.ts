@@ -1,0 +1,102 @@
+import { toFault } from '../classify-error.js';
+import { watchKafkaRecord } from '../direct-publish.js';
+import { BrokerFault } from '../shared/publisher.js';
+import { Gathering } from '../shared/request-batches.js';
+import type { Answer, Outgoing } from '../shared/request-batches.js';
+import type { Resender } from '../shared/resender.js';
+import { optionsOf } from '../shared/stored-message.js';
+import { refusalIn } from './errors.js';
+import { kafkaLimits, toCapturedKafkaMessage } from './stored-message.js';
+import type { KafkaMessage } from './stored-message.js';
+
+interface Producer {
+  send(record: object): Promise<unknown>;
+}
+
+interface Sending extends Outgoing {
+  readonly message: KafkaMessage;
+  readonly compression: unknown;
+}
+
+const gatherings = new WeakMap<Producer, Gathering<Sending>>();
+
+/** Sends through a producer of kafkajs, or of Confluent's KafkaJS API. Concurrent calls of it keep no order, so a batch is one call. */
+export const kafkaResender: Resender = {
+  order: 'connection',
+  async send(given, message) {
+    const [producer, { delivery, payload }] = [given as Producer, message];
+    const gathering = gatherings.get(producer) ?? createGathering(producer);
+    gatherings.set(producer, gathering);
+    await gathering.add({
+      destination: delivery.destination,
+      bytes: Buffer.byteLength(payload) + Buffer.byteLength(JSON.stringify([delivery.key, delivery.headers])),
+      message: toCapturedKafkaMessage(message),
+      compression: optionsOf(delivery)['compression'],
+    });
+  },
+};
+
+/**
+ * One request follows another: kafkajs asks for all topics that are on their way at once, and a missing one would fail the others.
+ * Those that wait share an outage, or they would pile up behind the client's retries.
+ */
+function createGathering(producer: Producer): Gathering<Sending> {
+  let last: Promise<unknown> | null = null;
+  const sendInTurn = async (items: readonly Sending[]): Promise<readonly Answer[]> => {
+    const passOutage = (error: unknown): void => {
+      if (error instanceof BrokerFault) throw error;
+    };
+    const turn = Promise.resolve(last)
+      .catch(passOutage)
+      .then(() => sendRequest(producer, items));
+    last = turn;
+    try {
+      return await turn;
+    } finally {
+      if (last === turn) last = null;
+    }
+  };
+  return new Gathering<Sending>({ limits: kafkaLimits, isOrdered: () => true, send: sendInTurn });
+}
+
+async function sendRequest(producer: Producer, items: readonly Sending[]): Promise<readonly Answer[]> {
+  const topic = items[0]?.destination ?? '';
+  // A request has one codec, and splitting it would change the order.
+  const compression = items.find((item) => item.compression !== undefined)?.compression;
+  const messages = items.map(({ message }) => message);
+  const record = { topic, messages, ...(compression === undefined ? {} : { compression }) };
+  const watched = watchKafkaRecord(record);
+  let missing: ReadonlySet<unknown>;
+  try {
+    const answer = await producer.send(watched?.record ?? record);
+    missing = new Set(watched?.findMissing(answer));
+  } catch (error) {
+    const fault = toFault(undefined, error, [topic]);
+    if (refusalIn(error)?.isOfTopic === true) return items.map(() => fault);
+    throw fault;
+  }
+  return answerEach(producer, items, missing);
+}
+
+/** kafkajs skips a message for a partition that the topic lacks, and its retry can drop one. It drops none that is sent alone. */
+async function answerEach(
+  producer: Producer,
+  items: readonly Sending[],
+  missing: ReadonlySet<unknown>,
+): Promise<Answer[]> {
+  const answers: Answer[] = [];
+  const sendAlone = async (item: Sending): Promise<Answer> => {
+    const { partition = 'for this message' } = item.message;
+    if (items.length === 1) return new Error(`the topic '${item.destination}' has no partition ${partition}`);
+    const outage = answers.find((answer) => answer instanceof BrokerFault);
+    return (
+      outage ??
+      sendRequest(producer, [item]).then(
+        ([answer = null]) => answer,
+        (fault: Error) => fault,
+      )
+    );
+  };
+  for (const item of items) answers.push(missing.has(item.message) ? await sendAlone(item) : null);
+  return answers;
+}

@@ -1,0 +1,56 @@
+import * as microservices from '@nestjs/microservices';
+import { propertyOf } from '../../common/reflection.js';
+import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
+import { NatsHeaders } from '../nats/capture-headers.js';
+import type { Resender } from '../shared/resender.js';
+import { headersOf, optionsOf, storedKeyOf, valueOf } from '../shared/stored-message.js';
+import type { Fields } from '../shared/stored-message.js';
+
+interface Client {
+  emit(pattern: unknown, data: unknown): { subscribe(observer: object): unknown };
+  close(): unknown;
+}
+
+/** Emits through a ClientProxy of Nest. */
+export const nestResender: Resender = {
+  // Only a message for Kafka has a key, and only its producer keeps no order among concurrent calls.
+  order: 'key',
+  identify: (client) => [propertyOf(client, 'constructor'), propertyOf(client, 'options'), propertyOf(client, 'port')],
+  async send(client, message) {
+    const isFirstUse = propertyOf(client, 'initialized') === null;
+    try {
+      await emit(client as Client, message);
+    } catch (error) {
+      // Nest's Kafka client keeps the error of its first connect for good, and the service's requests would get it.
+      if (isFirstUse && (await hasFailedToConnect(client))) await (client as Client).close();
+      throw error;
+    }
+  },
+};
+
+function emit(client: Client, message: CapturedOutboxMessage): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const { pattern } = optionsOf(message.delivery);
+    const given: unknown = typeof pattern === 'string' ? JSON.parse(pattern) : message.delivery.destination;
+    client.emit(given, toData(message)).subscribe({ complete: resolve, error: reject });
+  });
+}
+
+function hasFailedToConnect(client: unknown): Promise<boolean> {
+  return Promise.resolve(propertyOf(client, 'initialized')).then(
+    () => false,
+    () => true,
+  );
+}
+
+/** Builds what the service passed to `emit`. The records are looked up by name, as older versions of Nest have none. */
+function toData(message: CapturedOutboxMessage): unknown {
+  const { delivery } = message;
+  const { record, fields = {} } = optionsOf(delivery) as { readonly record?: string; readonly fields?: Fields };
+  const value = valueOf(message);
+  if (record === undefined) return value;
+  if (record === 'key-value') return { ...fields, value };
+  if (record === 'kafka') return { ...fields, key: storedKeyOf(delivery), value, headers: headersOf(delivery) };
+  const create = propertyOf(microservices, record) as new (data: unknown, rest: unknown) => unknown;
+  return new create(value, record === 'NatsRecord' ? new NatsHeaders(headersOf(delivery), null) : fields);
+}

@@ -1,0 +1,29 @@
+import { fieldsOf } from '../shared/captured-message.js';
+import type { Envelope } from '../shared/captured-message.js';
+
+/** Returns the client that a queue of BullMQ was given, or else the one that it has made. Version 6 keeps that in its backend. */
+export function redisOfQueue(queue: unknown): unknown {
+  const given = fieldsOf(fieldsOf(fieldsOf(queue)['opts'])['connection']);
+  return 'duplicate' in given
+    ? given
+    : fieldsOf(fieldsOf(fieldsOf(queue)['backend'] ?? queue)['connection'])['_client'];
+}
+
+/** Returns the server of a client of ioredis or node-redis. Undefined for a cluster, and for anything that is no such client. */
+export function serverOf(client: unknown): Envelope['server'] {
+  const { options, condition, isCluster, isOpen } = fieldsOf(client);
+  const { socket, sentinels, db, database, rootNodes, sentinelRootNodes, ...rest } = fieldsOf(options);
+  if (isCluster === true || rootNodes !== undefined || sentinelRootNodes !== undefined) return undefined;
+  // A cluster, pool or Sentinel client of node-redis does not show its options.
+  if (options === undefined && !('options' in fieldsOf(client))) return undefined;
+  const isNodeRedis = typeof isOpen === 'boolean';
+  // `select` changes the database of an open connection.
+  const selected = Number(fieldsOf(condition)['select'] ?? db ?? database ?? 0);
+  if (sentinels) return { database: selected };
+  if (!isNodeRedis && rest['port'] === undefined) return undefined;
+  const { host, port, path } = isNodeRedis ? fieldsOf(socket) : rest;
+  return {
+    address: path ? String(path) : `${String(host || 'localhost')}:${String(port || 6379)}`,
+    database: selected,
+  };
+}

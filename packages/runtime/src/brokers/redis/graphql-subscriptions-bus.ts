@@ -1,0 +1,32 @@
+import { isContent, storeContent, toJson, valueWithId } from '../shared/body.js';
+import type { Content } from '../shared/body.js';
+import type { Bus } from '../shared/bus.js';
+import { assertMethod, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
+import { serverOf } from './client-server.js';
+
+/** `RedisPubSub.publish` of graphql-redis-subscriptions. */
+export const graphqlRedisBus: Bus = {
+  transport: 'redis-pubsub',
+  read(call, newId) {
+    assertMethod('graphqlRedisBus', call, ['publish']);
+    const [trigger, body] = call.args;
+    const id = newId();
+    const payload = valueWithId(body, id);
+    const message = toMessage(id, storeContent(serialize(payload, call.client)), {
+      destination: trigger,
+      server: serverOf(fieldsOf(call.client)['redisPublisher']),
+    });
+    return { messages: [message], args: [trigger, payload], result: Promise.resolve() };
+  },
+};
+
+function serialize(payload: unknown, client: unknown): Content {
+  const { serializer } = fieldsOf(client);
+  const content: unknown =
+    typeof serializer === 'function'
+      ? serializer.call(client, payload)
+      : Buffer.isBuffer(payload)
+        ? payload
+        : toJson(payload);
+  return isContent(content) ? Buffer.from(content) : toText(content ?? '');
+}

@@ -1,0 +1,70 @@
+import { storeContent, toJson, valueWithId } from '../shared/body.js';
+import type { Bus, CapturedMessage } from '../shared/bus.js';
+import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage } from '../shared/captured-message.js';
+import { idForBody, ownId } from '../shared/event-id.js';
+import { snapshot } from '../shared/snapshot.js';
+import type { Fields } from '../shared/snapshot.js';
+
+/**
+ * `sendMessages` of a sender of Azure Service Bus, with one message or an array.
+ * A `ServiceBusMessageBatch` cannot be captured.
+ */
+export const serviceBusBus: Bus & { readonly clientFields: readonly string[] } = {
+  transport: 'service-bus',
+  clientFields: ['entityPath'],
+  read(call, newId) {
+    assertMethod('serviceBusBus', call, ['sendMessages']);
+    const { entityPath } = clientOf('serviceBusBus', call);
+    const [given, ...rest] = call.args;
+    const read = [given].flat().map((each) => readMessage(entityPath, fieldsOf(each), newId()));
+    const sent = read.map((each) => each.sent);
+    return {
+      messages: read.map(({ message }) => message),
+      args: [Array.isArray(given) ? sent : sent[0], ...rest],
+      result: Promise.resolve(),
+    };
+  },
+};
+
+/** The fields of a ServiceBusMessage that the client sends, besides the body, the id and the application's properties. */
+const optionNames = [
+  'contentType',
+  'correlationId',
+  'partitionKey',
+  'sessionId',
+  'replyToSessionId',
+  'timeToLive',
+  'subject',
+  'to',
+  'replyTo',
+  'scheduledEnqueueTimeUtc',
+];
+
+function readMessage(entity: unknown, given: Fields, id: string): { sent: Fields; message: CapturedMessage } {
+  if ('tryAddMessage' in given)
+    throw cannotStore(
+      'a ServiceBusMessageBatch has already encoded its messages. Pass an array of messages to sendMessages',
+    );
+  if ('bodyType' in given)
+    throw cannotStore("it is an AmqpAnnotatedMessage. Pass a ServiceBusMessage, which has no 'bodyType'");
+  const body = valueWithId(
+    given['body'] instanceof Uint8Array ? Buffer.from(given['body']) : given['body'],
+    idForBody(id),
+    id,
+  );
+  const content = Buffer.isBuffer(body) ? body : (toJson(body) ?? 'null');
+  const fields = optionNames
+    .filter((name) => given[name] !== undefined)
+    .map((name): [string, unknown] => [name, given[name]]);
+  const options = snapshot({ ...Object.fromEntries(fields), messageId: ownId(given['messageId'], id) });
+  const headers = headersWithId(snapshot(given['applicationProperties']), id, body ?? null);
+  return {
+    sent: { ...options, body, applicationProperties: headers },
+    message: toMessage(id, storeContent(content), {
+      destination: entity,
+      key: given['sessionId'] ?? given['partitionKey'],
+      headers,
+      options,
+    }),
+  };
+}

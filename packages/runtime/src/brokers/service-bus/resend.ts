@@ -1,0 +1,19 @@
+import type { Resender } from '../shared/resender.js';
+import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
+
+interface Sender {
+  readonly entityPath: string;
+  sendMessages(message: object): Promise<unknown>;
+}
+
+/** Sends through a sender of Azure Service Bus. */
+export const serviceBusResender: Resender = {
+  order: 'key',
+  fits: (sender, { delivery }) => (sender as Sender).entityPath === delivery.destination,
+  send: (sender, message) =>
+    (sender as Sender).sendMessages({
+      ...optionsOf(message.delivery),
+      body: bytesOf(message),
+      applicationProperties: headersOf(message.delivery),
+    }),
+};

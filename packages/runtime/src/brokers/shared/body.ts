@@ -1,0 +1,166 @@
+import type { Delivery } from '../../message/delivery.js';
+import { isCopiedId } from './event-id.js';
+import { copyBytes, isObject, isStorable, isStorableNumber, setField, snapshot } from './snapshot.js';
+import type { Fields } from './snapshot.js';
+
+/** A body as the broker gets it. */
+export type Content = string | Buffer;
+
+/** A body as a row holds it. */
+export interface StoredBody extends Pick<Delivery, 'encoding' | 'given'> {
+  readonly payload: string;
+}
+
+/** At most this many bytes are added to a message by its id, in the body and in headers together. */
+export const idBytes = 200;
+
+/** MariaDB refuses JSON that is nested 32 deep. */
+const maxDepth = 30;
+
+export function isContent(value: unknown): value is string | Uint8Array {
+  return typeof value === 'string' || value instanceof Uint8Array;
+}
+
+/**
+ * Returns a copy of a body. If it is a JSON object without an `eventId`, the id is spliced in and all other bytes stay.
+ * A null id adds nothing. An `eventId` that was copied from another message is replaced by `replacement`, which takes no more room.
+ */
+export function contentWithId(content: string, id: string | null, replacement?: string | null): string;
+export function contentWithId(content: Buffer | Uint8Array, id: string | null, replacement?: string | null): Buffer;
+export function contentWithId(content: Content | Uint8Array, id: string | null, replacement?: string | null): Content;
+export function contentWithId(
+  content: Content | Uint8Array,
+  id: string | null,
+  replacement: string | null = id,
+): Content {
+  if (typeof content !== 'string') {
+    const bytes = copyBytes(content);
+    const text = textOf(bytes);
+    return text === null ? bytes : Buffer.from(contentWithId(text, id, replacement));
+  }
+  const fields = replacement === null ? null : parseObject(content);
+  if (fields !== null && isCopiedField(fields['eventId'])) return replaceId(content, String(replacement));
+  if (id === null || fields === null || 'eventId' in fields) return content;
+  const end = content.lastIndexOf('}');
+  return `${content.slice(0, end)}${Object.keys(fields).length === 0 ? '' : ','}"eventId":"${String(id)}"${content.slice(end)}`;
+}
+
+function isCopiedField(value: unknown): boolean {
+  return typeof value === 'string' && isCopiedId(value);
+}
+
+/** Replaces the object's own `eventId`. The same id in another field, or deeper down, is a reference and stays. */
+function replaceId(json: string, id: string): string {
+  const tokens = /["{}[\]]/g;
+  let depth = 0;
+  let result = '';
+  let copied = 0;
+  for (let match = tokens.exec(json); match !== null; match = tokens.exec(json)) {
+    if (match[0] !== '"') {
+      depth += match[0] === '{' || match[0] === '[' ? 1 : -1;
+      continue;
+    }
+    const end = (tokens.lastIndex = endOfString(json, match.index));
+    const gap =
+      depth === 1 && JSON.parse(json.slice(match.index, end)) === 'eventId'
+        ? /^\s*:\s*(?=")/.exec(json.slice(end))?.[0]
+        : undefined;
+    if (gap === undefined) continue;
+    result += `${json.slice(copied, end)}${gap}"${id}"`;
+    copied = tokens.lastIndex = endOfString(json, end + gap.length);
+  }
+  return result + json.slice(copied);
+}
+
+/** Like `contentWithId`, for a client that serializes the body itself. */
+export function valueWithId(value: unknown, id: string | null, replacement: string | null = id): unknown {
+  if (typeof value === 'string' || Buffer.isBuffer(value)) return contentWithId(value, id, replacement);
+  const copy = snapshot(value);
+  if (!isObject(copy) || Object.prototype.toString.call(copy) !== '[object Object]') return copy;
+  const given: unknown = Object.getOwnPropertyDescriptor(copy, 'eventId')?.value;
+  const eventId = given === undefined ? id : isCopiedField(given) ? replacement : null;
+  if (eventId !== null) setField(copy, 'eventId', eventId);
+  return copy;
+}
+
+/** Returns the fields of a JSON object, or null for any other text. */
+export function parseObject(text: string): Fields | null {
+  return /^\s*\{/.test(text) ? (parse(text) as Fields | null) : null;
+}
+
+/** Chooses the most readable encoding that brings a body through a JSON column whole. */
+export function storeContent(content: Content | null): StoredBody {
+  if (content === null) return { payload: '{}', encoding: 'none' };
+  const text = typeof content === 'string' ? content : textOf(content);
+  if (text === null || !isStorable(text))
+    return {
+      payload: JSON.stringify((typeof content === 'string' ? Buffer.from(content) : content).toString('base64')),
+      encoding: 'base64',
+    };
+  return isStorableJson(text)
+    ? { payload: text, encoding: 'json' }
+    : { payload: JSON.stringify(text), encoding: 'text' };
+}
+
+/** Like `storeContent`, for a client that serializes the body itself. */
+export function storeValue(value: unknown): StoredBody {
+  if (Buffer.isBuffer(value)) return { ...storeContent(value), given: 'buffer' };
+  if (typeof value === 'string' && isStorable(value)) return { ...storeContent(value), given: 'string' };
+  return storeContent(toJson(value) ?? null);
+}
+
+/** `JSON.stringify`, with an error that says what failed. */
+export function toJson(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value);
+  } catch (error) {
+    throw new TypeError(
+      `Cannot store a message in the outbox: its body is not JSON (${error instanceof Error ? error.message : String(error)}).`,
+    );
+  }
+}
+
+/** Returns null for bytes that are not UTF-8. */
+export function textOf(bytes: Buffer): string | null {
+  const text = bytes.toString();
+  // Invalid bytes are decoded as U+FFFD, so only a text with that character can differ.
+  return !text.includes('\ufffd') || Buffer.from(text).toString('latin1') === bytes.toString('latin1') ? text : null;
+}
+
+function parse(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return null;
+  }
+}
+
+/** Whether the text is an object or array whose value a JSON column keeps. It may change spacing and the order of keys. */
+function isStorableJson(text: string): boolean {
+  if (!/^\s*[{[]/.test(text) || parse(text) === null) return false;
+  const open: Set<string>[] = [];
+  const tokens = /["{}[\]:]|-?\d[\d.eE+-]*/g;
+  let lastString = '';
+  for (let match = tokens.exec(text); match !== null; match = tokens.exec(text)) {
+    const token = match[0] ?? '';
+    if (token === '"') {
+      tokens.lastIndex = endOfString(text, match.index);
+      lastString = JSON.parse(text.slice(match.index, tokens.lastIndex)) as string;
+      if (!isStorable(lastString)) return false;
+    } else if (token === ':') {
+      const keys = open[open.length - 1];
+      if (keys?.has(lastString) === true) return false;
+      keys?.add(lastString);
+    } else if (token === '{' || token === '[') {
+      if (open.push(new Set()) > maxDepth) return false;
+    } else if (token === '}' || token === ']') open.pop();
+    else if (!isStorableNumber(token)) return false;
+  }
+  return true;
+}
+
+function endOfString(json: string, start: number): number {
+  let at = start + 1;
+  while (json[at] !== '"') at += json[at] === '\\' ? 2 : 1;
+  return at + 1;
+}

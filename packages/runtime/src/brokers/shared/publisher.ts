@@ -1,0 +1,104 @@
+import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
+import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
+import type { Route } from '../../message/route-types.js';
+
+export type { CapturedOutboxMessage, OutboxMessage };
+
+/** Hands messages to one kind of broker. Add your own to `publishers.ts`. */
+export interface Publisher {
+  /** Set by `onConnection`. */
+  readonly connectionName?: string;
+  /** The Redis that it sends to. It gets no row that the service meant for another one. */
+  server?(): RedisServer;
+  /**
+   * The broker that a route leads to: routes with the same name wait together while it is down. Null when the route is
+   * not this publisher's. Throws when the route can't work; the relay then does not start.
+   */
+  brokerOf(route: Route): string | null;
+  /**
+   * Resolves when the broker has confirmed the message. Rejects with a `BrokerFault` when the broker can't be reached or
+   * does not answer, and with any other error when this message is at fault.
+   */
+  publish(route: Route, message: OutboxMessage): Promise<void>;
+  /** Like `brokerOf`, for a route whose rows carry their own delivery. */
+  brokerOfCaptured?(route: CapturedRoute): string | null;
+  /** Like `publish`, for such a row. The relay has checked that the route allows the row's destination. */
+  publishCaptured?(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void>;
+  /** Called after a fault of that broker: the next publish is to start with a connection that works. */
+  reset(broker: string): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Reserves a publisher for the files in `routes/` that name this `connection`. It serves no other route. */
+export function onConnection(name: string, publisher: Publisher): Publisher {
+  // Its broker is down or up by itself, so it needs a name of its own.
+  const prefix = `${name}@`;
+  return {
+    connectionName: name,
+    ...(publisher.server === undefined ? {} : { server: publisher.server.bind(publisher) }),
+    ...(publisher.publishCaptured === undefined ? {} : { publishCaptured: publisher.publishCaptured.bind(publisher) }),
+    brokerOf: (): null => null,
+    brokerOfCaptured(route) {
+      const broker = publisher.brokerOfCaptured?.(route) ?? null;
+      return broker === null ? null : prefix + broker;
+    },
+    publish: (route, message) => publisher.publish(route, message),
+    reset: (broker) => publisher.reset(broker.slice(prefix.length)),
+    close: () => publisher.close(),
+  };
+}
+
+/** The broker is down, not the message: no attempt is counted and the relay waits. */
+export class BrokerFault extends Error {}
+
+/**
+ * An outage for certain: the client has not handed the message over, or the broker's code says that it takes none. After any other
+ * `BrokerFault`, the message may be the cause, so a later one is tried in its place.
+ */
+export class BrokerDown extends BrokerFault {}
+
+/** No further attempt can help, so the row becomes `failed` at once. */
+export class Undeliverable extends Error {}
+
+/** The broker works, but this message's queue or stream has no room: no attempt is counted, and only its message type waits. */
+export class DestinationFull extends BrokerFault {}
+
+/** `OUTBOX_PUBLISH_TIMEOUT_MS`, for publishers that have to end their requests themselves. */
+export const requestTimeoutMs = Number(process.env['OUTBOX_PUBLISH_TIMEOUT_MS'] ?? 5_000);
+
+/** Rejects with a `BrokerFault` when the promise takes longer. */
+export function within<T>(milliseconds: number, promise: Promise<T>, what: string): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(
+      () => reject(new BrokerFault(`${what} took longer than ${milliseconds} ms`)),
+      milliseconds,
+    );
+    const clear = (): void => clearTimeout(timer);
+    // A team's publisher in JavaScript may return no promise.
+    void Promise.resolve(promise).then(resolve, reject).then(clear);
+  });
+}
+
+/** What an error says, whatever was thrown; without the statement that Knex puts before it, and without NUL characters, which PostgreSQL can't keep. */
+export function reasonOf(error: unknown): string {
+  return textOf(error)
+    .replace(/^(?:SELECT|INSERT|UPDATE)\s[^]* - /, '')
+    .split('\0')
+    .join('')
+    .slice(0, 2_000);
+}
+
+/** Some clients throw an object that holds the error, beside an address that may have the password in it. */
+function textOf(error: unknown): string {
+  if (typeof error !== 'object' || error === null) return String(error);
+  const { err, errors, message, code, name } = error as {
+    readonly err?: unknown;
+    readonly errors?: unknown;
+    readonly message?: unknown;
+    readonly code?: unknown;
+    readonly name?: unknown;
+  };
+  if (message === '' && Array.isArray(errors) && errors.length > 0) return textOf(errors[0]); // one for each address of a host
+  const text = [message, code, name].find((each) => typeof each === 'string' && each !== '');
+  return typeof text === 'string' ? text : err === undefined ? 'it does not say why' : textOf(err);
+}

@@ -1,9 +1,0 @@
-import mongoose from 'mongoose';
-import type { Database } from '../database.mongoose.js';
-import { optionsFor } from '../mongodb-versions.js';
-import type { Join, Opened } from './kit.js';
-
-export async function openDatabase(url: string, join: Join): Promise<Opened<Database>> {
-  const database = join(await mongoose.createConnection().openUri(url, optionsFor(mongoose.mongo.MongoClient)));
-  return { database, close: () => database.close() };
-}

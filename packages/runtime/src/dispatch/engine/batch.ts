@@ -1,0 +1,178 @@
+import { BrokerFault, DestinationFull, reasonOf, Undeliverable, within } from '../../brokers/shared/publisher.js';
+import type { Publisher } from '../../brokers/shared/publisher.js';
+import type { ClaimedRow } from '../../store/shared/claimed-row.js';
+import { decryptColumn } from '../../store/shared/payload-cipher.js';
+import { toTypeKey } from './breaker.js';
+import type { Breaker } from './breaker.js';
+import { destinationOf } from './destinations.js';
+import type { Destination } from './destinations.js';
+
+/** A message that is at fault itself. */
+export interface Rejection {
+  readonly row: ClaimedRow;
+  readonly reason: string;
+  /** No further attempt can help. */
+  readonly isFinal?: boolean;
+}
+
+/** What became of a batch. A row that is in none of the lists stays as it was. */
+export interface BatchResult {
+  readonly sent: readonly ClaimedRow[];
+  readonly faulty: readonly Rejection[];
+  /** Rows whose type is not on the whitelist: a newer relay may know it. */
+  readonly unknown: readonly ClaimedRow[];
+  readonly answered: readonly string[];
+  readonly down: readonly { readonly broker: string; readonly publisher: Publisher; readonly reason: string }[];
+  /** Rows whose queue or stream had no room. They stay as they were. */
+  readonly full?: readonly { readonly row: ClaimedRow; readonly reason: string }[];
+  /** Rows of low priority that are closed without a publish. */
+  readonly dropped?: readonly ClaimedRow[];
+  /** Rows not tried, because one row tries the broker for all: the broker is suspect, or the row is. */
+  readonly heldBack: number;
+}
+
+interface Item {
+  readonly row: ClaimedRow;
+  /** The row in plain text. */
+  readonly message: ClaimedRow;
+  readonly destination: Destination;
+}
+
+type Answer = Item &
+  ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly error: unknown });
+
+/** So many faults in a row of a broker that one and the same message tries: then another message tries it, too. */
+const doubtAfter = 3;
+
+/** What a batch is published with. */
+export interface BatchParts {
+  readonly destinations: ReadonlyMap<string, Destination>;
+  readonly breaker: Breaker;
+  /** How long the broker may take to confirm. With `Infinity`, the destination sees to that. */
+  readonly timeoutMs: number;
+  /** Messages that were tried before go together: others like them got through. */
+  readonly trustsRetries?: boolean;
+  /** Makes the first row go alone. If it fails, the others are tried only if this returns true for the error. */
+  readonly doubts?: ((error: unknown) => boolean) | undefined;
+}
+
+/** Publishes a batch all at once, so that the broker confirms its messages together. */
+export async function publishBatch(rows: readonly ClaimedRow[], parts: BatchParts): Promise<BatchResult> {
+  const { timeoutMs } = parts;
+  const { items, unknown, refused, heldBack } = sortOut(rows, parts);
+  const answers = await Promise.all(items.map((item) => publishOne(item, timeoutMs)));
+  const doubted =
+    heldBack.length === 0 ? [answers] : await Promise.all(answers.map((answer) => doubt(answer, heldBack, parts)));
+  const summary = summarise(doubted.flat());
+  return { ...summary, faulty: [...summary.faulty, ...refused], unknown, heldBack: heldBack.length };
+}
+
+function sortOut(rows: readonly ClaimedRow[], { destinations, breaker, trustsRetries = false, doubts }: BatchParts) {
+  const items: Item[] = [];
+  const unknown: ClaimedRow[] = [];
+  const refused: { row: ClaimedRow; reason: string }[] = [];
+  const heldBack: Item[] = [];
+  const tried = new Set<string>();
+  const probes = findProbes(rows, breaker);
+  for (const row of rows) {
+    let destination: Destination | undefined;
+    let message: ClaimedRow;
+    try {
+      message = decryptRow(row);
+      destination = destinationOf(destinations, message);
+    } catch (error) {
+      refused.push({ row, reason: reasonOf(error) });
+      continue;
+    }
+    if (destination === undefined) {
+      unknown.push(row);
+    } else if (tried.has(destination.broker) || (probes.get(row.type) ?? row) !== row) {
+      heldBack.push({ row, message, destination });
+    } else {
+      items.push({ row, message, destination });
+      const isSuspect = doubts !== undefined || (row.attempts > 0 && !trustsRetries);
+      if (isSuspect || breaker.failures(destination.broker) > 0) tried.add(destination.broker);
+    }
+  }
+  return { items, unknown, refused, heldBack };
+}
+
+function decryptRow(row: ClaimedRow): ClaimedRow {
+  const payload = decryptColumn(row.payload);
+  if (payload === row.payload) return row;
+  const stored = row.storedDelivery ?? 'null';
+  const delivery = decryptColumn(typeof stored === 'string' ? stored : Buffer.from(stored).toString());
+  return { ...row, payload, storedDelivery: delivery === 'null' ? null : delivery };
+}
+
+/**
+ * Returns the one row that tests for room, for each type whose destination was full. Each rejected message is duplicated in the
+ * other queues of its exchange, so the rest wait. It is the oldest row, but after a while every second probe is the newest,
+ * because the oldest may never fit.
+ */
+function findProbes(rows: readonly ClaimedRow[], breaker: Breaker): ReadonlyMap<string, ClaimedRow> {
+  const probes = new Map<string, ClaimedRow>();
+  for (const row of rows) {
+    const failures = breaker.failures(toTypeKey(row.type));
+    const takesNewest = failures >= doubtAfter && failures % 2 === 1;
+    if (failures > 0 && (takesNewest || !probes.has(row.type))) probes.set(row.type, row);
+  }
+  return probes;
+}
+
+/**
+ * A message that makes the broker drop the connection, or that its client never answers for, looks like a broker that is
+ * down. When another message gets through and this one then fails once more, it was the message.
+ */
+async function doubt(
+  answer: Answer,
+  heldBack: readonly Item[],
+  { breaker, timeoutMs, doubts }: BatchParts,
+): Promise<readonly Answer[]> {
+  if (answer.kind !== 'broker') return [answer];
+  const { broker, publisher } = answer.destination;
+  const others = heldBack.filter((item) => item.destination.broker === broker);
+  const other = others.find((item) => item.row.type !== answer.row.type) ?? others[0];
+  const isInDoubt = doubts?.(answer.error) ?? (answer.row.attempts > 0 || breaker.failures(broker) >= doubtAfter);
+  if (!isInDoubt || other === undefined) return [answer];
+  await publisher.reset(broker).catch((): undefined => undefined);
+  const witnesses = doubts === undefined ? [other] : others;
+  const answers = await Promise.all(witnesses.map((item) => publishOne(item, timeoutMs)));
+  // Recovery would choose a rejected row again, so its rejection counts there. The relay tries it in a later batch.
+  const counted = answers.filter(({ kind }) => kind !== 'broker' && (kind !== 'message' || doubts !== undefined));
+  if (counted.every(({ kind }) => kind === 'message')) return [answer, ...counted];
+  const again = await publishOne(answer, timeoutMs); // the broker may have come back in between
+  return [again.kind === 'broker' ? { ...again, kind: 'message' } : again, ...counted];
+}
+
+async function publishOne({ row, message, destination }: Item, timeoutMs: number): Promise<Answer> {
+  try {
+    const delivery = destination.deliver(message);
+    await (timeoutMs === Infinity ? delivery : within(timeoutMs, delivery, 'the confirmation of the broker'));
+    return { row, message, destination, kind: 'sent' };
+  } catch (error) {
+    const kind = error instanceof DestinationFull ? 'full' : error instanceof BrokerFault ? 'broker' : 'message';
+    return { row, message, destination, kind, error };
+  }
+}
+
+function summarise(answers: readonly Answer[]): Omit<BatchResult, 'unknown' | 'heldBack'> {
+  const sent: ClaimedRow[] = [];
+  const faulty: Rejection[] = [];
+  const full: { row: ClaimedRow; reason: string }[] = [];
+  const down = new Map<string, BatchResult['down'][number]>();
+  for (const answer of answers) {
+    const { broker, publisher } = answer.destination;
+    const { row } = answer;
+    if (answer.kind === 'sent') {
+      sent.push(row);
+      continue;
+    }
+    const reason = reasonOf(answer.error);
+    if (answer.kind === 'full') full.push({ row, reason });
+    else if (answer.kind === 'broker') down.set(broker, { broker, publisher, reason });
+    else faulty.push({ row, reason, ...(answer.error instanceof Undeliverable ? { isFinal: true } : {}) });
+  }
+  const answered = new Set(answers.map((answer) => answer.destination.broker).filter((broker) => !down.has(broker)));
+  return { sent, faulty, full, answered: [...answered], down: [...down.values()] };
+}

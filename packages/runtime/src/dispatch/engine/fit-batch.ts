@@ -1,0 +1,20 @@
+import type { ClaimedRow, StoredPayload } from '../../store/shared/claimed-row.js';
+
+/** Returns as many of the first rows as fit into `maxBytes`, and at least `least`, each with its payload. */
+export async function fitRows(
+  claimed: readonly ClaimedRow[],
+  maxBytes: number,
+  readPayloads: (ids: readonly string[]) => Promise<readonly StoredPayload[]>,
+  least = 1,
+): Promise<readonly ClaimedRow[]> {
+  let total = 0;
+  const end = claimed.findIndex(({ bytes, payload, storedDelivery }, index) => {
+    total += (bytes ?? payload.length) + (storedDelivery?.length ?? 0);
+    return total > maxBytes && index >= least;
+  });
+  const rows = end === -1 ? claimed : claimed.slice(0, end);
+  const unread = rows.filter(({ payload }) => payload === '').map(({ id }) => id);
+  if (unread.length === 0) return rows;
+  const payloads = new Map((await readPayloads(unread)).map(({ id, payload }) => [id, payload] as const));
+  return rows.map((row) => ({ ...row, payload: payloads.get(row.id) ?? row.payload }));
+}

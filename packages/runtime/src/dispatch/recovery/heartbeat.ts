@@ -1,0 +1,52 @@
+// Keeps the rows that this process is sending from becoming due.
+import type { RecoveryStore } from '../../store/shared/recovery-store.js';
+import type { Host } from './host.js';
+import type { Settings } from './options.js';
+
+const idsPerStatement = 1_000;
+
+export class Heartbeat {
+  /** The rows that recovery has claimed. The value is true if their client has not answered in time. */
+  readonly claimed = new Map<string, boolean>();
+  private readonly retries: (() => unknown)[] = [];
+  private isBeating = false;
+
+  private readonly host: Host;
+
+  constructor(host: Host) {
+    this.host = host;
+  }
+
+  /** Takes a write that has failed, to make it again at the next beat. */
+  retry(write: () => unknown): void {
+    this.retries.push(write);
+  }
+
+  /** Extends the rows that were held at the last beat too. */
+  async beat(store: RecoveryStore, settings: Settings): Promise<void> {
+    if (this.isBeating) return;
+    const { heldRows } = this.host;
+    for (const retry of this.retries.splice(0)) retry();
+    // The handler that stored a row may let go of it after recovery has claimed it.
+    this.claimed.forEach((_, id) => heldRows.set(id, heldRows.get(id) ?? true));
+    const ids = Array.from(heldRows).flatMap(([id, isSeen]) => (isSeen ? [id] : []));
+    heldRows.forEach((_, id) => heldRows.set(id, true));
+    this.isBeating = true;
+    try {
+      await this.extend(store, ids, settings);
+    } finally {
+      this.isBeating = false;
+    }
+  }
+
+  /** The claim of a silent row stays stale, so that later rows may pass it. */
+  async extend(store: RecoveryStore, ids: readonly string[], settings: Settings): Promise<void> {
+    const { selection, holdMs, freshClaimMs } = settings;
+    for (const isSilent of [true, false]) {
+      const own = ids.filter((id) => (this.claimed.get(id) === true) === isSilent);
+      const heldMs = isSilent ? holdMs - freshClaimMs : holdMs;
+      for (let at = 0; at < own.length; at += idsPerStatement)
+        await store.extend(own.slice(at, at + idsPerStatement), selection.dueAfterMs, heldMs);
+    }
+  }
+}

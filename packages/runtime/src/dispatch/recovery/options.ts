@@ -1,0 +1,103 @@
+import type { Selection } from '../../store/shared/recovery-store.js';
+import { log } from '../../telemetry/logger.js';
+import { readCutOver } from '../engine/cut-over.js';
+import type { RetryPolicy } from '../engine/retry.js';
+
+/** What a service passes to `startRecovery`. */
+export interface RecoveryOptions {
+  /**
+   * Who sends every row, which needs an inbox in each subscriber. With `none`, a successful send closes its row. With
+   * `inside`, this service sends them. With `process`, a separate relay does.
+   */
+  readonly relay: 'none' | 'inside' | 'process';
+  /** The outbox has rows from before recovery. The relay inside then waits until `OUTBOX_CUT_OVER_AT` is set. */
+  readonly needsCutOver?: boolean;
+}
+
+export interface Settings extends RetryPolicy {
+  /** Whether every pending row is sent. */
+  readonly isRelay: boolean;
+  /** Whether a successful send marks its row as sent. */
+  readonly closes: boolean;
+  readonly selection: Selection;
+  /** How long a claim lasts if nothing renews it, and how long a row may stay unconfirmed. */
+  readonly graceMs: number;
+  /** The time between two polls. */
+  readonly tickMs: number;
+  /** The time between two heartbeats. */
+  readonly beatMs: number;
+  /** How far a claim or a heartbeat moves `available_at`. Recovery adds the grace period by itself. */
+  readonly holdMs: number;
+  /** A claim that is younger than this holds back all later rows of its backlog. */
+  readonly freshClaimMs: number;
+  /** One that is younger than this still holds back the rows of its key. */
+  readonly staleClaimMs: number;
+  /** An older row is sent only after `ops retry`. */
+  readonly maxAgeMs: number;
+  readonly retentionMs: number;
+  readonly clears: boolean;
+}
+
+/** The variables are read on each use, since a service may load its `.env` after this file. */
+export function readSettings(options: RecoveryOptions): Settings {
+  const cutOverAt = options.relay === 'inside' ? findCutOver(options) : null;
+  const isRelay = cutOverAt !== null;
+  const graceMs = readNumber('OUTBOX_RECOVERY_GRACE_MS', 30_000, 100);
+  return {
+    isRelay,
+    closes: options.relay === 'none',
+    selection: { isAll: isRelay, cutOverAt: cutOverAt ?? noCutOver, dueAfterMs: isRelay ? 0 : graceMs },
+    graceMs,
+    tickMs: Math.min(5_000, graceMs / 6),
+    beatMs: Math.min(2_000, graceMs / 8),
+    holdMs: isRelay ? graceMs : 0,
+    freshClaimMs: Math.min(4_000, graceMs / 2),
+    staleClaimMs: Math.min(8_000, graceMs * 0.75),
+    maxAttempts: readNumber('OUTBOX_MAX_ATTEMPTS', 10, 1),
+    retryDelayMs: readNumber('OUTBOX_RETRY_DELAY_MS', 1_000, 1),
+    maxAgeMs: readNumber('OUTBOX_RECOVERY_MAX_AGE_HOURS', 24, 1) * 3_600_000,
+    retentionMs: readNumber('OUTBOX_RETENTION_DAYS', 14, 7, 30) * 86_400_000,
+    clears: process.env['OUTBOX_CLEAR_SENT'] === 'on',
+  };
+}
+
+const noCutOver = new Date('2000-01-01T00:00:00Z');
+
+/** Returns the instant from which the relay inside sends every row, or null while it has to wait for one. */
+function findCutOver({ needsCutOver }: RecoveryOptions): Date | null {
+  const text = process.env['OUTBOX_CUT_OVER_AT'];
+  if (!text) {
+    if (needsCutOver !== true) return noCutOver;
+    warnOnce('cut-over', "the relay waits for OUTBOX_CUT_OVER_AT. Run 'outboxify ops cut-over'.");
+    return null;
+  }
+  const faults: string[] = [];
+  const instant = readCutOver(text, faults);
+  if (faults.length === 0) return instant;
+  warnOnce('cut-over', `the relay waits, and only recovery runs. ${faults.join(' ')}`);
+  return null;
+}
+
+export function isSwitchedOff(): boolean {
+  const value = process.env['OUTBOX_RECOVERY'] || 'on';
+  if (value !== 'on' && value !== 'off')
+    warnOnce('OUTBOX_RECOVERY', `OUTBOX_RECOVERY is '${value}', so recovery stays on. Set it to 'on' or 'off'.`);
+  return value === 'off';
+}
+
+/** A wrong setting must not end the service. */
+function readNumber(name: string, fallback: number, least: number, most = 2 ** 31): number {
+  const text = process.env[name] || String(fallback);
+  if (Number(text) >= least && Number(text) <= most) return Number(text);
+  const range = most < 2 ** 31 ? `from ${least} to ${most}` : `of at least ${least}`;
+  warnOnce(name, `${name} is '${text}', so recovery uses ${fallback}. Set it to a number ${range}.`);
+  return fallback;
+}
+
+const warned = new Set<string>();
+
+/** Logs a problem once for the process. */
+export function warnOnce(problem: string, text: string): void {
+  if (!warned.has(problem)) log.warn(text);
+  warned.add(problem);
+}

@@ -1,0 +1,76 @@
+import { AsyncResource } from 'async_hooks';
+import { processWide } from '../../common/process-wide.js';
+import { isTestRun } from '../../common/test-doubles.js';
+import { sentNote } from '../../scope/sends/mark-sent.js';
+import { isStopping, registerRecovery } from '../../scope/sends/recovery-link.js';
+import type { RecoveryHooks } from '../../scope/sends/recovery-link.js';
+import { onStore } from '../../scope/state/join-link.js';
+import { closeRows } from '../../store/recovery-rows.js';
+import { deleteRows } from '../../store/update-rows.js';
+import { log } from '../../telemetry/logger.js';
+import { findBacklog, isRecovered } from './backlog.js';
+import { RecoveryLoop } from './loop.js';
+import { isSwitchedOff } from './options.js';
+import type { RecoveryOptions } from './options.js';
+import { watchSignals } from './signals.js';
+
+/** A hot reload starts recovery again, and must not add a second loop. */
+const started = processWide<{ loop: RecoveryLoop | null }>('recoveryLoop', { loop: null });
+
+/** Recovery serves all requests, so it must not run in the context of one. */
+const noRequest = new AsyncResource('OutboxRecovery');
+// It stays usable, and Jest no longer takes it for an open handle.
+noRequest.emitDestroy();
+
+/**
+ * Sends, in the background, the stored messages whose send was never confirmed. It does not run in tests, or with
+ * `OUTBOX_RECOVERY=off`. Returns a function that runs it once in any case, and resolves to the number of messages sent.
+ */
+export function startRecovery(options: RecoveryOptions): () => Promise<number> {
+  const loop = started.loop ?? startLoop(options);
+  started.loop = loop;
+  loop.options = options;
+  const close: RecoveryHooks['closeRows'] = (handle, ids) =>
+    closeRows(handle, ids, { note: sentNote, clears: loop.settings.clears });
+  const apart = <T>(work: () => T): T => noRequest.runInAsyncScope(work);
+  registerRecovery({
+    closeRows: options.relay === 'none' ? close : null,
+    onHold: () => (isTest() ? undefined : watchSignals()),
+    retry: (note) => loop.heartbeat.retry(note),
+    deleteRows,
+    isRecovered: (type) => !isTest() && isRecovered(type, loop),
+    findBacklog: (rows) => (isTest() ? null : findBacklog(rows, { loop, apart })),
+  });
+  return () => noRequest.runInAsyncScope(() => loop.runOnce());
+}
+
+function startLoop(options: RecoveryOptions): RecoveryLoop {
+  const loop = new RecoveryLoop(options);
+  if (isTestRun) return loop;
+  const isOn = (): boolean => !isTest() && !isSwitchedOff();
+  loop.start(() => !isTest());
+  watchExit(loop);
+  onStore(() => {
+    loop.hasStored = true;
+    if (loop.options.relay === 'inside' && isOn()) void noRequest.runInAsyncScope(() => loop.poll());
+  });
+  return loop;
+}
+
+/** A script that succeeds tells its caller that all is done. A server, or a process that was told to stop, has others to take over. */
+function watchExit(loop: RecoveryLoop): void {
+  let endsByItself = false;
+  process.once('beforeExit', (): void => void (endsByItself = true));
+  process.on('exit', (code) => {
+    if (code !== 0 || !loop.hasLeftRows || loop.hasServed || isStopping() || isSwitchedOff()) return;
+    log.error(
+      'this process ends with messages that are not sent. They wait in the outbox for the next run, or for the service.',
+    );
+    // A code that is given to `process.exit` is the script's own decision.
+    if (endsByItself) process.exitCode = 1;
+  });
+}
+
+function isTest(): boolean {
+  return isTestRun || process.env['NODE_ENV'] === 'test';
+}

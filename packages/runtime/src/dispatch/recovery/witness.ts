@@ -1,0 +1,58 @@
+// If the first row of a backlog fails like an outage, a later row tells whose fault that is: it is the witness.
+import { BrokerDown } from '../../brokers/shared/publisher.js';
+import type { ListedRow } from '../../store/shared/recovery-store.js';
+import { hasKey } from './choose-rows.js';
+import { shortCount } from './hold.js';
+import { isDoubtful } from './send-rows.js';
+
+/** The time between two witnesses. Each may overtake, if the broker returns in that instant. */
+const witnessMs = 3_000;
+
+export class Witnesses {
+  /** The first row's failure has taken the connection with it, so the next witness has to go alone. */
+  goesAlone = false;
+  private triedAt = -Infinity;
+  /** The last witness has failed in a way that may be its own fault, so the next round tries many rows, whatever their keys. */
+  private isBold = false;
+  private readonly failed = new Set<string>();
+
+  /** Returns the witnesses for the first of the free rows, if it is time for any. `listNewest` returns the backlog's last rows, in order. */
+  async choose(
+    [head, ...others]: readonly ListedRow[],
+    now: number,
+    listNewest: () => Promise<readonly ListedRow[]>,
+  ): Promise<readonly ListedRow[]> {
+    if (head === undefined || head.ageMs < witnessMs || now - this.triedAt < witnessMs) return [];
+    const looksFar = others.length >= shortCount && (this.isBold || !hasKey(head));
+    const rows = looksFar ? await listNewest() : others;
+    if (rows.every(({ id }) => this.failed.has(id))) this.failed.clear();
+    const untried = rows.filter(({ id }) => !this.failed.has(id));
+    // The first row of another key overtakes nothing. Another type, and a late row, are the least likely to share the head's fault.
+    const keys = new Set([head.aggregateId]);
+    const firsts = rows.filter(({ aggregateId }) => !keys.has(aggregateId) && keys.add(aggregateId));
+    const harmless = firsts.filter((row) => untried.includes(row));
+    const candidates = (harmless.length > 0 && !this.isBold ? harmless : untried).reverse();
+    const best = candidates.find(({ type }) => type !== head.type) ?? candidates[0];
+    if (best === undefined) return [];
+    // A message that would pass may stand between many that fail.
+    return this.isBold && !this.goesAlone ? [best, ...others.filter(({ id }) => id !== best.id)] : [best];
+  }
+
+  /** Takes the errors of a witness that has failed, and of the first row if that went before it. */
+  onFailed(id: string, now: number, fault: unknown, headFault: unknown): void {
+    const wasUnreached = fault instanceof BrokerDown;
+    if (this.goesAlone && wasUnreached) return;
+    this.goesAlone = wasUnreached && isDoubtful(headFault);
+    if (this.goesAlone) return;
+    this.triedAt = now;
+    this.isBold = !this.isBold && isDoubtful(fault) && isDoubtful(headFault);
+    if (!wasUnreached) this.failed.add(id);
+  }
+
+  /** A message has passed. */
+  reset(): void {
+    this.goesAlone = false;
+    this.isBold = false;
+    this.failed.clear();
+  }
+}

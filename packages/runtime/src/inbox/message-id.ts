@@ -1,0 +1,281 @@
+import { createHash } from 'crypto';
+import { hashBody } from '../message/body-hash.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** The candidates for a message's id. Those of an earlier list win. */
+interface Candidates {
+  readonly headers: unknown[];
+  readonly bodies: unknown[];
+  readonly brokers: unknown[];
+  /** By a candidate that other messages may have too: what tells this message from them. */
+  readonly shared: Map<string, Sharing>;
+}
+
+interface Sharing {
+  readonly difference: string;
+  /** Whether this may be the message that the id was made for. */
+  readonly mayBeOriginal: boolean;
+}
+
+export interface MessageIds {
+  /** What the inbox records. */
+  readonly id: string;
+  /** What the message says. It differs from `id` if other messages may say the same. */
+  readonly eventId: string;
+  /** Whether an earlier run time may have recorded this message under `eventId`. */
+  readonly hasFormerId: boolean;
+}
+
+/** The client's message that each parsed body came from. There is one map for all copies of the run time. */
+const sourcesKey = Symbol.for('outboxify.sources.v1');
+const sources = ((globalThis as unknown as { [sourcesKey]?: WeakMap<object, unknown> })[sourcesKey] ??= new WeakMap());
+
+const uuid = /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i;
+/** The fixed digits that `integrationEvent` puts into each id. */
+const generated = /^.{14}7.{3}-b0c5-e1/i;
+const headerFields = ['headers', 'attributes', 'applicationProperties', 'MessageAttributes', 'messageAttributes'];
+/** Where clients keep the body, and the usual names of what a subscriber is given. */
+const partFields = [
+  'content',
+  'value',
+  'data',
+  'body',
+  'Body',
+  'payload',
+  'message',
+  'Message',
+  'detail',
+  'Sns',
+  'fields',
+  'msg',
+  'job',
+  'context',
+  'ctx',
+];
+/** Where the body is in a message that has headers. Nest's context for NATS has none, so its payload stands beside it. */
+const bodyFields = ['content', 'value', 'data', 'body', 'Body', 'Message', 'payload'];
+/** Ends the search in a message that refers to itself. */
+const maxDepth = 6;
+
+/**
+ * Returns the id by which the inbox knows the copies of a message, or null if it has none. The message is what the
+ * subscriber was given: a body, a client's message, a job, a context of Nest, or an object of such parts.
+ * The `eventId` header comes first, then the body's `eventId`, then the broker's id. Only a UUID counts.
+ */
+export function messageIdOf(message: unknown): string | null {
+  return identify(message)?.id ?? null;
+}
+
+/** Like `messageIdOf`. A message that may have its id from another one gets an id that is derived from both. */
+export function identify(message: unknown): MessageIds | null {
+  const found: Candidates = { headers: [], bodies: [], brokers: [], shared: new Map() };
+  collect(message, found, 0);
+  const eventId = [...found.headers, ...found.bodies, ...found.brokers].map(uuidOf).find((id) => id !== null) ?? null;
+  if (eventId === null) return null;
+  const sharing = found.shared.get(eventId);
+  return sharing === undefined
+    ? { id: eventId, eventId, hasFormerId: false }
+    : { id: toUuid(`${eventId} ${sharing.difference}`), eventId, hasFormerId: sharing.mayBeOriginal };
+}
+
+/** Notes the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
+export function noteSource(body: unknown, message: unknown): void {
+  if (typeof body === 'object' && body !== null && body !== message) sources.set(body, message);
+}
+
+function uuidOf(value: unknown): string | null {
+  const text = textOf(value);
+  return text !== null && uuid.test(text) ? text.toLowerCase() : null;
+}
+
+function collect(value: unknown, found: Candidates, depth: number): void {
+  if (depth > maxDepth) return;
+  const next = (part: unknown): void => collect(part, found, depth + 1);
+  if (sources.has(value as object)) next(sources.get(value as object));
+  const text = textOf(value);
+  if (text !== null) {
+    const body = parse(text);
+    if (isEnvelope(body)) next(body);
+    else found.bodies.push(read(body, 'eventId'));
+  } else if (Array.isArray(value)) {
+    collectEntry(Array.isArray(value[1]) && isEntryId(value[0]) ? (value[1] as unknown[]) : value, found);
+  } else if (read(value, 'eventId') !== undefined) {
+    found.bodies.push(read(value, 'eventId'));
+  } else if (isJob(value)) {
+    collectJob(value, found);
+  } else if (isEntryId(read(value, 'id')) && isRecord(read(value, 'message'))) {
+    collectEntry(
+      Object.entries(read(value, 'message') as Fields).reduce<unknown[]>((all, pair) => all.concat(pair), []),
+      found,
+    );
+  } else if (typeof value === 'object' && value !== null) {
+    const properties = read(value, 'properties');
+    const headers = [
+      ...headerFields.map((name) => read(value, name)),
+      read(properties, 'headers'),
+      read(properties, 'userProperties'),
+      call(value, 'getHeaders'),
+    ];
+    found.headers.push(...headers.map((each) => headerOf(each, 'eventId')));
+    for (const each of headers) checkHash(value, each, found);
+    checkHash(value, call(read(value, 'context'), 'getHeaders'), found);
+    for (const name of partFields) next(read(value, name));
+    next(call(value, 'getMessage') ?? call(value, 'getPacket'));
+    // After the parts: the id that SNS gave a message outlasts that of SQS.
+    found.brokers.push(brokerIdOf(value), ...headers.map((each) => headerOf(each, 'Nats-Msg-Id')));
+  }
+}
+
+/** A body that does not have the hash in its headers is not the one that they were made for. */
+function checkHash(message: object, headers: unknown, found: Candidates): void {
+  const [id, hash] = [uuidOf(headerOf(headers, 'eventId')), textOf(headerOf(headers, 'eventHash'))];
+  if (id === null || hash === null || !generated.test(id)) return;
+  const body = bodyFields.map((name) => read(message, name)).find((each) => each !== undefined);
+  if (body === undefined) return;
+  const text = textOf(body);
+  const parsed = text === null ? undefined : parse(text);
+  try {
+    const difference = hashBody(has(parsed, 'pattern', 'data') ? read(parsed, 'data') : (parsed ?? body));
+    if (difference !== hash && hashBody(body) !== hash) found.shared.set(id, { difference, mayBeOriginal: false });
+  } catch {
+    // A client has made something of the body that is not JSON, so the header alone counts.
+  }
+}
+
+/** Whether a body is that of Nest, SNS or EventBridge. In any other, a nested `eventId` belongs to another message. */
+function isEnvelope(body: unknown): boolean {
+  return has(body, 'pattern', 'data') || has(body, 'TopicArn', 'Message') || has(body, 'detail-type', 'detail');
+}
+
+/** A field such as `messageId` is the broker's only beside the broker's other fields. */
+function brokerIdOf(message: unknown): unknown {
+  if (has(message, 'properties', 'content')) return read(read(message, 'properties'), 'messageId');
+  if (has(message, 'MessageId', 'Body') || has(message, 'MessageId', 'TopicArn')) return read(message, 'MessageId');
+  if (has(message, 'detail-type')) return read(message, 'id');
+  return ['receiptHandle', 'deliveryCount', 'applicationProperties'].some((name) => has(message, name))
+    ? read(message, 'messageId')
+    : undefined;
+}
+
+/** Headers are an object, a list of objects (node-rdkafka), or have `get` (NATS). AWS wraps each value. */
+function headerOf(headers: unknown, name: string): unknown {
+  if (Array.isArray(headers)) return headers.map((each) => read(each, name)).find((each) => each !== undefined);
+  const value = read(headers, name) ?? call(headers, 'get', name);
+  if (Array.isArray(value)) return value[0];
+  return read(value, 'StringValue') ?? read(value, 'stringValue') ?? read(value, 'Value') ?? value;
+}
+
+function isEntryId(value: unknown): boolean {
+  return /^\d+-\d+$/.test(textOf(value) ?? '');
+}
+
+/** Reads the names and values of an entry of a Redis stream. Any other list has no id: it may be a batch. */
+function collectEntry(fields: readonly unknown[], found: Candidates): void {
+  const words = fields.map(textOf);
+  if (words.length % 2 !== 0 || words.some((word, at) => word === null || (at % 2 === 0 && parse(word) !== undefined)))
+    return;
+  for (let at = 0; at < words.length; at += 2) {
+    if (words[at] === 'eventId') found.headers.push(words[at + 1]);
+    else found.bodies.push(read(parse(words[at + 1] ?? ''), 'eventId'));
+  }
+}
+
+function isJob(value: unknown): boolean {
+  return has(value, 'id', 'opts') && typeof read(value, 'timestamp') === 'number';
+}
+
+/** A job id is often that of an entity and is used again, so it stands alone only where the data cannot hold an `eventId`. */
+function collectJob(job: unknown, found: Candidates): void {
+  const [id, data] = [read(job, 'id'), read(job, 'data')];
+  const parts = [queueOf(job), id, read(job, 'timestamp')];
+  const own = toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each)))));
+  // All runs of a repeatable job have the same data.
+  if (!has(read(job, 'opts'), 'repeat') && !has(job, 'repeatJobKey')) {
+    const body = typeof data === 'string' ? parse(data) : data;
+    const inData = uuidOf(read(body, 'eventId'));
+    const isQuiet = hasOwnOptions(job);
+    const sharing = inData === null || isQuiet ? null : findSharing(job, body, inData, own);
+    if (isQuiet) found.headers.push(read(read(job, 'opts'), 'eventId'));
+    if (inData !== null && sharing !== null) found.shared.set(inData, sharing);
+    found.bodies.push(inData);
+    if (!isRecord(data)) found.brokers.push(id);
+  }
+  found.brokers.push(own);
+}
+
+function queueOf(job: unknown): unknown {
+  return read(job, 'queueName') ?? read(read(job, 'queue'), 'name');
+}
+
+/** Whether a quiet scope has made the options for this job. In a sandbox of Bull, a job does not know its queue. */
+function hasOwnOptions(job: unknown): boolean {
+  const [target, queue] = [textOf(read(read(job, 'opts'), 'eventFor')), textOf(queueOf(job))];
+  const name = `/${String(read(job, 'name'))}`;
+  return queue === null ? target?.endsWith(name) === true : target === queue + name;
+}
+
+/**
+ * A worker that spreads its data into new jobs gives all of them its `eventId`. A scope that puts a generated id into the data
+ * also sets a `jobId`, which the relay's copy has too. An integration event, and an id of the application's own, may come without one.
+ */
+function findSharing(job: unknown, body: unknown, eventId: string, own: string): Sharing | null {
+  const jobId = String(read(job, 'id'));
+  const isEvent = has(body, 'occurredAt');
+  if (!isEvent && jobId.toLowerCase().startsWith(eventId)) return null;
+  if (isEvent || !generated.test(eventId))
+    return { difference: `${String(read(job, 'name'))} ${hashBody(body)}`, mayBeOriginal: true };
+  return has(read(job, 'opts'), 'jobId')
+    ? { difference: jobId, mayBeOriginal: true }
+    : { difference: own, mayBeOriginal: false };
+}
+
+/** A UUID of version 8 (RFC 9562), from the hash of a name. */
+function toUuid(name: string): string {
+  const hex = createHash('sha256').update(name).digest('hex');
+  return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
+}
+
+function textOf(value: unknown): string | null {
+  if (typeof value === 'string') return value;
+  if (ArrayBuffer.isView(value)) return Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString();
+  return value instanceof ArrayBuffer ? Buffer.from(value).toString() : null;
+}
+
+/** Parses a JSON object, also one in base64, as Pub/Sub pushes it, or in a JSON string. Returns undefined for other text. */
+function parse(text: string): unknown {
+  const json = text.startsWith('eyJ') ? Buffer.from(text, 'base64').toString() : text;
+  if (!/^\s*"?\s*\{/.test(json)) return undefined;
+  try {
+    const value: unknown = JSON.parse(json);
+    return typeof value === 'string' ? parse(value) : value;
+  } catch {
+    return undefined;
+  }
+}
+
+function isRecord(value: unknown): boolean {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+function has(value: unknown, ...names: string[]): boolean {
+  return names.every((name) => read(value, name) !== undefined);
+}
+
+/** Returns undefined for null, too, and where a getter throws. */
+function read(value: unknown, name: string): unknown {
+  try {
+    return isRecord(value) ? ((value as Fields)[name] ?? undefined) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+function call(value: unknown, name: string, ...args: unknown[]): unknown {
+  const method = read(value, name);
+  try {
+    return typeof method === 'function' ? Reflect.apply(method, value, args) : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,203 @@
+import { afterCommit } from '../scope/api.js';
+import { inOwnTurn } from '../scope/enlist/turns.js';
+import { runScope } from '../scope/one-transaction/run.js';
+import { leaveQuiet, openScope } from '../scope/open.js';
+import { driver } from '../scope/orm-transaction/driver.js';
+import { ScopeTransaction } from '../scope/orm-transaction/transaction.js';
+import { frames, openFrame } from '../scope/state/frames.js';
+import type { LevelOptions } from '../scope/state/options.js';
+import type { RecordedDelivery } from '../scope/state/scope.js';
+import { findSharedFunction } from '../scope/state/shared-functions.js';
+import * as rows from '../store/rows.js';
+import { isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
+import type { Transaction } from '../store/shared/database.js';
+import { countDelivery } from '../telemetry/inbox-metrics.js';
+import { identify, noteSource } from './message-id.js';
+import type { MessageIds } from './message-id.js';
+
+export interface InboxOptions {
+  /** Names the subscriber. Each has its own record; keep the name when you move or rename the code. */
+  readonly consumer: string;
+  /** What the subscriber was given. A message without an id is always a first delivery. */
+  readonly message: unknown;
+  /** Returns what the work writes to, or a promise of it: a pool, a client, a repository or a model. */
+  readonly database: () => unknown;
+  /** Recorded for people who read the table. */
+  readonly type?: string;
+  /** Gives each query a savepoint, for work that catches a database error and goes on. */
+  readonly savepoints?: boolean;
+  /** For MySQL, where reads would otherwise see the database as the first one did. */
+  readonly isolation?: 'read-committed';
+  /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
+  readonly retry?: boolean;
+  /** With a joined pool: how long the work may send no statement before it commits early. The default is 5 s. */
+  readonly idleMs?: number;
+  /** With a joined pool: if the work throws, what it has written and published so far commits without the record, so a redelivery runs all of it again. */
+  readonly keep?: boolean;
+  /**
+   * `before` commits the record before the work, which then runs at most once: for effects outside the database, such as mail.
+   * `last` is for work that calls `commitSoFar`: what follows the last such call runs once, and a copy can repeat what precedes it.
+   */
+  readonly record?: 'before' | 'last';
+  /** Runs in place of the work, after the duplicate is counted. For an acknowledgement that is part of the work. */
+  readonly onDuplicate?: () => unknown;
+}
+
+/**
+ * Runs `work` once for each message: its writes commit together with the record of the delivery. For a
+ * duplicate it skips the work and resolves to undefined. Acknowledge the message after it has resolved.
+ */
+export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
+  if (openFrame()?.scope.quiet !== undefined) return leaveQuiet(() => withInbox(options, work));
+  const scope: LevelOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
+  const ids = identify(options.message);
+  if (ids === null) return openScope(scope, work);
+  const { id, eventId } = ids;
+  let recorded: RecordedDelivery | undefined;
+  const run = async (): Promise<T> => {
+    const open = openFrame()?.scope;
+    open?.eventIds.received.add(eventId);
+    recorded = open?.deliveries.find((each) => each.id === id && each.consumer === options.consumer && !each.hasFailed);
+    try {
+      return await work();
+    } catch (error) {
+      if (recorded !== undefined) recorded.hasFailed = true;
+      throw error;
+    }
+  };
+  const delivery = { ...ids, options, owner: (await ownerOf(options)).owner };
+  if (options.record !== 'before' && openFrame() !== null) return openScope(scope, () => joinWith(delivery, run));
+  if (options.record !== 'before' && mayBeJoined(delivery)) {
+    const { isFirst, result } = await openScope({ ...scope, inbox: 'recorded' }, async () => {
+      const answer = await recordThroughPool(delivery);
+      return { isFirst: answer, result: answer === true ? await run() : undefined };
+    }).catch((error: unknown) => {
+      if (recorded?.isOvertaken !== true) throw error;
+      countDelivery(options.consumer, false);
+      return { isFirst: false, result: undefined as T | undefined };
+    });
+    if (isFirst === false) await options.onDuplicate?.();
+    if (isFirst !== null) return result;
+    unjoined.add(delivery.owner);
+  }
+  const { transaction, isFirst } = await frames.exit(() => beginWith(delivery));
+  if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, run, transaction);
+  await transaction.commit(() => Promise.resolve());
+  if (isFirst) return openScope(scope, run);
+  await options.onDuplicate?.();
+  return undefined;
+}
+
+/**
+ * Returns `body`, which was parsed from `message`. For a wrapper that passes only the body to its subscribers: an inbox that is
+ * given this object also reads the id in the message's headers or options.
+ */
+export function fromMessage<Body>(message: unknown, body: Body): Body {
+  noteSource(body, message);
+  return body;
+}
+
+interface Delivery extends MessageIds {
+  readonly options: InboxOptions;
+  /** The connection pool. */
+  readonly owner: object;
+}
+
+/** An older `rows` file takes no type, and cannot look a record up. */
+const inbox: {
+  recordDelivery(transaction: Transaction, id: string, consumer: string, type?: string): Promise<boolean>;
+  hasDelivery?(transaction: Transaction, id: string, consumer: string): Promise<boolean>;
+} = rows;
+
+/** Returns whether the delivery is the first. */
+async function recordIn(handle: Transaction, { id, eventId, hasFormerId, options }: Delivery): Promise<boolean> {
+  const isNew = await inbox.recordDelivery(handle, id, options.consumer, options.type?.slice(0, 255));
+  return isNew && !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, options.consumer)) === true);
+}
+
+async function record(delivery: Delivery, transaction: ScopeTransaction): Promise<boolean> {
+  const { handle } = await transaction.open(delivery.owner);
+  const isFirst = await recordIn(handle, delivery);
+  countDelivery(delivery.options.consumer, isFirst);
+  return isFirst;
+}
+
+/** Begins a transaction whose first statement records the delivery. */
+function beginWith(delivery: Delivery): Promise<{ readonly transaction: ScopeTransaction; readonly isFirst: boolean }> {
+  return repeat(async () => {
+    const transaction = new ScopeTransaction(delivery.options.isolation);
+    try {
+      return { transaction, isFirst: await record(delivery, transaction) };
+    } catch (error) {
+      await transaction.rollBack();
+      throw error;
+    }
+  }, isCopyAtOnce);
+}
+
+/** Pools that are not joined, in a process that has joined another one. */
+const unjoined = new WeakSet<object>();
+
+function mayBeJoined({ owner }: Delivery): boolean {
+  return findSharedFunction('recordInScope') !== undefined && !unjoined.has(owner);
+}
+
+async function recordThroughPool(delivery: Delivery): Promise<boolean | null> {
+  const { id, owner } = delivery;
+  const { consumer } = delivery.options;
+  const recordInScope = findSharedFunction('recordInScope');
+  const isFirst = (await recordInScope?.({ id, consumer, owner }, (handle) => recordIn(handle, delivery))) ?? null;
+  if (isFirst !== null) countDelivery(consumer, isFirst);
+  return isFirst;
+}
+
+/** Records the delivery in the transaction of the scope around it. If the work fails, that scope cannot commit the record. */
+async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<T | undefined> {
+  const { consumer, onDuplicate } = delivery.options;
+  // The record of a failed attempt is still in the transaction, and would make this one pass for a duplicate.
+  const failed = openFrame()?.scope.deliveries.find(
+    (each) => each.id === delivery.id && each.consumer === consumer && each.hasFailed && each.isHeld,
+  );
+  if (failed !== undefined) {
+    failed.hasFailed = false;
+    return work();
+  }
+  const throughPool = mayBeJoined(delivery) ? await recordThroughPool(delivery) : null;
+  const isFirst =
+    throughPool ??
+    (await inOwnTurn(async (transaction) => {
+      // This write is counted already.
+      const isBegunOnPool = !transaction.hasBegun && transaction.writes > 1;
+      if (isBegunOnPool || !transaction.accepts(delivery.owner))
+        throw new Error(
+          `The inbox of '${consumer}' is in another database than the scope around it. Call the subscriber outside that scope.`,
+        );
+      return record(delivery, transaction);
+    }));
+  if (isFirst) return work();
+  if (onDuplicate !== undefined) afterCommit(onDuplicate);
+  return undefined;
+}
+
+/** Returns the pool in a box, and awaits only what is not the ORM's: some of its objects are thenable. */
+async function ownerOf({ consumer, database }: InboxOptions): Promise<{ readonly owner: object }> {
+  const given = database();
+  const owner = poolOf(given) ?? (given instanceof Promise || !isRoot(given) ? poolOf(await given) : null);
+  if (owner !== null) return { owner };
+  throw new TypeError(
+    `The inbox of '${consumer}' cannot begin a transaction on what 'database' returned. Return the pool, client, repository or model that the work writes to, not a transaction or a mock.`,
+  );
+}
+
+function isObject(value: unknown): value is object {
+  return (typeof value === 'object' && value !== null) || typeof value === 'function';
+}
+
+function isRoot(value: unknown): value is object {
+  return isObject(value) && driver.isRoot(value);
+}
+
+function poolOf(target: unknown): object | null {
+  if (driver.poolOf !== undefined) return isObject(target) ? driver.poolOf(target) : null;
+  return isRoot(target) ? driver.ownerOf({ target, steps: [] }) : null;
+}

@@ -1,7 +1,0 @@
-import { joinKnex } from './pool/knex-client.js';
-
-/** Makes every query of a Knex object part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
-export function joinPool<Knex>(knex: Knex): Knex {
-  joinKnex(knex);
-  return knex;
-}

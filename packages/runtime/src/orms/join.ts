@@ -1,0 +1,3 @@
+// `joinPool` for the service's ORM.
+// This file is a selector: a service gets the variant for its stack in its place. `build/module-names.json` lists them.
+export * from './typeorm/join.js';

@@ -1,0 +1,431 @@
+import { AsyncResource } from 'async_hooks';
+import { processWide } from '../../common/process-wide.js';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { maskIds } from '../../prove/trace-text.js';
+import { currentTrace, inTrace, noteStatement } from '../../prove/trace.js';
+import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
+import type { PoolScope } from '../../scope/connection/pool-scope.js';
+import { ignore, joined, requireMember } from '../../scope/connection/pool.js';
+import type { Pool, Statement } from '../../scope/connection/pool.js';
+import { lateJoins, notePool } from '../../scope/connection/separate-connection.js';
+import { activate } from '../../scope/join/activate.js';
+import { settleBefore } from '../../scope/join/closing.js';
+import { currentScope } from '../../scope/join/current-scope.js';
+import { tryMongoClient } from '../../scope/join/join-check.js';
+import { withOptions } from '../../scope/orm-transaction/driver-types.js';
+import type { Transaction } from './database.js';
+import { twinOf, watchSessions, written } from './twin-session.js';
+import type { SessionConnection, Twin } from './twin-session.js';
+import { findOlderClient, olderClients } from './versions.js';
+
+type Method = (...args: unknown[]) => unknown;
+
+interface Client {
+  startSession(): Transaction;
+}
+
+/** The position of the options argument of each method of a collection. */
+const optionsIndexes: Readonly<Record<string, number>> = {
+  find: 1,
+  findOne: 1,
+  countDocuments: 1,
+  distinct: 2,
+  aggregate: 1,
+  insertOne: 1,
+  insertMany: 1,
+  bulkWrite: 1,
+  updateOne: 2,
+  updateMany: 2,
+  replaceOne: 2,
+  deleteOne: 1,
+  deleteMany: 1,
+  findOneAndUpdate: 2,
+  findOneAndReplace: 2,
+  findOneAndDelete: 1,
+};
+/** The same for the methods of older versions that do not call one of those. Mongoose 5 and TypeORM use them. */
+const olderIndexes: Readonly<Record<string, number>> = {
+  count: 1,
+  update: 2,
+  remove: 1,
+  removeOne: 1,
+  removeMany: 1,
+  save: 1,
+  findAndModify: 3,
+  _findAndModify: 3,
+  findAndRemove: 2,
+};
+const optionsIndexOf = (name: string): number =>
+  optionsIndexes[name] ?? olderIndexes[name] ?? (name === 'executeBulk' ? 1 : 0);
+const cursorReads = ['toArray', 'next', 'tryNext', 'hasNext'];
+const reads = /^(?:find|findOne|count|countDocuments|distinct|aggregate)$/;
+
+/** In place of a name, for a bulk of the client or of a builder. */
+const anyCollection = '$any';
+
+/** A transaction has its own concerns. */
+const inTransaction: object = { readConcern: undefined, writeConcern: undefined };
+
+const { tests, pools, sessions, outers } = processWide('mongodb', {
+  tests: [] as ((client: unknown) => boolean)[],
+  pools: new WeakMap<object, Pool<SessionConnection>>(),
+  sessions: new WeakMap<PoolScope, Transaction>(),
+  outers: new WeakMap<object, OuterTransaction>(),
+});
+
+/** Joins the client that `getClient` returns, which may change. The prototypes are those of its driver's classes. */
+export function joinClients(
+  prototypes: Readonly<Record<'collection' | 'client', object>>,
+  getClient: () => unknown,
+): void {
+  const { collection, client } = prototypes;
+  const isVersion3 = hasMethod(collection, 'findAndModify');
+  if (isVersion3) olderClients.push(getClient);
+  tests.push((each) => each !== undefined && each === getClient());
+  lateJoins.push(() => {
+    const pool = propertyOf(getClient(), 'topology') === undefined ? null : poolOf(getClient());
+    if (pool !== null) notePool(pool, 'joined');
+  });
+  activate(transact);
+  tryMongoClient(getClient);
+  if (joined.has(collection)) return;
+  joined.add(collection);
+  watchSessions(client);
+  for (const name of Object.keys(optionsIndexes)) joinMethod(collection, name, clientOf);
+  for (const name of Object.keys(olderIndexes)) if (hasMethod(collection, name)) joinMethod(collection, name, clientOf);
+  if (hasMethod(client, 'bulkWrite')) joinMethod(client, 'bulkWrite', (each) => each);
+  for (const name of ['initializeOrderedBulkOp', 'initializeUnorderedBulkOp']) {
+    const original = propertyOf(collection, name) as Method;
+    Reflect.set(collection, name, function (this: object, options?: object): unknown {
+      const builder = original.call(this, options) as Record<'execute', Method>;
+      if (isVersion3) return joinOlderBuilder(builder, this, propertyOf(options, 'session'));
+      joinMethod(builder, 'execute', () => clientOf(this));
+      const execute = builder.execute.bind(builder);
+      const session = propertyOf(options, 'session');
+      // The builder's own session has to show in the call that is routed.
+      if (session !== undefined)
+        builder.execute = (...args) =>
+          typeof args[0] === 'function'
+            ? execute({ session }, args[0])
+            : execute({ session, ...(args[0] as object) }, ...args.slice(1));
+      return builder;
+    });
+  }
+}
+
+/** In version 3, `execute` takes a write concern before its options. */
+function joinOlderBuilder(builder: Record<'execute', Method>, collection: object, session: unknown): unknown {
+  const routed = { executeBulk: builder.execute.bind(builder) };
+  joinMethod(routed, 'executeBulk', () => clientOf(collection));
+  builder.execute = (...args) => {
+    const callback = typeof args[args.length - 1] === 'function' ? args.splice(-1) : [];
+    return routed.executeBulk(args[0], { session, ...(args[1] as object) }, ...callback);
+  };
+  return builder;
+}
+
+function joinMethod(owner: object, name: string, findClient: (receiver: object) => unknown): void {
+  const original = propertyOf(owner, name) as Method;
+  requireMember(typeof original === 'function', name);
+  Reflect.set(owner, name, function (this: object, ...passed: unknown[]): unknown {
+    const args = withBoundCallback(passed, name === 'find' || name === 'aggregate');
+    if (currentTrace() === undefined || poolOf(findClient(this)) === null) return send.call(this, args);
+    const collection = propertyOf(this, 'collectionName');
+    const text = typeof collection === 'string' ? `${maskIds(collection)}.${name}` : name;
+    const onFailure = noteStatement({ kind: reads.test(name) ? 'read' : 'write', text });
+    const result = inTrace(undefined, (): unknown => send.call(this, args));
+    if (!hasMethod(result, 'then')) return result;
+    return Promise.resolve(result).catch((error: unknown) => {
+      onFailure?.();
+      throw error;
+    });
+  });
+
+  function send(this: object, args: unknown[]): unknown {
+    const scope = currentScope();
+    const pool = poolOf(findClient(this));
+    if (pool === null) return original.apply(this, args);
+    notePool(pool, 'used');
+    const call = { pool, name, args, collection: String(propertyOf(this, 'collectionName') ?? anyCollection) };
+    const own = transactionOf(call);
+    const twin = own === null ? null : twinOf(own, pool);
+    if (scope === null && twin === null) return original.apply(this, args);
+    const sendWith = (given: unknown[]): unknown => {
+      // MongoDB does not allow `count` in a transaction.
+      const isCount = name === 'count' && propertyOf(given[1], 'session') !== undefined;
+      return (isCount ? (propertyOf(this, 'countDocuments') as Method) : original).apply(this, given);
+    };
+    if (twin !== null) return runOnTwin(twin, call, sendWith);
+    return scope === null ? undefined : route({ ...call, scope }, sendWith);
+  }
+}
+
+/** The driver calls back in the async context of its socket, which may be the scope of another request. */
+function withBoundCallback(args: unknown[], getsCursor = false): unknown[] {
+  const callback = args[args.length - 1];
+  if (typeof callback !== 'function') return args;
+  const caller = new AsyncResource('OutboxCallback');
+  const bound: Method = (...results) => {
+    if (getsCursor && hasMethod(results[1], 'toArray')) bindReads(results[1] as Record<string, Method>);
+    return caller.runInAsyncScope(callback as Method, undefined, ...results);
+  };
+  return [...args.slice(0, -1), bound];
+}
+
+function bindReads(cursor: Record<string, Method>): void {
+  for (const name of cursorReads) {
+    const original = cursor[name]?.bind(cursor);
+    if (original !== undefined) cursor[name] = (...args) => original(...withBoundCallback(args));
+  }
+}
+
+function callBack(work: unknown, callback: Method): void {
+  void Promise.resolve(work).then(
+    (result) => process.nextTick(callback, null, result),
+    (error: unknown) => process.nextTick(callback, error),
+  );
+}
+
+/** Before version 6, a collection has its client only in private members. */
+export function clientOf(collection: object): unknown {
+  const database = propertyOf(propertyOf(collection, 's'), 'db');
+  return (
+    propertyOf(collection, 'client') ??
+    propertyOf(database, 'client') ??
+    propertyOf(propertyOf(database, 's'), 'client') ??
+    findOlderClient(collection)
+  );
+}
+
+function poolOf(given: unknown): Pool<SessionConnection> | null {
+  const client = given as Client;
+  const known = pools.get(client);
+  if (known !== undefined || !tests.some((isJoined) => isJoined(client))) return known ?? null;
+  const pool: Pool<SessionConnection> = {
+    dialect: 'mongodb',
+    database: client,
+    acquire: () => Promise.resolve(connect(client)),
+  };
+  pools.set(client, pool);
+  settleBefore(client, 'close', pool);
+  return pool;
+}
+
+function connect(client: Client): SessionConnection {
+  let session = client.startSession();
+  const release = (): void => void Promise.resolve(session.endSession()).catch(ignore);
+  const options: object = { readPreference: 'primary' }; // the typings of version 4 do not list the string
+  return {
+    get handle() {
+      return session;
+    },
+    adopt(given) {
+      release();
+      session = given;
+    },
+    begin: () => Promise.resolve(session.startTransaction(options)),
+    commit: () => session.commitTransaction(),
+    rollBack: () => session.abortTransaction(),
+    release,
+  };
+}
+
+interface Call {
+  readonly scope: PoolScope;
+  readonly pool: Pool<SessionConnection>;
+  readonly name: string;
+  readonly args: readonly unknown[];
+  readonly collection: string;
+}
+
+/** Returns the session of a call if that has a transaction. */
+function transactionOf({ name, args }: Omit<Call, 'scope'>): Transaction | null {
+  const given = propertyOf(args[optionsIndexOf(name)], 'session') as Transaction | undefined;
+  return hasMethod(given, 'inTransaction') && given?.inTransaction() === true ? given : null;
+}
+
+/** Runs a command of a transaction that the work of a quiet scope has started. */
+function runOnTwin(twin: Twin, call: Omit<Call, 'scope'>, send: (args: unknown[]) => unknown): unknown {
+  const { pool, name, args, collection } = call;
+  const callback = args[args.length - 1];
+  if (typeof callback === 'function')
+    return callBack(runOnTwin(twin, { ...call, args: args.slice(0, -1) }, send), callback as Method);
+  const outer = outerOf(twin.session, pool);
+  const sendOn = (session: Transaction): unknown => send(withOptions(args, optionsIndexOf(name), { session }));
+  const run = async (kind: 'read' | 'write', command: () => unknown): Promise<unknown> => {
+    await twin.begun;
+    await currentScope()?.meet({ kind }, pool, outer);
+    return twin.run(outer, command);
+  };
+  if (name === 'find' || name === 'aggregate') return aroundReads(sendOn(twin.session), (read) => run('read', read));
+  if (!reads.test(name)) twin.noteWrite(collection);
+  return run(reads.test(name) ? 'read' : 'write', () => sendOn(twin.session));
+}
+
+/** Passes each read of a cursor through `around`. */
+function aroundReads(given: unknown, around: (read: () => unknown) => unknown): unknown {
+  const cursor = given as Record<string, Method>;
+  for (const name of cursorReads) {
+    const original = cursor[name]?.bind(cursor);
+    if (original === undefined) continue;
+    cursor[name] = (callback) =>
+      typeof callback === 'function' ? callBack(around(original), callback as Method) : around(original);
+  }
+  return cursor;
+}
+
+/** Whether a read could miss the write that a quiet scope has not committed. A pipeline can read any collection. */
+function isAffected({ scope, name, collection }: Call): boolean {
+  const names = written.get(scope) ?? new Set([anyCollection]);
+  return name === 'aggregate' || names.has(collection) || names.has(anyCollection);
+}
+
+/** A cursor dies with its transaction, which may commit at any time. So it gets none, and the write commits if it could miss that. */
+function openQuietCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
+  const { scope, args } = call;
+  // Before version 6, `stream` and `forEach` bypass the methods that are replaced here.
+  if (isAffected(call)) void scope.stepAside('session');
+  return aroundReads(send([...args]), (read) => {
+    if (!scope.hasBegun || currentScope() !== scope) return read();
+    return isAffected(call) ? scope.stepAside('session').then(read) : runInScope(call, unaffected, () => read());
+  });
+}
+
+const unaffected: Statement = { kind: 'read', isUnaffected: true };
+
+const plainOperators = /^\$(?:eq|ne|gte?|lte?|n?in|and|or|exists)$/;
+
+/** True for a read that only compares fields with values, and has no time limit. Only a lost connection lets that fail. */
+function isLookup({ name, args, pool }: Call): boolean {
+  const at = optionsIndexOf(name);
+  const isLimited = (options: unknown): boolean =>
+    ['maxTimeMS', 'timeoutMS', 'signal', 'hint'].some((each) => Boolean(propertyOf(options, each)));
+  return !isLimited(args[at]) && !isLimited(propertyOf(pool.database, 'options')) && isPlain(args[at - 1]);
+}
+
+function isPlain(filter: unknown): boolean {
+  if (Array.isArray(filter)) return filter.every(isPlain);
+  if (typeof filter !== 'object' || filter === null || '_bsontype' in filter || ArrayBuffer.isView(filter)) return true;
+  const isAllowed = (key: string): boolean => !key.startsWith('$') || plainOperators.test(key);
+  return Object.entries(filter).every(([key, value]) => isAllowed(key) && isPlain(value));
+}
+
+function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unknown> {
+  const { scope, name, args, collection } = call;
+  const isRead = reads.test(name);
+  if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
+  // A builder cannot be executed a second time, as a write is after a conflict.
+  const write: Statement = { kind: name.startsWith('execute') ? 'apart' : 'write' };
+  const statement: Statement = isRead ? { kind: 'read', mayAbort: !isLookup(call) } : write;
+  return runInScope(call, statement, (session) => {
+    if (!isRead) written.set(scope, new Set([collection]));
+    return send(session === null ? [...args] : withSession(call, session));
+  });
+}
+
+function route(call: Call, send: (args: unknown[]) => unknown): unknown {
+  const { scope, pool, name, args } = call;
+  const callback = args[args.length - 1];
+  const isCursor = name === 'find' || name === 'aggregate';
+  const given = propertyOf(args[optionsIndexOf(name)], 'session');
+  const own = transactionOf(call);
+  // Only the driver has implicit sessions: one of its methods is calling another.
+  if (propertyOf(given, 'explicit') === false || (isCursor && own !== null)) return send([...args]);
+  if (typeof callback === 'function')
+    return callBack(route({ ...call, args: args.slice(0, -1) }, send), callback as Method);
+  if (isCursor) return scope.isQuiet ? openQuietCursor(call, send) : openCursor(call, send);
+  const statement: Statement = { kind: reads.test(name) ? 'read' : 'write' };
+  if (own !== null) return scope.meet(statement, pool, outerOf(own, pool)).then(() => send([...args]));
+  if (scope.isQuiet) return runQuietly(call, send);
+  return runInScope(call, statement, (session) => send(session === null ? [...args] : withSession(call, session)));
+}
+
+/** `send` gets the session if that has a transaction. */
+async function runInScope(
+  { scope, pool }: Pick<Call, 'scope' | 'pool'>,
+  statement: Statement,
+  send: (session: Transaction | null) => unknown,
+): Promise<unknown> {
+  const lease = scope.borrow(pool)?.lease;
+  if (lease === undefined) return scope.meet(statement, pool, null).then(() => send(null));
+  const running = lease.run(statement, async ({ handle }) => {
+    sessions.set(scope, handle);
+    return await send(handle.inTransaction() ? handle : null);
+  });
+  return running.finally(() => lease.release(false));
+}
+
+/** A filter or a pipeline that was left out has to be spelled out before the options. */
+function withSession({ name, args }: Call, session: Transaction): unknown[] {
+  // Version 3 does not take a name for each method. Without one it follows the transaction's preference.
+  const readPreference = olderClients.length > 0 ? undefined : 'primary';
+  const all = withOptions(args, optionsIndexOf(name), { ...inTransaction, readPreference, session });
+  return all.map((each) => each ?? (name === 'aggregate' ? [] : {}));
+}
+
+/** A cursor gets its session when it is made, and takes its turns when it is read. */
+function openCursor(call: Call, send: (args: unknown[]) => unknown): unknown {
+  const { scope, pool, args } = call;
+  const stages: readonly unknown[] = Array.isArray(args[0]) ? args[0] : [];
+  const writes = stages.some((stage) => (propertyOf(stage, '$out') ?? propertyOf(stage, '$merge')) !== undefined);
+  const session = scope.isBegunOn(pool) && !writes ? sessions.get(scope) : undefined;
+  const cursor = send(session === undefined ? [...args] : withSession(call, session)) as Record<string, Method>;
+  if (session === undefined && !writes) return cursor;
+  let hasStarted = false;
+  let copy: Record<string, Method> | undefined;
+  for (const name of cursorReads) {
+    const original = cursor[name]?.bind(cursor);
+    // A cursor that outlasts the transaction unread is replaced by its clone, which has no session.
+    const read: Method = (...given) => {
+      if (propertyOf(session, 'hasEnded') === true && !hasStarted)
+        return (copy ??= cursor['clone']?.() as typeof cursor)[name]?.(...given);
+      hasStarted = true;
+      return original?.(...given);
+    };
+    const statement: Statement = writes ? { kind: 'apart', reason: 'statement' } : { kind: 'read' };
+    cursor[name] = (...given) => {
+      if (currentScope() !== scope) return read(...given);
+      const reading = runInScope(call, statement, () => read());
+      return typeof given[0] === 'function' ? callBack(reading, given[0] as Method) : reading;
+    };
+  }
+  return cursor;
+}
+
+/** Follows a transaction that the application has started on a session of its own. */
+function outerOf(session: Transaction, pool: Pool): OuterTransaction {
+  const known = outers.get(session);
+  if (known?.isOpen === true) return known;
+  const outer = new OuterTransaction(pool, session);
+  outers.set(session, outer);
+  if (known !== undefined) return outer;
+  const follow = (name: string, kind: Statement['kind']): void => {
+    const original = (propertyOf(session, name) as Method).bind(session);
+    Reflect.set(session, name, (...args: unknown[]) =>
+      outers.get(session)?.run({ kind }, async () => await original(...args)),
+    );
+  };
+  follow('commitTransaction', 'commit');
+  follow('abortTransaction', 'rollBack');
+  // After a failed commit, `withTransaction` starts again without an abort.
+  const start = (propertyOf(session, 'startTransaction') as Method).bind(session);
+  Reflect.set(session, 'startTransaction', (...args: unknown[]) => {
+    start(...args);
+    void outers.get(session)?.run({ kind: 'rollBack' }, () => Promise.resolve());
+  });
+  return outer;
+}
+
+/** Writes the inbox's record. `owner` is a client, or a connection of Mongoose. */
+async function transact(owner: object, work: (transaction: Transaction) => Promise<void>): Promise<boolean> {
+  const scope = currentScope();
+  const pool = poolOf(hasMethod(owner, 'getClient') ? (owner as { getClient(): unknown }).getClient() : owner);
+  const lease = pool === null ? undefined : scope?.borrow(pool)?.lease;
+  if (scope === null || lease === undefined) return false;
+  const write = ({ handle }: SessionConnection): Promise<void> => {
+    sessions.set(scope, handle);
+    return work(handle);
+  };
+  await lease.run({ kind: 'write' }, write).finally(() => lease.release(false));
+  return true;
+}

@@ -1,0 +1,141 @@
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { inTrace } from '../../prove/trace.js';
+import { classify } from '../../scope/connection/classify-statement.js';
+import { ignore, isAnswer, isJoinable, joined } from '../../scope/connection/pool.js';
+import { settleBefore } from '../../scope/join/closing.js';
+import { findRecovery } from '../../scope/sends/recovery-link.js';
+import { bindToScope, outside } from '../../scope/state/frames.js';
+import { log } from '../../telemetry/logger.js';
+import { belowOverrides, checkEarlierWrapper } from '../shared/checkout.js';
+import { beyondLimit } from '../shared/extra-connection.js';
+import { bindCallback, overlay, SqlPool } from '../shared/sql-pool.js';
+import type { Client, Route } from '../shared/sql-pool.js';
+import { sendBatch, takesBatches } from './batch-commit.js';
+
+/** A client of node-postgres. */
+export interface Raw {
+  query(...args: unknown[]): unknown;
+  release?(error?: unknown): void;
+  getTransactionStatus?(): string | null;
+}
+
+type Callback = (error: unknown, client?: Raw, release?: (error?: unknown) => void) => void;
+
+interface DriverPool {
+  connect(callback?: Callback): Promise<Raw> | undefined;
+  emit?(event: string, ...args: unknown[]): unknown;
+  on?(event: string, listener: (error: unknown, client: Raw) => void): unknown;
+  listenerCount?(event: string): number;
+}
+
+const longestTimerMs = 2 ** 31 - 1;
+
+export const client: Client<Raw> = {
+  dialect: 'postgresql',
+  async query(raw, statement, values, isPatient) {
+    const query = isPatient === true ? { text: statement, query_timeout: longestTimerMs } : statement;
+    const answer = await (raw.query(query, values) as Promise<{
+      rows?: unknown[];
+      rowCount?: number;
+      command: string;
+    }>);
+    return { rows: answer.rows ?? [], affected: answer.rowCount ?? 0, command: answer.command };
+  },
+  batchOf: (raw, plain) => (takesBatches(raw) ? (statements) => sendBatch(plain, statements) : null),
+  watch(raw, watch) {
+    const query = raw.query.bind(raw);
+    const route = watch.routeTo({ query });
+    raw.query = (...args) => (watch.passes(textOf(args[0])) ? query(...bindCallback(args)) : send(route, raw, args));
+    return { query };
+  },
+  standIn: (raw, route, lease) =>
+    overlay(raw, {
+      query: (...args: unknown[]) => send(route, raw, args),
+      release: (error?: unknown) => lease.release(Boolean(error)),
+      end: () => Promise.resolve(lease.release(true)),
+      getTransactionStatus: () => ((lease.isInTransaction ?? raw.getTransactionStatus?.() !== 'I') ? 'T' : 'I'),
+    }),
+};
+
+function textOf(config: unknown): string {
+  const text = typeof config === 'string' ? config : propertyOf(config, 'text');
+  return typeof text === 'string' ? text : '';
+}
+
+function send(route: Route<Raw>, like: Raw, [config, ...rest]: readonly unknown[]): unknown {
+  if (hasMethod(config, 'submit')) return submit(route, config as Submittable, rest);
+  const callback = [...rest, propertyOf(config, 'callback')].find((each) => typeof each === 'function');
+  const values = rest.find((each) => typeof each !== 'function');
+  // pg writes the callback into the config, so it gets one of its own.
+  const given: unknown = typeof config === 'object' ? Object.create(config, { callback: { writable: true } }) : config;
+  const statement = classify(textOf(config), values ?? propertyOf(config, 'values'), 'postgresql');
+  const timed = hasTimeout(config) || hasTimeout(propertyOf(like, 'connectionParameters'));
+  const described = timed ? { ...statement, mayTimeOut: true } : statement;
+  const result = route(described, async (raw) => await raw.query(given, values)).then((answer) =>
+    isAnswer(answer) ? { command: answer.command, rowCount: null, rows: [], fields: [] } : answer,
+  );
+  if (typeof callback !== 'function') return result;
+  result.then(
+    (answer) => process.nextTick(callback, null, answer),
+    (error: unknown) => process.nextTick(callback, error),
+  );
+  return undefined;
+}
+
+function hasTimeout(settings: unknown): boolean {
+  return typeof settings === 'object' && Boolean(propertyOf(settings, 'query_timeout'));
+}
+
+/** A cursor, a stream or a COPY. */
+interface Submittable {
+  handleError(error: unknown): void;
+}
+
+/** It keeps its connection while the code reads from it, which may query in between. */
+function submit(route: Route<Raw>, query: Submittable, rest: readonly unknown[]): Submittable {
+  const start = (raw: Raw): Promise<void> => Promise.resolve(void raw.query(query, ...rest));
+  route({ kind: 'apart', reason: 'session' }, start).catch((error: unknown) => query.handleError(error));
+  return query;
+}
+
+/** Recovery keeps a connection open in an idle service. Without a listener, a restart of the database would then end the process. */
+function onIdleError(pool: DriverPool, error: unknown): void {
+  if (pool.listenerCount?.('error') === 1) log.warn(`an idle connection was lost.`, error);
+}
+
+/** Joins a Pool of node-postgres. Its `query` goes through `connect`. */
+export function joinDriverPool(given: unknown): void {
+  const target = given as DriverPool;
+  if (
+    joined.has(target) ||
+    !isJoinable(hasMethod(given, 'connect') && typeof propertyOf(given, 'idleCount') === 'number', 'a Pool of pg')
+  )
+    return;
+  joined.add(target);
+  const methods = belowOverrides(target, ['connect']);
+  const connect = methods.connect.bind(target);
+  const acquire = (): Promise<Raw> => connect() as Promise<Raw>;
+  const release = (raw: Raw, isBroken: boolean): void => raw.release?.(isBroken);
+  const pool = new SqlPool(client, {
+    acquire,
+    release,
+    findExtra: () => beyondLimit(propertyOf(target, 'options'), 'max', { acquire, release }),
+    hasHiddenHooks: checkEarlierWrapper(target, 'connect'),
+    emit: (event, standIn) => target.emit?.(event, ...(event === 'release' ? [undefined, standIn] : [standIn])),
+  });
+  settleBefore(target, 'end', pool);
+  target.on?.('release', (error, raw) => pool.noteRelease(raw, Boolean(error)));
+  if (findRecovery() !== null) target.on?.('error', (error) => onIdleError(target, error));
+  methods.connect = (callback): Promise<Raw> | undefined => {
+    const borrowed = pool.borrow();
+    if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));
+    // The pool calls back in the context of whoever has released a connection.
+    const onReal: Callback = (error, raw, release) => callback(error, raw && pool.watch(raw), release);
+    if (borrowed === null) return inTrace(undefined, connect.bind(null, bindToScope(onReal)));
+    borrowed.then(
+      (standIn) => process.nextTick(callback, undefined, standIn, (error?: unknown) => standIn.release?.(error)),
+      (error: unknown) => process.nextTick(callback, error, undefined, ignore),
+    );
+    return undefined;
+  };
+}

@@ -1,0 +1,8 @@
+import { Sequelize } from 'sequelize';
+import type { Join, Opened } from '../shared/open-database.js';
+import type { Database } from './database.js';
+
+export function openDatabase(url: string, join: Join): Promise<Opened<Database>> {
+  const database = join(new Sequelize(url, { logging: false }));
+  return Promise.resolve({ database, close: () => database.close() });
+}

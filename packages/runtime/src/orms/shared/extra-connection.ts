@@ -1,0 +1,29 @@
+// Connections beyond the size of a pool. The pool itself makes them, so that its settings and hooks apply.
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { ignore } from '../../scope/connection/pool.js';
+import type { Source } from './sql-pool.js';
+
+/** For the pools of pg and mysql2, which compare their size with a setting as soon as they are asked. */
+export function beyondLimit<Raw>(settings: unknown, limit: string, source: Source<Raw>): Source<Raw> | null {
+  const size = propertyOf(settings, limit);
+  if (typeof size !== 'number') return null;
+  return {
+    acquire() {
+      Reflect.set(settings as object, limit, Infinity);
+      try {
+        return source.acquire();
+      } finally {
+        Reflect.set(settings as object, limit, size);
+      }
+    },
+    release: (raw) => source.release(raw, true),
+  };
+}
+
+/** For the pools of Knex and Sequelize, which keep the functions that open and close a connection. */
+export function fromFactory<Raw>(factory: unknown, create: string, destroy: string): Source<Raw> | null {
+  if (!hasMethod(factory, create) || !hasMethod(factory, destroy)) return null;
+  const call = async (method: string, ...args: unknown[]): Promise<Raw> =>
+    (await Reflect.apply(propertyOf(factory, method) as () => unknown, factory, args)) as Raw;
+  return { acquire: () => call(create), release: (raw): void => void call(destroy, raw).catch(ignore) };
+}

@@ -1,0 +1,32 @@
+import type { DataSource } from 'typeorm';
+import { SqlNames } from '../../store/shared/sql-names.js';
+
+/** What TypeORM tells of a statement, from 0.3.18 on. Older ones tell nothing, and the relay finds by itself what was stored. */
+interface Told {
+  readonly query: string;
+  readonly queryRunner: object;
+}
+
+/** Calls `wake` after each commit of this process that stored something in the outbox. */
+export function wakeOnCommit(dataSource: DataSource, wake: () => void): void {
+  const storing = new WeakSet<object>();
+  const insert = `INSERT INTO ${bare(new SqlNames('"').outbox)} `;
+  const subscriber = {
+    afterQuery({ query, queryRunner }: Told): void {
+      if (query.startsWith('INSERT') && bare(query.slice(0, 200)).startsWith(insert)) storing.add(queryRunner);
+    },
+    afterTransactionCommit({ queryRunner }: Pick<Told, 'queryRunner'>): void {
+      if (storing.delete(queryRunner)) wake();
+    },
+    afterOutboxCommit: wake,
+    afterTransactionRollback({ queryRunner }: Pick<Told, 'queryRunner'>): void {
+      storing.delete(queryRunner);
+    },
+  };
+  (dataSource.subscribers as object[]).push(subscriber);
+}
+
+/** Databases quote names differently. */
+function bare(text: string): string {
+  return text.replace(/["`]/g, '');
+}

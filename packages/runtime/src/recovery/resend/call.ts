@@ -1,9 +1,0 @@
-import { CallPublisher } from '../../relay/call-publisher.js';
-import type { Resender } from '../types.js';
-
-const publisher = new CallPublisher((): undefined => undefined);
-
-/** Repeats a call into a package that has no bus of its own here. */
-export const callResender: Resender = {
-  send: (client, message, route) => publisher.publishCaptured({ ...route, findClient: () => client }, message),
-};

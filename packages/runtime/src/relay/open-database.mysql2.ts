@@ -1,9 +1,0 @@
-import { createPool } from 'mysql2/promise';
-import type { Database } from '../database.mysql2.js';
-import type { OpenDatabase } from './process.js';
-
-/** The relay uses a second connection only while it works off a backlog. */
-export function openDatabase(url: string): Promise<OpenDatabase<Database>> {
-  const database = createPool({ uri: url, connectionLimit: 2 });
-  return Promise.resolve({ database, close: () => database.end() });
-}

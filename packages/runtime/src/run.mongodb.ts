@@ -1,9 +1,0 @@
-import type { Transaction } from './database.mongodb.js';
-
-/** A connection that takes SQL. MongoDB has none. */
-export interface Runner {
-  runStatement<Row>(statement: string, values: readonly unknown[]): Promise<{ readonly rows: readonly Row[] }>;
-}
-
-/** What the commands on the outbox and the inbox run in. */
-export type Handle = Transaction;

@@ -1,0 +1,121 @@
+// The functions by which a handler opens and controls a scope.
+import { AsyncResource } from 'async_hooks';
+import { findOrigin } from '../prove/trace-text.js';
+import { inTrace, isTraceOn } from '../prove/trace.js';
+import { commitScope } from './one-transaction/run.js';
+import { openScope } from './open.js';
+import { keepOpen } from './quiet/levels.js';
+import { openFrame, outside } from './state/frames.js';
+import { quietOf } from './state/join-link.js';
+import { toScopeOptions } from './state/options.js';
+import type {
+  HandlerOptions,
+  LevelOptions,
+  QuietScopeOptions,
+  Routes,
+  ScopeOptions,
+  SendMode,
+  TransactionScopeOptions,
+} from './state/options.js';
+import { isQuiet, track } from './state/scope.js';
+import { shareFunctions } from './state/shared-functions.js';
+
+export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode, TransactionScopeOptions };
+
+/**
+ * Runs `work` so that its writes and its `capture`d messages commit together or not at all. A query takes part through
+ * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
+ *
+ * With `quiet`, nothing is rolled back: each message is stored, committed with the write before it, and sent in its place.
+ * If `work` is not async, what it throws at once is thrown at once.
+ */
+export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>): Promise<T> {
+  return openScope(withOrigin(options, withOutbox), work);
+}
+
+type Work<T> = () => PromiseLike<T>;
+
+/**
+ * Runs `work`. Each `capture`d message is stored in the outbox in one transaction with the write before it, and then sent
+ * as before. If the process dies or the broker is down, recovery sends it later, and `work` gets no error for the outage.
+ * No write is ever rolled back.
+ */
+export function dualPublish<T>(routes: Routes, work: Work<T>): Promise<T>;
+export function dualPublish<T>(routes: Routes, options: HandlerOptions, work: Work<T>): Promise<T>;
+export function dualPublish<T>(routes: Routes, second: HandlerOptions | Work<T>, third?: Work<T>): Promise<T> {
+  return runHandler('dual-publish', routes, second, third);
+}
+
+/** Like `dualPublish`, but only stores each message. The relay sends it, and the publish returns a placeholder. */
+export function storeOnly<T>(routes: Routes, work: Work<T>): Promise<T>;
+export function storeOnly<T>(routes: Routes, options: HandlerOptions, work: Work<T>): Promise<T>;
+export function storeOnly<T>(routes: Routes, second: HandlerOptions | Work<T>, third?: Work<T>): Promise<T> {
+  return runHandler('outbox-only', routes, second, third);
+}
+
+function runHandler<T>(
+  stage: ScopeOptions['stage'],
+  routes: Routes,
+  second: HandlerOptions | Work<T>,
+  third: Work<T> | undefined,
+): Promise<T> {
+  const called = stage === 'dual-publish' ? dualPublish : storeOnly;
+  const work = third ?? second;
+  if (typeof work !== 'function') throw new TypeError(`The last argument of ${called.name} must be a function.`);
+  const options = toScopeOptions(stage, routes, typeof second === 'function' ? {} : second);
+  return openScope(withOrigin(options, called), work);
+}
+
+/** In a trace, adds the place from which the application has called a function of this file. */
+function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown): LevelOptions {
+  return isTraceOn() ? { origin: findOrigin(called), ...options } : options;
+}
+
+/**
+ * With a joined pool: stores the scope's messages so far, commits and sends them. The next write begins a new transaction, so
+ * a call in between, such as a payment, holds no locks. It does nothing outside a scope, and in a quiet one that has joined
+ * an inbox or a scope that is not quiet. With `ifQuiet`, it leaves any scope alone that is one transaction.
+ */
+export async function commitSoFar(options?: { readonly ifQuiet: boolean }): Promise<void> {
+  const frame = openFrame();
+  if (frame === null) return;
+  if (isQuiet(frame.scope)) await frame.scope.quiet.transaction?.commitSoFar();
+  else if (frame.options.quiet !== true && options?.ifQuiet !== true) await commitScope(frame.scope);
+}
+
+/**
+ * Makes the scope wait for work that its caller does not await: a promise, or each call of a callback, such as that of
+ * `forEach`. If that work fails, the scope rolls back. A quiet scope only stays open for it.
+ */
+export function waitFor<T>(work: T): T {
+  const scope = openFrame()?.scope;
+  if (scope === undefined) return work;
+  if (typeof work === 'function' && Reflect.get(work, 'then') === undefined) {
+    return function (this: unknown, ...args: unknown[]): unknown {
+      return waitFor<unknown>(Reflect.apply(work, this, args));
+    } as unknown as T;
+  }
+  if (isQuiet(scope)) return keepOpen(scope, work);
+  const watched = Promise.resolve(work).catch((error: unknown) => {
+    scope.failure ??= { error };
+  });
+  void track(scope, watched);
+  return work;
+}
+
+/** Runs a call after the commit, in order with the messages, and not at all after a rollback. Outside a scope it runs at once. */
+export function afterCommit<T>(call: () => T, mode: SendMode = 'awaited'): T | undefined {
+  const frame = openFrame();
+  const run = (): T => inTrace(undefined, call);
+  if (frame === null) return run();
+  const quiet = quietOf(frame.scope);
+  if (quiet !== null) {
+    const inContext = new AsyncResource('OutboxCall');
+    const runLater = (): T => inContext.runInAsyncScope(() => outside(call));
+    quiet.add({ rows: [], mode, frame, run: runLater, isDeferred: true, isCall: true });
+  } else if (isQuiet(frame.scope)) return run();
+  else frame.scope.deferred.push({ rows: [], mode, frame, run });
+  return undefined;
+}
+
+shareFunctions({ waitFor, afterCommit });

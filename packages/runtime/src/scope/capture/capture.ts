@@ -1,0 +1,315 @@
+import { types } from 'util';
+import { expectCall, reportsResult, watchResult, watchSend } from '../../brokers/direct-publish.js';
+import type { Bus, ClientCall } from '../../brokers/shared/bus.js';
+import { hasMethod } from '../../common/reflection.js';
+import { findMock, isTestRun, lacksSettings } from '../../common/test-doubles.js';
+import type { CapturedRoute } from '../../message/delivery.js';
+import { currentTrace, findPreload } from '../../prove/trace.js';
+import type { Trace } from '../../prove/trace.js';
+import { traceMessages } from '../../prove/traced-messages.js';
+import type { OutboxRow } from '../../store/shared/types.js';
+import { log } from '../../telemetry/logger.js';
+import { reportUnknownClient, reportUnstored } from '../../telemetry/scope-reports.js';
+import { commitScope } from '../one-transaction/run.js';
+import type { PublisherCall } from '../sends/recovered-send.js';
+import { findRecovery } from '../sends/recovery-link.js';
+import { currentEventIds, frames, outside, switchedOff } from '../state/frames.js';
+import type { SendMode } from '../state/options.js';
+import { isQuiet, nameOf, track } from '../state/scope.js';
+import type { Frame } from '../state/scope.js';
+import { shareFunctions } from '../state/shared-functions.js';
+import { warnOfMissingId, warnOfSharedId } from './id-warnings.js';
+import { publishQuietly } from './quiet-publish.js';
+import { modeOf, newId, readRows } from './read-rows.js';
+import type { Call, ReadRows, Send } from './read-rows.js';
+
+export type { Bus, ClientCall };
+
+/**
+ * Inside `withOutbox`, stores the message of one call and sends it after the commit:
+ * `await capture(kafkaBus, producer).send(record)`. Outside a scope it returns the client.
+ * Directly in `withInbox` it only waits with the send until the commit.
+ */
+export function capture<Client>(bus: Bus, client: Client): Client {
+  const frame = frameFor(bus);
+  const isWatched = frame !== null || traceFor(bus) !== null || (switchedOff.getStore() ?? findPreload()) !== undefined;
+  if (!isWatched) return client;
+  if (client === null || client === undefined)
+    return storesWithoutClient(frame, bus) ? unconnected(frame, bus) : client;
+  const methods = Object(client) as Record<string, (...args: readonly unknown[]) => unknown>;
+  const get =
+    (_: object, method: string) =>
+    (...args: unknown[]) =>
+      publish(frame, bus, { client, method, args, notesSend: true }, (sent, onSent) =>
+        onSent === undefined ? methods[method]?.(...sent) : watchSend(methods, method, sent, onSent),
+      );
+  return new Proxy({}, { get }) as Client;
+}
+
+/** Whether the message of a client that is not connected yet can be stored, and will be sent. */
+function storesWithoutClient(frame: Frame | null, { transport, clientFields }: Bus): frame is Frame {
+  if (frame?.options.recover !== true || clientFields !== undefined) return false;
+  const { stage, events } = frame.options;
+  const routes = events.filter((route) => route.transport === transport);
+  if (routes.length === 0 || isTestRun) return false;
+  return stage === 'outbox-only' || routes.every(({ type }) => findRecovery()?.isRecovered(type) === true);
+}
+
+/** Stands in for a client that is not connected yet. Each of its sends fails. */
+function unconnected<Client>(frame: Frame, bus: Bus): Client {
+  const get =
+    (_: object, method: string) =>
+    (...args: unknown[]) =>
+      publish(frame, bus, { method, args, notesSend: true }, (_args, onSent) => {
+        const error = new TypeError(`Cannot call '${method}', because the client is not connected yet.`);
+        onSent?.fail?.(error, false);
+        throw error;
+      });
+  return new Proxy({}, { get }) as Client;
+}
+
+/** Like `capture`, for a send that needs more than one call, such as opening a channel first. All of `send` is deferred. */
+export function captureCall<Args extends unknown[] | [], Result>(
+  bus: Bus,
+  call: ClientCall<Args>,
+  send: (...args: Args) => Result,
+): Result {
+  const frame = frameFor(bus);
+  if (frame === null) return publish(null, bus, call, (args) => send(...(args as Args))) as Result;
+  // The guard of a publisher that is not async has to throw in its place.
+  if (call.isGuarded === true && !call.client && !storesWithoutClient(frame, bus)) return send(...call.args);
+  // The callback for a function of a package is nothing but its call, so it has that call's result.
+  const isPlain = bus.transport === 'call';
+  const given = isPlain ? { ...call, notesSend: true } : call;
+  let hasRun = false;
+  const answer = publish(frame, bus, { ...given, isBlock: true }, (sent, onSent) => {
+    hasRun = true;
+    const run = (): Result => send(...(sent as Args));
+    if (onSent === undefined) return run();
+    return isPlain ? watchResult(call.method, run(), onSent) : expectCall(sent, onSent, run);
+  });
+  const isDirect = hasRun || isQuiet(frame.scope) || lacksSettings(call.client, bus.clientFields);
+  const result: unknown = isDirect ? answer : Promise.resolve();
+  return result as Result;
+}
+
+/**
+ * Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination.
+ * With 'recovered', the error of a send that recovery takes over passes through the publisher's own code, and stops here.
+ * With 'withdrawn', a quiet scope treats the sends as under `withdraw`, whatever it does with its others.
+ */
+export function sendAs<T>(
+  send: SendMode | 'recovered' | 'withdrawn',
+  call: () => T,
+  ownRoutes: readonly CapturedRoute[] = [],
+): T {
+  const frame = frames.getStore();
+  if (frame === undefined) return call();
+  if (send === 'recovered') return stopError(frame, call);
+  if (send === 'withdrawn') {
+    const options = { ...frame.options, recover: false, withdraw: true };
+    return isQuiet(frame.scope) ? frames.run({ ...frame, options, parent: frame }, call) : call();
+  }
+  const events = ownRoutes.length > 0 ? ownRoutes : frame.options.events;
+  const start = send === 'unawaited' ? { messagesBefore: frame.scope.quiet?.transaction?.messageCount ?? 0 } : {};
+  return frames.run({ ...start, ...frame, options: { ...frame.options, send, events }, parent: frame }, call);
+}
+
+function stopError<T>(frame: Frame, call: () => T): T {
+  const publisherCall: PublisherCall = { send: null, stopsError: false, isBuffered: false };
+  const result = frames.run({ ...frame, publisherCall, parent: frame }, call);
+  if (!hasMethod(result, 'then')) return result;
+  publisherCall.stopsError = true;
+  const stopped: unknown = Promise.resolve(result).catch(async (error: unknown) => {
+    if ((await publisherCall.send?.outlasts(error, publisherCall)) !== true) throw error;
+  });
+  return stopped as T;
+}
+
+shareFunctions({ capture, captureCall });
+
+function frameFor({ transport }: Bus): Frame | null {
+  const frame = frames.getStore();
+  if (frame === undefined || frame.scope.isOpen) return frame ?? null;
+  const { scope, options } = frame;
+  if (options.isOff === true || !options.events.some((route) => route.transport === transport)) return null;
+  if (scope.quiet !== undefined) return frame;
+  reportUnstored(nameOf(scope), scope.hasCommittedEarly ? 'early-commit' : 'late', 1);
+  if (!scope.hasCommittedEarly)
+    log.error(
+      'a message was published after its scope had ended, so it is sent without being stored. Await the publisher.',
+    );
+  return null;
+}
+
+function traceFor({ transport }: Bus): Trace | null {
+  const trace = currentTrace();
+  return trace?.routes.some((route) => route.transport === transport) === true ? trace : null;
+}
+
+/** Defers a call, or makes it if there is no scope. A trace records it in the same way in both cases. */
+function publish(frame: Frame | null, bus: Bus, written: Call, sendWritten: Send): unknown {
+  const trace = traceFor(bus);
+  const given = { bus, call: written, send: sendWritten, routes: trace?.routes ?? [], marks: {} };
+  const { call, send, marks } = findPreload()?.adapt(given) ?? given;
+  const sendAtOnce = (): unknown => send(switchedOff.getStore() === undefined ? call.args : withOwnIds(bus, call));
+  if (trace === null) return frame === null ? sendAtOnce() : defer(frame, bus, call, send);
+  const isMocked = findMock(call.client, call.method) !== null || lacksSettings(call.client, bus.clientFields);
+  const traced = traceMessages(trace, previewRows(trace.routes, bus, call), { isMocked, ...marks });
+  if (frame === null) return traced.send(sendAtOnce);
+  const sendTraced: Send = (args, onSent) => traced.send(() => send(args, onSent));
+  if (isQuiet(frame.scope)) return sendQuietly(frame, bus, call, sendTraced, (rows) => traced.link(rows));
+  const before = frame.scope.deferred.length;
+  const result = defer(frame, bus, call, sendTraced);
+  traced.link(frame.scope.deferred.slice(before).flatMap(({ rows }) => rows));
+  return result;
+}
+
+/** Reads a call without answering its callback or using up the ids of its scope. */
+function previewRows(events: readonly CapturedRoute[], bus: Bus, call: Call): readonly OutboxRow[] | null {
+  try {
+    return outside(() => readRows({ events }, bus, { ...call, args: withOwnCallback(call.args) })).rows;
+  } catch {
+    return null;
+  }
+}
+
+function sendQuietly(
+  frame: Frame,
+  bus: Bus,
+  call: Call,
+  send: Send,
+  onRead?: (rows: ReadRows['rows']) => void,
+): unknown {
+  const { options } = frame;
+  const read = (given: Call): ReadRows => {
+    const found = readRows(options, bus, given);
+    for (const row of found.rows) warnOfSharedId(frame, row);
+    for (const row of found.rows) warnOfMissingId(row);
+    onRead?.(found.rows);
+    return found;
+  };
+  const type = options.events.find(({ transport }) => transport === bus.transport)?.type ?? '';
+  return publishQuietly({ frame, bus, call, send, read, mode: modeOf(options, type) });
+}
+
+function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const { scope, options } = frame;
+  if (scope.quiet !== undefined) return sendQuietly(frame, bus, call, send);
+  const mock = findMock(call.client, call.method);
+  if (options.inbox !== undefined || options.isOff === true)
+    return mock === null || usesDatabase(frame) ? postpone(frame, bus, call, send) : send(call.args);
+  if (mock !== null) return callMock(frame, bus, call, send);
+  if (lacksSettings(call.client, bus.clientFields)) return sendUnstored(frame, bus, call, send);
+  // A test without a database stores nothing, so its client gets the call without the id.
+  const isUnitTest = (): boolean => isTestRun && !usesDatabase(frame);
+  try {
+    const { rows, mode, args, result } = readRows(options, bus, call);
+    for (const row of rows) warnOfSharedId(frame, row);
+    for (const row of rows) warnOfMissingId(row);
+    scope.deferred.push({
+      rows,
+      mode,
+      frame,
+      reportsSend: call.notesSend === true && reportsResult(call.method, args),
+      isBlock: call.isBlock === true,
+      run: (onSent) => settle(bus, call, send(isUnitTest() ? withOwnCallback(call.args) : args, onSent)),
+    });
+    return result;
+  } catch (error) {
+    // A unit test often leaves the destination unset.
+    if (isUnitTest() && /its destination is/.test(String(error))) return sendUnstored(frame, bus, call, send);
+    // Even if the publisher catches this, the write must not commit without its event.
+    scope.failure ??= { error };
+    throw error;
+  }
+}
+
+function settle(bus: Bus, { isBlock }: Call, result: unknown): unknown {
+  return isBlock === true || bus.settle === undefined ? result : bus.settle(result);
+}
+
+function usesDatabase({ scope: { transaction, joined } }: Frame): boolean {
+  return transaction.writes > 0 || transaction.hasBegun || joined !== null;
+}
+
+/** A mock gets the call as it is written, at both stages. Its row is stored too, if the call names a destination. */
+function callMock(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const { deferred } = frame.scope;
+  // A spy may reach a real subscriber, which has to find the write committed.
+  const waits = usesDatabase(frame) && findMock(call.client, call.method) === 'spy';
+  const args = withOwnCallback(call.args);
+  let read: ReadRows;
+  try {
+    read = readRows(frame.options, bus, waits ? call : { ...call, args });
+  } catch {
+    return sendUnstored(frame, bus, call, send);
+  }
+  deferred.push({ rows: read.rows, mode: read.mode, frame, run: (): undefined => undefined });
+  if (!waits) return sendNow(frame, call, send);
+  deferred.push({ rows: [], mode: read.mode, frame, run: () => settle(bus, call, send(args)) });
+  return read.result;
+}
+
+/** Gives the caller the client's own answer. As with a deferred send, a rejection does not undo the writes before it. */
+function sendNow(frame: Frame, call: Call, send: Send): unknown {
+  const result = send(call.args);
+  if (!usesDatabase(frame) || !types.isPromise(result)) return result;
+  return Promise.resolve(result).catch(async (error: unknown) => {
+    if (frames.getStore()?.scope.isOpen === true) await commitScope(frame.scope);
+    throw error;
+  });
+}
+
+/** Sends a message whose destination cannot be read, as the code did without an outbox. With a database, that is reported. */
+function sendUnstored(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const name = nameOf(frame.scope);
+  const report = (): void =>
+    usesDatabase(frame) ? reportUnknownClient(name, bus.transport) : reportUnstored(name, 'no-write', 1);
+  frame.scope.deferred.push({ rows: [], mode: 'caught', frame, run: report });
+  if (!usesDatabase(frame) || findMock(call.client, call.method) !== null) return sendNow(frame, call, send);
+  // It may be a wrapper of a real client, whose subscriber has to find the write committed.
+  return track(frame.scope, commitScope(frame.scope)).then(() => send(call.args));
+}
+
+/** Replaces a callback that ends the arguments, so that the caller's is not called twice. */
+function withOwnCallback(args: readonly unknown[]): readonly unknown[] {
+  const report = (error: unknown): void => {
+    if (error !== null && error !== undefined) log.error('a send failed after the commit.', error);
+  };
+  return typeof args[args.length - 1] === 'function' ? [...args.slice(0, -1), report] : args;
+}
+
+/** Returns the arguments of a send that is not stored: as they are written, unless they pass on the id of another message. */
+function withOwnIds(bus: Bus, call: Call): readonly unknown[] {
+  const ids = currentEventIds();
+  const before = ids?.copies;
+  try {
+    const { args } = bus.read({ ...call, args: withOwnCallback(call.args) }, newId);
+    if (ids?.copies === before) return call.args;
+    const callback = call.args[call.args.length - 1];
+    return typeof callback === 'function' ? [...args.filter((each) => typeof each !== 'function'), callback] : args;
+  } catch {
+    return call.args;
+  }
+}
+
+/** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
+function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
+  const callback = call.args[call.args.length - 1];
+  const { options } = frame;
+  const args = withOwnIds(bus, call);
+  frame.scope.deferred.push({
+    rows: [],
+    mode: options.isOff === true ? modeOf(options, previewRows(options.events, bus, call)?.[0]?.type ?? '') : 'caught',
+    frame,
+    run: () => settle(bus, call, send(withOwnCallback(args))),
+  });
+  try {
+    return bus.read(call, newId).result;
+  } catch {
+    // Nothing is stored, so it is for the client to refuse the call. A callback cannot wait for that: the commit may wait for it.
+    if (typeof callback === 'function') process.nextTick(callback, null);
+    return Promise.resolve();
+  }
+}

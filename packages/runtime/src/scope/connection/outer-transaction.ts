@@ -1,0 +1,115 @@
+import { clearTimeout, setTimeout } from 'timers';
+import { checkRows, dropsSend } from '../../prove/crash-pass.js';
+import { findTracedRow, isTracing } from '../../prove/trace.js';
+import type { Handle } from '../../store/run.js';
+import { outside } from '../state/frames.js';
+import type { Deferred } from '../state/scope.js';
+import { limits } from './pool.js';
+import type { Pool, Statement } from './pool.js';
+import { SavepointLog } from './savepoint-log.js';
+
+/** What a scope leaves with a transaction that is not its own. */
+export interface Follower {
+  beforeCommit?(): Promise<void>;
+  /** Never rejects. */
+  afterCommit?(): Promise<void>;
+  afterRollBack?(): void;
+  /** Called if the code seems to end the transaction neither way. It may still do so. */
+  whenLeftOpen?(): void;
+}
+
+/** A real transaction of the application in which a scope has written, such as that of the handler's caller. */
+export class OuterTransaction {
+  isOpen = true;
+  hasCommitted = false;
+  private readonly log = new SavepointLog<Follower>();
+  private running = 0;
+  private timer: ReturnType<typeof setTimeout> | null = null;
+
+  readonly pool: Pool;
+  readonly handle: Handle;
+
+  constructor(pool: Pool, handle: Handle) {
+    this.pool = pool;
+    this.handle = handle;
+  }
+
+  get hasFollowers(): boolean {
+    return this.log.entries.length > 0;
+  }
+
+  follow(follower: Follower): void {
+    this.log.entries.push(follower);
+    if (follower.whenLeftOpen !== undefined) this.watchForPause();
+  }
+
+  leaveOpen(): void {
+    this.stopTimer();
+    if (this.isOpen) for (const follower of this.log.entries.slice()) follower.whenLeftOpen?.();
+  }
+
+  private watchForPause(): void {
+    this.stopTimer();
+    const isAwaited = this.log.entries.some((follower) => follower.whenLeftOpen !== undefined);
+    if (isAwaited && this.running === 0) this.timer = outside(() => setTimeout(() => this.leaveOpen(), limits.idleMs));
+  }
+
+  private stopTimer(): void {
+    if (this.timer !== null) clearTimeout(this.timer);
+    this.timer = null;
+  }
+
+  /** Notes in the trace that messages have their rows here. A crash pass reads those at once, since a test may never commit. */
+  async traceRows(messages: readonly Deferred[]): Promise<void> {
+    if (!isTracing()) return;
+    const mark = (isUncommitted: boolean): void => {
+      for (const row of messages.flatMap(({ rows }) => rows)) findTracedRow(row)?.update({ isUncommitted });
+    };
+    mark(true);
+    this.follow({ afterCommit: () => Promise.resolve(mark(false)) });
+    for (const { rows, frame } of messages)
+      await outside(() => checkRows(rows.filter(dropsSend), frame.options.events, (work) => work(this.handle)));
+  }
+
+  /** Runs a statement of the transaction. `isCommitted` reads the answer to a COMMIT. */
+  async run<T>(
+    { kind, name }: Statement,
+    send: () => Promise<T>,
+    isCommitted: (result: T) => boolean = () => true,
+  ): Promise<T> {
+    this.stopTimer();
+    if (kind === 'commit') return this.commit(send, isCommitted);
+    if (kind === 'rollBack') this.isOpen = false;
+    if (kind === 'rollBack' || kind === 'rollBackTo')
+      for (const each of this.log.rollBack(name)) each.afterRollBack?.();
+    if (kind === 'savepoint') this.log.setSavepoint(name ?? '');
+    this.running += 1;
+    try {
+      return await send();
+    } finally {
+      this.running -= 1;
+      this.watchForPause();
+    }
+  }
+
+  private async commit<T>(send: () => Promise<T>, isCommitted: (result: T) => boolean): Promise<T> {
+    for (const follower of this.log.entries.slice()) await follower.beforeCommit?.();
+    const result = await send().finally(() => (this.isOpen = false));
+    const followers = this.log.rollBack();
+    this.hasCommitted = isCommitted(result);
+    if (this.hasCommitted && followers.length > 0) await outside(() => runAfterCommit(followers));
+    return result;
+  }
+}
+
+/** The caller still holds its connection, so it does not wait long for a slow broker, or a call that needs the pool. */
+function runAfterCommit(followers: readonly Follower[]): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, limits.patienceMs);
+    const runAll = async (): Promise<void> => {
+      for (const follower of followers) await follower.afterCommit?.();
+      clearTimeout(timer);
+    };
+    void runAll().then(resolve);
+  });
+}

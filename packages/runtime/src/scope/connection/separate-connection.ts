@@ -1,0 +1,91 @@
+// Statements of the outbox that run on a connection of their own.
+import { clearTimeout, setTimeout } from 'timers';
+import { processWide } from '../../common/process-wide.js';
+import { isTestRun } from '../../common/test-doubles.js';
+import type { Handle } from '../../store/run.js';
+import { hasCode } from '../../store/shared/database-errors.js';
+import { noteSent } from '../sends/mark-sent.js';
+import { allowsReadCommitted, noteRefusedLevel } from './mysql-traits.js';
+import { ignore, limits } from './pool.js';
+import type { Connection, Pool } from './pool.js';
+
+export type Work = (handle: Handle) => Promise<void>;
+
+const known = processWide<{ joined: Pool | null; used: Pool | null }>('pools', { joined: null, used: null });
+
+/** Oldest first. A process that makes pools again and again without closing them must not keep them all. */
+const open = processWide('openPools', new Set<Pool>());
+const maxOpen = 8;
+/** For clients that are made later than their join. Each notes its pool if there is one by now. */
+export const lateJoins = processWide<(() => void)[]>('lateJoins', []);
+
+export function notePool(pool: Pool, state: 'joined' | 'used' | 'closed'): void {
+  if (state === 'closed') return void open.delete(pool);
+  known[state] = pool;
+  if (open.add(pool).size > maxOpen) open.delete(Array.from(open)[0] ?? pool);
+}
+
+export function findOpenPools(): readonly Pool[] {
+  if (known.joined === null && known.used === null) for (const join of lateJoins) join();
+  return Array.from(open);
+}
+
+/** Returns the pool for a scope that has sent no statement. A unit test must not be the first to connect. */
+export function findProcessPool(): Pool | null {
+  return known.used ?? (isTestRun ? null : known.joined);
+}
+
+export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) => void {
+  // A note that waits may follow the close of its pool. Prisma and MongoDB would connect again, and Jest fails on a late warning.
+  const mayGather = isQuiet && !isTestRun && pool.dialect !== 'mongodb' && pool.isInterchangeable !== true;
+  const alone = (work: Work, isOneStatement?: boolean): Promise<void> => runAlone(pool, work, isOneStatement);
+  return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone, mayGather), { runAlone: alone });
+}
+
+/** Only on MySQL does work that locks rows take several statements, and so a transaction. */
+export async function runAlone(pool: Pool, work: Work, isOneStatement = false): Promise<void> {
+  return runOn(await pool.acquire(), pool, work, isOneStatement);
+}
+
+/** Opens an extra connection if the pool has none within `waitMs`. The service's own statements may hold them all for long. */
+export async function runUrgently(pool: Pool, work: Work, waitMs: number): Promise<void> {
+  const usual = pool.acquire();
+  const isInTime = await endsInTime(usual, waitMs).catch(() => false);
+  const extra = isInTime ? null : await pool.acquireExtra?.()?.catch((): null => null);
+  if (extra) usual.then((connection) => connection.release(false), ignore);
+  return runOn(extra ?? (await usual), pool, work, false);
+}
+
+async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatement: boolean): Promise<void> {
+  const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
+  let isBroken = true;
+  try {
+    if (needsTransaction) await connection.begin(await allowsReadCommitted(pool, connection));
+    await work(connection.handle);
+    if (needsTransaction) await connection.commit();
+    isBroken = false;
+  } catch (error) {
+    noteRefusedLevel(pool, error);
+    // A missing table leaves the connection intact, and Knex logs each connection that it has to drop.
+    isBroken = !hasCode(error, /^(?:42P01|ER_NO_SUCH_TABLE)$/);
+    if (needsTransaction) await connection.rollBack().catch(() => (isBroken = true));
+    throw error;
+  } finally {
+    connection.release(isBroken);
+  }
+}
+
+/** Rejects if it takes too long: the caller may itself hold the last connection of the pool. */
+export async function runAloneInTime(pool: Pool, work: Work): Promise<void> {
+  let isLate = false;
+  isLate = !(await endsInTime(runAlone(pool, (handle) => (isLate ? Promise.resolve() : work(handle)))));
+  if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
+}
+
+/** Resolves to false if a promise is still pending after that time. */
+export function endsInTime(promise: Promise<unknown>, waitMs = limits.patienceMs): Promise<boolean> {
+  return new Promise((resolve, reject) => {
+    const timer = setTimeout(resolve, waitMs, false);
+    void promise.then(() => resolve(true), reject).then(() => clearTimeout(timer));
+  });
+}

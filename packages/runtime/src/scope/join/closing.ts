@@ -1,0 +1,43 @@
+// A clean shutdown closes the pool. The notes of sends have to be written before that, or recovery would repeat those sends.
+import { setTimeout } from 'timers';
+import { hasMethod, propertyOf } from '../../common/reflection.js';
+import { isTestRun } from '../../common/test-doubles.js';
+import type { Pool } from '../connection/pool.js';
+import { endsInTime, notePool } from '../connection/separate-connection.js';
+import { flushSendNotes, hasNotes } from '../sends/mark-sent.js';
+import { heldRows } from '../sends/recovery-link.js';
+
+const pollMs = 5;
+
+/** Makes the method that closes a pool wait for the sends under way and their notes, if there are any. */
+export function settleBefore(target: object, method: string, pool: Pool): void {
+  if (!hasMethod(target, method)) return;
+  const close = propertyOf(target, method) as (...args: unknown[]) => unknown;
+  Reflect.set(target, method, function (this: unknown, ...args: unknown[]): unknown {
+    const closeNow = (): unknown => {
+      notePool(pool, 'closed');
+      return close.apply(this, args);
+    };
+    // This stops recovery. The notes use the pool, which counts as opening it again.
+    notePool(pool, 'closed');
+    return isSettled() ? closeNow() : settleSends().then(closeNow);
+  });
+}
+
+/** A test's double may never answer. */
+function isSettled(): boolean {
+  return !hasNotes() && (isTestRun || heldRows.size === 0);
+}
+
+/** Resolves when each send of this process has failed or is noted, and after two seconds at the latest. */
+export async function settleSends(): Promise<void> {
+  let isOver = false;
+  const wait = async (): Promise<void> => {
+    await flushSendNotes();
+    if (isOver || isSettled()) return;
+    await new Promise((resolve) => setTimeout(resolve, pollMs));
+    return wait();
+  };
+  await endsInTime(wait());
+  isOver = true;
+}

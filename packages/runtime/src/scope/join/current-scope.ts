@@ -1,0 +1,19 @@
+// Chooses the kind of scope that a statement on a joined pool takes part in.
+import type { PoolScope } from '../connection/pool-scope.js';
+import { OneTransactionScope } from '../one-transaction/one-transaction-scope.js';
+import { openFrame } from '../state/frames.js';
+import { quietOf } from '../state/join-link.js';
+
+/** Returns the caller's scope, or null if there is none that a joined pool serves. */
+export function currentScope(): PoolScope | null {
+  const scope = openFrame()?.scope;
+  if (scope === undefined || scope.transaction.hasBegun) return null;
+  if (scope.quiet !== undefined) return quietOf(scope) as unknown as PoolScope | null;
+  return (scope.joined ??= new OneTransactionScope(scope)) as OneTransactionScope;
+}
+
+/** Whether the caller's scope has written, so that a read from a replica would miss that. */
+export function isWriting(): boolean {
+  const scope = openFrame()?.scope;
+  return (scope?.quiet === undefined ? scope?.joined : currentScope())?.hasBegun === true;
+}

@@ -1,0 +1,89 @@
+// Makes the sends of a scope of one transaction, after its commit.
+import { isTracing } from '../../prove/trace.js';
+import { log } from '../../telemetry/logger.js';
+import { reportUnstored } from '../../telemetry/scope-reports.js';
+import { yieldToNotes } from '../sends/mark-sent.js';
+import { findRecoveredSends, findWaiting, withdrawRows } from '../sends/recovered-send.js';
+import { holdRows, isBeingKilled, waitForKill } from '../sends/recovery-link.js';
+import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
+import type { NoteSent } from '../state/deferred.js';
+import { announceStore } from '../state/join-link.js';
+import { nameOf } from '../state/scope.js';
+import type { Deferred, Scope } from '../state/scope.js';
+
+/** Runs what has waited for the commit. `noteSent` is null if the messages were not stored: then they are sent at either stage. */
+export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+  const { inbox } = scope.options;
+  const isStored = noteSent !== null;
+  const dropped = noteSent === null || !isTracing() ? [] : await traceCommit(deferred, noteSent);
+  if (!isStored)
+    reportUnstored(
+      nameOf(scope),
+      scope.hasCommittedEarly ? 'early-commit' : 'no-write',
+      deferred.flatMap(({ rows }) => rows).length,
+    );
+  else if (deferred.some(({ rows }) => rows.length > 0)) announceStore();
+  const isRelayed = ({ rows, frame }: Deferred): boolean =>
+    isStored && rows.length > 0 && frame.options.stage === 'outbox-only';
+  // A subscriber's error brings the message back. That repairs nothing once the delivery is recorded, or the event stored.
+  const isSettled = ({ rows, mode }: Deferred): boolean =>
+    mode === 'awaited' &&
+    isStored &&
+    inbox !== undefined &&
+    (rows.length > 0 || (inbox === 'recorded' && !scope.hasCommittedEarly));
+  const due = deferred.filter((each) => !isRelayed(each) && !dropped.includes(each));
+  await runAll(
+    due.map((each) => (isSettled(each) ? { ...each, mode: 'caught' } : each)),
+    noteSent,
+  );
+}
+
+/** A failed send does not stop the later ones: their writes are committed, too. */
+async function runAll(deferred: readonly Deferred[], noteSent: NoteSent | null): Promise<void> {
+  const errors: unknown[] = [];
+  const sent: string[] = [];
+  let isOver = false;
+  const held = noteSent === null ? [] : deferred.filter(isNoted);
+  holdRows(held.flatMap(({ rows }) => rows));
+  const runAlone = noteSent?.runAlone;
+  const recovered = findRecoveredSends(deferred, runAlone);
+  const asked = findWaiting(recovered.values());
+  const waiting = new Set(asked === null ? [] : await asked);
+  for (const [at, each] of Array.from(deferred.entries())) {
+    if (isBeingKilled()) await waitForKill(deferred.slice(at).flatMap(({ rows }) => rows));
+    const onSent = (): void => {
+      for (const { id } of each.rows) sent.push(id);
+      if (isOver) noteSent?.(sent.splice(0));
+    };
+    const send = recovered.get(each);
+    if (send !== undefined && waiting.has(send.backlog.name)) {
+      await send.queueBehind();
+      continue;
+    }
+    const note = noteSent === null ? undefined : watchOutcome(each, onSent);
+    const beforeError = async (error: unknown): Promise<boolean> => {
+      if ((await send?.takesOver(error)) === true) return each.isBlock !== true;
+      if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
+      return false;
+    };
+    const watch = note && Object.assign(send?.watch(note) ?? note, { beforeError });
+    const running = (async () => await each.run(watch))().catch(async (error: unknown) => {
+      watch?.fail?.(error);
+      if (send?.isQueued === true) return;
+      if (each.mode !== 'awaited' || errors.length > 0)
+        return log.error(`${each.rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+      errors.push(error);
+      if (each.frame.options.recover === true) await withdrawRows(each.rows, runAlone);
+    });
+    if (each.mode !== 'unawaited') await running;
+    if (send?.isQueued !== true) continue;
+    waiting.add(send.backlog.name);
+    await send.queued;
+  }
+  isOver = true;
+  if (sent.length > 0) {
+    noteSent?.(sent.splice(0));
+    await yieldToNotes();
+  }
+  if (errors.length > 0) throw errors[0];
+}

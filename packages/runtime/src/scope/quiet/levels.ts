@@ -1,0 +1,44 @@
+// Runs the levels of a quiet scope: one for each call of `dualPublish` that is nested in it. This part needs no joined pool.
+import { setImmediate } from 'timers';
+import { hasMethod } from '../../common/reflection.js';
+import { log } from '../../telemetry/logger.js';
+import type { Frame, ScopeWithLevels } from '../state/scope.js';
+
+/** Runs one level. An error of its commit or of a deferred send precedes the work's own, which the legacy code would not have reached. */
+export async function runLevel<T>({ scope, options, parent }: Frame, work: () => Promise<T>): Promise<T> {
+  const { quiet, pending } = scope as ScopeWithLevels;
+  quiet.running.push(options.idleMs);
+  try {
+    return await work();
+  } finally {
+    const { transaction } = quiet;
+    // An emitter may start its listeners in the next turn of the event loop.
+    if (parent === null && transaction?.hasWriteWithoutMessage === true)
+      await new Promise((resolve) => setImmediate(resolve));
+    // Work that is not awaited may be about to publish. The caller does not wait for it beyond the commit.
+    if (parent === null && pending.size > 0 && transaction?.isUncommitted === true)
+      await Promise.race([Promise.allSettled(Array.from(pending)), transaction.nextCommit()]);
+    quiet.running.splice(quiet.running.indexOf(options.idleMs), 1);
+    quiet.hasReturned ||= parent === null;
+    await leave(scope as ScopeWithLevels);
+  }
+}
+
+async function leave(scope: ScopeWithLevels): Promise<void> {
+  const { running, hasReturned } = scope.quiet;
+  if (running.length === 0 && scope.pending.size === 0) scope.isOpen = false;
+  await scope.quiet.transaction?.endLevel(hasReturned);
+}
+
+/** Keeps the scope open until a promise has settled. Returns a new one, so that a rejection which nobody handles is still reported. */
+export function keepOpen<T>(scope: ScopeWithLevels, work: T): T {
+  if (!hasMethod(work, 'then')) return work;
+  const promise: Promise<unknown> = Promise.resolve(work);
+  scope.pending.add(promise);
+  const result: unknown = promise.finally(() => {
+    scope.pending.delete(promise);
+    if (scope.quiet.hasReturned)
+      leave(scope).catch((error: unknown) => log.error('work that outlived its scope has failed.', error));
+  });
+  return result as T;
+}

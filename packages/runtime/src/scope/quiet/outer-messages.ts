@@ -1,0 +1,71 @@
+// The messages of a quiet scope in a transaction that is not on its connection, such as that of the handler's caller.
+import type { Runner } from '../../store/run.js';
+import { isConflict } from '../../store/shared/database-errors.js';
+import type { OuterTransaction } from '../connection/outer-transaction.js';
+import { ignore } from '../connection/pool.js';
+import type { Pool, Statement } from '../connection/pool.js';
+import { notesIn } from '../connection/separate-connection.js';
+import type { Work } from '../connection/separate-connection.js';
+import type { Stored } from './sends.js';
+
+/** After a deadlock MySQL has rolled the whole transaction back, and would still answer its COMMIT with success. */
+export function endsTransaction({ dialect }: Pool, error: unknown): boolean {
+  return dialect === 'mysql' && isConflict(error);
+}
+
+export class QuietOuter {
+  /** Resolves when the statements of the outbox have ended. Those of the code must not come between. */
+  idle: Promise<unknown> = Promise.resolve();
+  private written: OuterTransaction | null = null;
+  /** Whether the work has begun each transaction itself. */
+  private readonly isOwn = new WeakMap<OuterTransaction, boolean>();
+  private begun = 0;
+
+  /** The open transaction of the last write. */
+  get current(): OuterTransaction | null {
+    return this.written?.isOpen === true ? this.written : null;
+  }
+
+  get isCurrentOwn(): boolean {
+    return this.current !== null && this.isOwn.get(this.current) === true;
+  }
+
+  /** A BEGIN has no transaction yet, so the next new one is taken for it. */
+  note({ kind }: Statement, outer: OuterTransaction | null, isWrite: boolean): void {
+    if (kind === 'begin') this.begun += 1;
+    if (isWrite) this.written = outer;
+    if (outer === null || this.isOwn.has(outer)) return;
+    this.isOwn.set(outer, this.begun > 0);
+    this.begun = Math.max(0, this.begun - 1);
+  }
+
+  /** On PostgreSQL it takes a savepoint, so that a failure leaves the transaction usable. */
+  run(outer: OuterTransaction, work: Work): Promise<void> {
+    const control = async (statement: string): Promise<unknown> =>
+      outer.pool.dialect === 'postgresql' && (outer.handle as unknown as Runner).runStatement(statement, []);
+    const running = this.idle.then(async () => {
+      await control('SAVEPOINT outbox_store');
+      try {
+        await work(outer.handle);
+      } catch (error) {
+        await control('ROLLBACK TO SAVEPOINT outbox_store').catch(ignore);
+        throw error;
+      }
+      await control('RELEASE SAVEPOINT outbox_store');
+    });
+    this.idle = running.catch(ignore);
+    const throwIfEnded = (error: unknown): void => {
+      if (endsTransaction(outer.pool, error)) throw error;
+    };
+    outer.follow({ beforeCommit: () => running.catch(throwIfEnded) });
+    return running;
+  }
+
+  /** No other connection sees the rows before the commit. */
+  notesIn(outer: OuterTransaction): Stored['note'] {
+    const note = notesIn(outer.pool, true);
+    const noteLater = (ids: readonly string[]): void =>
+      outer.isOpen ? outer.follow({ afterCommit: () => Promise.resolve(note(ids)) }) : note(ids);
+    return Object.assign(noteLater, { runAlone: (work: Work) => this.run(outer, work) });
+  }
+}

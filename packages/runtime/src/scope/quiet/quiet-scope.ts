@@ -1,0 +1,451 @@
+import { setImmediate } from 'timers';
+import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
+import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
+import { insertRows } from '../../store/rows.js';
+import { isConnectionLost } from '../../store/shared/database-errors.js';
+import { deleteRows } from '../../store/update-rows.js';
+import { log } from '../../telemetry/logger.js';
+import { isPlanned, reportStoreFailure } from '../../telemetry/scope-reports.js';
+import type { EarlyReason } from '../../telemetry/scope-reports.js';
+import type { OuterTransaction } from '../connection/outer-transaction.js';
+import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
+import { ignore } from '../connection/pool.js';
+import type { Connection, Pool, Statement } from '../connection/pool.js';
+import { endsInTime, findProcessPool, notesIn, runAlone, runAloneInTime } from '../connection/separate-connection.js';
+import type { Work } from '../connection/separate-connection.js';
+import { SharedConnection } from '../connection/shared-connection.js';
+import { Turns } from '../connection/turns.js';
+import { yieldToNotes } from '../sends/mark-sent.js';
+import { rowsOf } from '../state/deferred.js';
+import { frames, openFrame, outside } from '../state/frames.js';
+import { nameOf } from '../state/scope.js';
+import type { Frame, Quiet, QuietMessage, Scope } from '../state/scope.js';
+import { isInFailurePath } from './failure-path.js';
+import { Backstop } from './idle-timer.js';
+import { LastWrite } from './last-write.js';
+import { QuietLease } from './lease.js';
+import type { QuietLender } from './lease.js';
+import { endsTransaction, QuietOuter } from './outer-messages.js';
+import type { OwnTransaction } from './own-transaction.js';
+import { ProtectionCheck } from './protection-check.js';
+import { QuietSends } from './sends.js';
+import type { Stored } from './sends.js';
+import { isWrite, QuietTransaction } from './transaction.js';
+import { WaitingMessages } from './waiting-messages.js';
+
+/** Decides when a quiet scope commits, and where its messages are stored. README.md in this folder describes its states. */
+export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
+  readonly isQuiet = true;
+  usesDatabase = false;
+
+  // Where the last write is. It has committed unless one of the first three is open.
+  /** Open in the state "held". */
+  private transaction: QuietTransaction<Connection> | null = null;
+  /** Set in the state "own transaction". */
+  own: OwnTransaction<Connection> | null = null;
+  /** Has a current transaction in the state "outer transaction". */
+  private readonly outer = new QuietOuter();
+  private readonly lastWrite = new LastWrite();
+
+  // Where the messages are: waiting for the commit, and then being sent.
+  private readonly waiting = new WaitingMessages();
+  private readonly sends = new QuietSends();
+  private readonly protection: ProtectionCheck;
+
+  // Who uses the scope's connection.
+  private readonly leases = new Set<object>();
+  private readonly turns = new Turns(() => this.onFree());
+  private readonly backstop = new Backstop(() => this.onIdle());
+  /** A transaction has begun beside other work, so nothing tells which of the two a message belongs to. */
+  private isParallel = false;
+
+  private readonly scope: Scope;
+  private readonly findCallerScope: () => PoolScope | null;
+
+  constructor(scope: Scope, findCallerScope: () => PoolScope | null) {
+    this.scope = scope;
+    this.findCallerScope = findCallerScope;
+    this.protection = new ProtectionCheck(scope);
+  }
+
+  get isOpen(): boolean {
+    return this.scope.isOpen;
+  }
+
+  get hasPool(): boolean {
+    return (this.lastWrite.pool ?? findProcessPool()) !== null;
+  }
+
+  get hasBegun(): boolean {
+    return this.transaction?.isOpen === true;
+  }
+
+  get isUncommitted(): boolean {
+    return this.hasBegun || !this.waiting.isEmpty;
+  }
+
+  get messageCount(): number {
+    return this.sends.count;
+  }
+
+  get hasWriteWithoutMessage(): boolean {
+    return this.hasBegun && this.messageCount === 0;
+  }
+
+  /** False where the option `holds` lets the caller's statements run as they would without a scope. */
+  private get holdsWrites(): boolean {
+    const holds = openFrame()?.options.holds;
+    return holds === undefined || (holds === 'until-send' && this.messageCount === 0);
+  }
+
+  isBegunOn(pool: Pool): boolean {
+    return this.hasBegun && this.transaction?.shared.pool === pool;
+  }
+
+  findGuest(): PoolScope | null {
+    const scope = this.findCallerScope();
+    return scope === this ? null : scope;
+  }
+
+  inTurn<T>(work: () => Promise<T>): Promise<T> {
+    this.backstop.stop();
+    return this.turns.take(work);
+  }
+
+  borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null {
+    if (!this.holdsWrites) return null;
+    const isUnused = this.leases.size === 0 && this.own === null && !this.hasBegun && this.turns.isFree;
+    if (this.transaction === null || (isUnused && this.transaction.shared.pool !== pool))
+      this.transaction = new QuietTransaction(new SharedConnection<Connection>(pool, this.scope), {
+        commit: (reason) => this.commit(reason),
+        onWrite: () => this.protection.forgetCommit(),
+        onAutocommit: (reason) => this.noteCommit(reason),
+        onLoss: (error) => this.onLoss(error),
+      });
+    const { shared } = this.transaction;
+    const isSameDatabase = (this.hasBegun || pool.isInterchangeable === true) && shared.pool.database === pool.database;
+    if (shared.pool !== pool && !isSameDatabase) return null;
+    if (isUnused && this.outer.current === null) this.isParallel = false;
+    const lease = new QuietLease<Connection>(this, this.transaction, beforeRelease);
+    this.usesDatabase = true;
+    this.leases.add(lease);
+    return { lease, shared } as unknown as Borrowed<Real>;
+  }
+
+  noteStatement(statement: Statement): void {
+    if (statement.kind === 'begin') this.isParallel ||= this.leases.size > 1;
+    if (this.transaction !== null) this.lastWrite.notePool(statement, this.transaction.shared.pool);
+    if (!isWrite(statement)) return;
+    this.outer.note(statement, null, true);
+    this.protection.noteWriter();
+    this.lastWrite.doubt = null;
+  }
+
+  takeBack(lease: object): void {
+    this.leases.delete(lease);
+    if (this.turns.isFree) this.onFree();
+  }
+
+  private onFree(): void {
+    const delays = this.scope.quiet?.running.filter((idleMs): idleMs is number => idleMs !== undefined) ?? [];
+    if (this.isUncommitted) this.backstop.restart(delays.length === 0 ? undefined : Math.max(...delays));
+    if (this.own?.holder === null && !this.isOpen) this.abandon(this.own);
+    if (!this.hasBegun && this.own === null && this.leases.size === 0) this.transaction?.shared.release();
+  }
+
+  /** The code has given its connection back with a transaction open. That goes to the pool, as it always did. */
+  private abandon(own: OwnTransaction<Connection>): void {
+    this.own = null;
+    if (this.transaction !== null) this.transaction.shared.hasBegun = false;
+    own.outer.leaveOpen();
+    this.sends.add(own.messages.splice(0).map(logged), null);
+  }
+
+  private onIdle(): void {
+    void this.commitInTurn('idle');
+  }
+
+  waitForSends(statement: Statement): Promise<void> | null {
+    // A send runs outside the scope, and may itself use a connection of the work.
+    if (frames.getStore()?.scope !== this.scope) return null;
+    const isFlushPoint = isWrite(statement) || statement.kind === 'begin';
+    if (isFlushPoint && !this.waiting.isEmpty) this.requestCommit();
+    if (this.waiting.requestedCommit === null && this.sends.made === null && !this.sends.hasFailure) return null;
+    return this.settle().then(() => (isFlushPoint && this.isOpen ? this.sends.throwFailure() : undefined));
+  }
+
+  throwUnseenLoss(): void {
+    this.lastWrite.throwUnseenLoss();
+  }
+
+  /** Resolves when the sends so far are made. */
+  private async settle(): Promise<void> {
+    await this.waiting.requestedCommit;
+    await this.sends.made;
+  }
+
+  async meet(statement: Statement, pool: Pool, outer: OuterTransaction | null): Promise<void> {
+    const { kind } = statement;
+    if (kind === 'cancel') return;
+    this.usesDatabase = true;
+    const isEnd = kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo';
+    // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait for ever.
+    if (!this.waiting.isEmpty && (isEnd || isWrite(statement))) this.requestCommit();
+    if (this.waiting.requestedCommit !== null || this.sends.made !== null) await endsInTime(this.settle());
+    if (isWrite(statement)) this.sends.throwFailure();
+    const isRelated = isWrite(statement) || this.transaction?.shared.pool.database === pool.database;
+    if (!isEnd && isRelated)
+      await this.stepAside(kind === 'begin' && pool.dialect === 'mongodb' ? 'transaction' : 'connection');
+    if (isWrite(statement)) this.throwUnseenLoss();
+    await this.outer.idle;
+    this.outer.note(statement, outer, isWrite(statement) || (!isEnd && openFrame()?.options.inTransaction === true));
+    this.lastWrite.notePool(statement, pool);
+    if (isWrite(statement) || statement.reason === 'statement') this.noteWriteApart(outer);
+    if (isWrite(statement) && this.own !== null) this.own.hasForeignWrite = true;
+  }
+
+  private noteWriteApart(outer: OuterTransaction | null): void {
+    this.lastWrite.doubt = null;
+    this.protection.noteWriter();
+    this.protection.noteCommit(this.holdsWrites ? 'connection' : 'not-held', undefined, outer);
+  }
+
+  async stepAside(reason: EarlyReason): Promise<void> {
+    if (this.hasBegun) await Promise.race([this.nextCommit(), this.commitInTurn(reason)]);
+  }
+
+  /** A quiet scope's messages follow the savepoints of an outer transaction from their publish on. */
+  markMessages(): void {
+    // Nothing waits here for a savepoint.
+  }
+
+  nextCommit(): Promise<void> {
+    return this.waiting.nextCommit();
+  }
+
+  isInTransaction({ options }: Frame): boolean {
+    if (this.isParallel || options.inTransaction === false) return false;
+    if (this.own !== null) return true;
+    return !this.hasBegun && this.outer.current !== null && (this.outer.isCurrentOwn || options.inTransaction === true);
+  }
+
+  add(message: QuietMessage): void {
+    this.sends.number(message);
+    this.protection.notePublish(message);
+    if (this.lastWrite.doubt !== null && !listSitesInScope(captureStack()).some(isInFailurePath))
+      this.onLoss(this.lastWrite.doubt.error);
+    this.usesDatabase = true;
+    const { current } = this.outer;
+    if (this.isOpen && this.isInTransaction(message.frame)) {
+      // A mock has been called already, and its caller must not wait for the commit.
+      message.caller?.resolve();
+      if (this.own !== null) return this.own.add(message, (left) => this.sends.add(left.map(logged), null));
+      if (current !== null) return this.follow(current, message);
+    }
+    this.waiting.add(message);
+    if (!message.isDeferred) this.requestCommit(message.caller === undefined);
+    else if (this.turns.isFree) this.onFree();
+  }
+
+  /** Stores a message in a transaction on another connection, and sends it after that has committed. */
+  private follow(outer: OuterTransaction, message: QuietMessage): void {
+    const rows = rowsOf(message);
+    let [isStored, isDue] = [true, true];
+    const onFailure = (error: unknown): void => {
+      reportStoreFailure(nameOf(this.scope), rows.length, error);
+      isStored = false;
+    };
+    const traced = this.outer.isCurrentOwn ? [] : [message];
+    const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
+    if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
+    const send = (given: QuietMessage, where: Stored): void => {
+      if (isDue) this.sends.add([logged(given)], isStored ? where : null);
+      isDue = false;
+    };
+    const afterCommit = async (): Promise<void> => {
+      send(message, this.storedIn(outer.pool));
+      await this.sends.made;
+    };
+    const whenLeftOpen = (): void => send({ ...message, isAlwaysSent: true }, this.storedIn(outer.pool, outer));
+    outer.follow({ afterCommit, whenLeftOpen });
+  }
+
+  /** The publishes of one tick share a commit. After a synchronous one, the code goes on for longer than that. */
+  private requestCommit(isSynchronous = false): void {
+    const commit = this.inTurn(async () => {
+      if (this.waiting.isEmpty) return;
+      await (isSynchronous ? new Promise<void>((resolve) => setImmediate(resolve)) : Promise.resolve());
+      await this.commit('earlier-message').catch(ignore);
+    });
+    this.waiting.trackRequest(commit);
+  }
+
+  /** Never rejects: the next write, and the end of the scope, report a loss. */
+  private commitInTurn(reason: EarlyReason, site?: string): Promise<void> {
+    return this.inTurn(() => this.commit(reason, site).catch(() => this.lastWrite.markLossUnseen()));
+  }
+
+  async commit(reason: EarlyReason | null, site?: string): Promise<void> {
+    const messages = this.waiting.takeAll();
+    const earlierCommit = this.hasBegun ? null : this.protection.lastCommit;
+    if (reason !== null && this.hasBegun)
+      this.noteCommit(reason, site ?? this.protection.findCommitSite(reason, messages));
+    try {
+      // A message must not announce writes that are lost.
+      const stored = await this.store(this.lastWrite.loss === null ? messages : []);
+      if (stored !== null && earlierCommit !== null) this.protection.check(messages, earlierCommit);
+      if (this.lastWrite.loss === null) this.sends.add(messages, stored);
+    } finally {
+      for (const { caller } of this.lastWrite.loss === null ? [] : messages) caller?.reject(this.lastWrite.loss?.error);
+      this.waiting.announceCommit();
+    }
+  }
+
+  private noteCommit(reason: EarlyReason, site?: string): void {
+    if (!isPlanned(reason)) traceEarlyCommit(this.scope, reason);
+    this.protection.noteCommit(reason, site);
+  }
+
+  private onLoss(error: unknown): void {
+    this.lastWrite.loss ??= { error };
+    log.error(`the commit of '${nameOf(this.scope)}' failed, so its last write may be lost.`, error);
+  }
+
+  /** Stores the rows and commits. Resolves to null if no row is stored. Rejects only if writes are lost. */
+  private async store(messages: readonly QuietMessage[]): Promise<Stored | null> {
+    const rows = messages.flatMap(rowsOf);
+    if (rows.length === 0) return this.hasBegun ? this.runAndCommit(null, null).then((): null => null) : null;
+    const outer = this.hasBegun || this.isParallel || !this.isOpen ? null : this.outer.current;
+    const pool =
+      (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
+    this.lastWrite.pool ??= pool;
+    const insert: Work = (handle) => insertRows(handle, rows).then(() => outer?.traceRows(messages));
+    const failure = await this.runAndCommit(outer === null ? (handle) => insertRows(handle, rows) : insert, outer);
+    if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
+    return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
+  }
+
+  /** Runs statements of the outbox where the last write is. Resolves to their error. */
+  private async runAndCommit(
+    work: Work | null,
+    outer: OuterTransaction | null,
+  ): Promise<{ readonly error: unknown } | null> {
+    const { transaction } = this;
+    const { pool } = this.lastWrite;
+    if (transaction?.isOpen === true && outer === null) return transaction.commit(work);
+    if (work === null || pool === null) return null;
+    const shared = this.own === null && transaction?.shared.pool === pool ? transaction.shared : null;
+    try {
+      if (outer !== null) await this.outer.run(outer, work);
+      else if (shared?.hasConnection === true && !shared.isConnecting) await transaction?.runAlone(work);
+      else await runAloneInTime(pool, work);
+      return null;
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  private storedIn(pool: Pool, outer: OuterTransaction | null = null): Stored {
+    const remove = async (ids: readonly string[]): Promise<void> => {
+      const failure = await this.inTurn(() =>
+        this.runAndCommit((handle) => deleteRows(handle, ids), outer?.isOpen === true ? outer : null),
+      ).catch((error: unknown) => ({ error }));
+      if (failure !== null)
+        log.error(`the rows ${ids.join(', ')} could not be withdrawn, so they will be sent.`, failure.error);
+    };
+    if (outer !== null) return { note: this.outer.notesIn(outer), remove };
+    return { note: notesIn(pool, true), remove, run: (work) => this.runApart(pool, work) };
+  }
+
+  /** Uses the scope's connection if that is in no transaction: the code may hold it, and it may be the pool's last. */
+  private async runApart(pool: Pool, work: Work): Promise<void> {
+    const hasRun = await this.inTurn(async () => {
+      const shared = this.own === null && !this.hasBegun ? this.transaction?.shared : undefined;
+      if (shared?.pool !== pool || !shared.hasConnection || shared.isConnecting || !outlivesCommit(pool)) return false;
+      await work(shared.session.handleOf(await shared.connect()));
+      return true;
+    });
+    if (!hasRun) await runAlone(pool, work, true);
+  }
+
+  async endOwn(own: OwnTransaction<Connection>, kind: 'commit' | 'rollBack'): Promise<boolean> {
+    const transaction = this.transaction as QuietTransaction<Connection>;
+    const { shared } = transaction;
+    const rollBack = (): Promise<void> => own.outer.run({ kind: 'rollBack' }, () => shared.rollBack());
+    if (own.hasWritten || kind === 'rollBack') this.protection.forgetCommit();
+    try {
+      const isAborted = kind === 'commit' && (await own.isAborted());
+      // After an error, PostgreSQL answers COMMIT with a rollback.
+      if (kind === 'rollBack' || (isAborted && shared.pool.dialect === 'postgresql')) {
+        await rollBack();
+        return false;
+      }
+      await own.outer.run({ kind }, () => (isAborted ? shared.commit() : this.commitOwn(own, transaction)));
+      return true;
+    } catch (error) {
+      const mayBeHidden = kind === 'commit' && own.hasWritten && shared.pool.hidesFailedCommits === true;
+      if (mayBeHidden && isConnectionLost(error)) this.lastWrite.doubt = { error };
+      await rollBack();
+      throw error;
+    } finally {
+      this.own = null;
+      this.waiting.add(...own.messages.map(logged));
+      if (!this.isOpen) await this.commit('scope-end');
+    }
+  }
+
+  /** Where it can, it leaves the transaction open for a message that follows. */
+  private async commitOwn(own: OwnTransaction<Connection>, transaction: QuietTransaction<Connection>): Promise<void> {
+    const { shared } = transaction;
+    if (!own.hasWritten) return shared.commit();
+    await shared.restoreSettings(own.settings);
+    if (own.canWait) return transaction.adopt(own);
+    const rows = own.messages.flatMap(rowsOf);
+    let stored: Stored | null = rows.length === 0 ? null : this.storedIn(shared.pool);
+    const onFailure = (error: unknown): void => {
+      if (endsTransaction(shared.pool, error)) throw error;
+      reportStoreFailure(nameOf(this.scope), rows.length, error);
+      stored = null;
+    };
+    if (stored !== null) await this.outer.run(own.outer, (handle) => insertRows(handle, rows)).catch(onFailure);
+    await shared.commit();
+    if (rows.length === 0) this.noteCommit(own.needsRealCommit ? 'connection' : 'isolation');
+    else this.noteCommit('earlier-message', this.protection.findCommitSite('earlier-message', own.messages));
+    this.sends.add(own.messages.splice(0).map(logged), stored);
+  }
+
+  async commitSoFar(): Promise<void> {
+    const site = isTracing() ? findOrigin(findOrigin).site : '';
+    if (this.isUncommitted || !this.turns.isFree) await this.commitInTurn('outside-call', site);
+    await this.finishSends();
+  }
+
+  private async finishSends(): Promise<void> {
+    await this.outer.idle;
+    if (this.waiting.requestedCommit !== null || this.sends.made !== null) await this.settle();
+    const { queued } = this.sends;
+    if (queued !== null) await queued;
+    this.lastWrite.throwLoss();
+    this.sends.throwFailure();
+  }
+
+  async endLevel(mustCommit: boolean): Promise<void> {
+    if (!mustCommit && this.waiting.isEmpty) return this.settle().then(() => this.sends.throwFailure());
+    if (this.own?.holder === null && this.turns.isFree) this.onFree();
+    // The caller does not wait for a statement that the work has not awaited.
+    if (this.isUncommitted) await this.commitInTurn(this.waiting.isEmpty ? 'scope-end' : 'earlier-message');
+    else if (!this.isOpen && !this.turns.isFree) void this.commitInTurn('scope-end');
+    await this.finishSends();
+    if (this.sends.hasNoted) await yieldToNotes();
+  }
+}
+
+/** For Prisma and MongoDB, a connection stands for one transaction. */
+function outlivesCommit({ dialect, isInterchangeable }: Pool): boolean {
+  return dialect !== 'mongodb' && isInterchangeable !== true;
+}
+
+/** For a send that follows the code's own commit. The code would take its error for a rollback. */
+function logged(message: QuietMessage): QuietMessage {
+  return message.mode === 'awaited' ? { ...message, mode: 'caught' } : message;
+}

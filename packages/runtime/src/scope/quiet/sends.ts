@@ -1,0 +1,242 @@
+import type { OnSent } from '../../brokers/shared/send-outcome.js';
+import type { RunAlone } from '../../prove/crash-pass.js';
+import { isTracing } from '../../prove/trace.js';
+import { log } from '../../telemetry/logger.js';
+import { findRecoveredSends, findWaiting } from '../sends/recovered-send.js';
+import type { RecoveredSend, RunApart } from '../sends/recovered-send.js';
+import { holdRows, isBeingKilled, releaseRows, waitForKill } from '../sends/recovery-link.js';
+import { isNoted, traceCommit, watchOutcome } from '../state/deferred.js';
+import { outside } from '../state/frames.js';
+import { announceStore } from '../state/join-link.js';
+import type { Deferred, QuietMessage } from '../state/scope.js';
+
+/** Where the rows of messages are. */
+export interface Stored {
+  /** Notes on rows that their messages are sent, without waiting. */
+  readonly note: ((ids: readonly string[]) => void) & { readonly runAlone?: RunAlone };
+  /** Never rejects. */
+  remove(ids: readonly string[]): Promise<void>;
+  /** Missing while the rows are not committed, so that recovery cannot take their sends over. */
+  readonly run?: RunApart;
+}
+
+interface Failure {
+  readonly error: unknown;
+  /** The messages behind it are withdrawn, whatever their scope says. */
+  readonly withdraws: boolean;
+  /** How many messages were published before the one that failed. */
+  readonly position: number;
+}
+
+/** Makes the sends of a quiet scope, in order. */
+export class QuietSends {
+  /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
+  made: Promise<void> | null = null;
+  /** Whether a send has been noted on its row. */
+  hasNoted = false;
+  /** The error of a send whose caller got a stand-in, until the code has it. */
+  private failure: Failure | null = null;
+  /** How many messages the code has published. */
+  count = 0;
+  /** Resolves when the sends that have failed so far are in their backlogs. Null if there are none. */
+  queued: Promise<unknown> | null = null;
+  private readonly recovered = new WeakMap<QuietMessage, RecoveredSend>();
+  /** The names of the backlogs that this scope has added to. */
+  private readonly backlogs = new Set<string>();
+  private readonly positions = new WeakMap<QuietMessage, number>();
+
+  /** Notes that the code has published a message. */
+  number(message: QuietMessage): void {
+    this.positions.set(message, this.count);
+    this.count += 1;
+  }
+
+  /** `stored` is null if the messages have no rows in the database: then they are sent at either stage. */
+  add(messages: readonly QuietMessage[], stored: Stored | null): void {
+    if (messages.length === 0) return;
+    if (stored !== null) for (const message of messages) if (isNoted(message)) holdRows(message.rows);
+    const recovered = findRecoveredSends(messages, stored?.run);
+    recovered.forEach((send, message) => this.follow(message, send));
+    const waiting = findWaiting(recovered.values());
+    const made: Promise<void> = outside(() =>
+      (this.made ?? Promise.resolve())
+        .then(() => this.sendAll(messages, stored, waiting))
+        .then(() => {
+          if (this.made === made) this.made = null;
+        }),
+    );
+    this.made = made;
+  }
+
+  get hasFailure(): boolean {
+    return this.failure !== null;
+  }
+
+  private follow(message: QuietMessage, send: RecoveredSend): void {
+    this.recovered.set(message, send);
+    send.onQueued = () => {
+      this.backlogs.add(send.backlog.name);
+      this.queued = Promise.all([this.queued, send.queued]);
+    };
+  }
+
+  /** Throws an error that the code has not seen yet. */
+  throwFailure(): void {
+    const { failure } = this;
+    this.failure = null;
+    if (failure !== null) throw failure.error;
+  }
+
+  private async sendAll(
+    messages: readonly QuietMessage[],
+    stored: Stored | null,
+    asked: Promise<ReadonlySet<string>> | null,
+  ): Promise<void> {
+    const waiting = asked && (await asked);
+    const dropped: readonly Deferred[] =
+      stored === null || !isTracing() ? [] : await traceCommit(messages, stored.note);
+    for (const { rows } of dropped) releaseRows(rows);
+    if (stored !== null) announceStore();
+    let failure: Failure | null = null;
+    const skipped: QuietMessage[] = [];
+    for (const message of messages) {
+      const { rows, frame, isAlwaysSent = false } = message;
+      if (isBeingKilled()) await waitForKill(messages.slice(messages.indexOf(message)).flatMap((each) => each.rows));
+      failure ??= this.failure;
+      // Work that began before the failed send goes on without it.
+      if (failure !== null && (frame.messagesBefore ?? Infinity) > failure.position) {
+        skipped.push(message);
+        continue;
+      }
+      const isRelayed = stored !== null && rows.length > 0 && frame.options.stage === 'outbox-only' && !isAlwaysSent;
+      const send = this.recovered.get(message);
+      if (send !== undefined && frame.publisherCall !== undefined)
+        Object.assign(frame.publisherCall, { send, isBuffered: false });
+      if (isRelayed || dropped.includes(message)) message.caller?.resolve();
+      else if (send !== undefined && message.isMade !== true && this.isBehind(send, waiting))
+        await this.holdBack(message, send);
+      else if (message.caller === undefined) await this.send(message, stored);
+      else {
+        const failing = this.start(message, stored);
+        if (failing !== undefined) await failing;
+      }
+    }
+    if (failure !== null) await this.skip(skipped, stored, failure);
+  }
+
+  private isBehind({ backlog: { name } }: RecoveredSend, waiting: ReadonlySet<string> | null): boolean {
+    return waiting?.has(name) === true || this.backlogs.has(name);
+  }
+
+  /** A publisher may reconnect only when a send fails, and recovery uses its client. So it gets the errors that recovery meets. */
+  private async holdBack(message: QuietMessage, send: RecoveredSend): Promise<void> {
+    await send.queueBehind();
+    const outage = message.caller === undefined ? null : send.backlog.takeOutage();
+    if (outage === null) return message.caller?.resolve();
+    await this.start(
+      message,
+      null,
+      Object.assign((): undefined => undefined, { outage }),
+    );
+  }
+
+  /** Makes a send whose caller gets the outcome. */
+  private start(
+    message: QuietMessage,
+    stored: Stored | null,
+    onSent = this.onSentOf(message, stored),
+  ): Promise<void> | undefined {
+    const beforeError = async (error: unknown): Promise<boolean> => {
+      if (await this.takesOver(message, error)) return message.frame.publisherCall?.stopsError !== true;
+      await withdraw([message], stored);
+      return false;
+    };
+    try {
+      return void message.run(onSent, beforeError);
+    } catch (error) {
+      return this.failAtOnce(message, stored, onSent, error);
+    }
+  }
+
+  private async failAtOnce(
+    message: QuietMessage,
+    stored: Stored | null,
+    onSent: OnSent | undefined,
+    error: unknown,
+  ): Promise<void> {
+    if (await this.takesOver(message, error)) return;
+    // The code gets this error from the scope, so no event may follow.
+    if (message.mode === 'awaited' || message.frame.options.withdraw === true) await withdraw([message], stored, true);
+    await this.fail(message, null, onSent, error);
+  }
+
+  private async takesOver(message: QuietMessage, error: unknown): Promise<boolean> {
+    return (await this.recovered.get(message)?.takesOver(error)) === true;
+  }
+
+  private async send(message: QuietMessage, stored: Stored | null): Promise<void> {
+    const onSent = this.onSentOf(message, stored);
+    const run = async (): Promise<unknown> => await message.run(onSent);
+    const running = run().catch((error: unknown) => this.fail(message, stored, onSent, error));
+    if (message.mode !== 'unawaited') await running;
+  }
+
+  private async fail(
+    message: QuietMessage,
+    stored: Stored | null,
+    onSent: OnSent | undefined,
+    error: unknown,
+  ): Promise<void> {
+    const { mode, rows, isCall = false } = message;
+    onSent?.fail?.(error);
+    if (await this.takesOver(message, error)) return;
+    if (mode !== 'awaited') return log.error(`${rows[0]?.type ?? 'a call'} failed after the commit.`, error);
+    await withdraw([message], stored);
+    this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
+  }
+
+  /** The legacy code would not have reached these messages. The first that the code awaits throws the error. */
+  private async skip(messages: readonly QuietMessage[], stored: Stored | null, failure: Failure): Promise<void> {
+    await withdraw(messages, stored, failure.withdraws);
+    for (const { caller, mode, rows } of messages) {
+      releaseRows(rows);
+      const getsError = caller !== undefined && caller.mayDropError !== true && mode === 'awaited';
+      if (getsError) this.failure = null;
+      if (mode === 'awaited') caller?.reject(failure.error);
+      else caller?.resolve();
+    }
+  }
+
+  private onSentOf(message: QuietMessage, stored: Stored | null): OnSent | undefined {
+    if (stored === null || message.rows.length === 0) return undefined;
+    const note = watchOutcome(message, () => {
+      this.hasNoted = true;
+      stored.note(message.rows.map(({ id }) => id));
+    });
+    const send = this.recovered.get(message);
+    if (note === undefined) return undefined;
+    const beforeError = async (error: unknown): Promise<boolean> => {
+      // The publisher's own code has to get the error, as it may reconnect.
+      if (await this.takesOver(message, error))
+        return message.isBlock !== true && message.frame.publisherCall === undefined;
+      await withdraw([message], stored);
+      return false;
+    };
+    if (send !== undefined) return Object.assign(send.watch(note), { beforeError });
+    if (message.isBlock !== true || message.frame.options.withdraw !== true)
+      return Object.assign(note, { beforeError });
+    // The publisher's own `catch` or guard may replace the send, and pass no error on.
+    const fail: OnSent['fail'] = (error, wasCalled = true) => {
+      if (error !== undefined || !wasCalled) void withdraw([message], stored);
+      note.fail?.();
+    };
+    return Object.assign((): void => note(), note, { fail });
+  }
+}
+
+async function withdraw(messages: readonly QuietMessage[], stored: Stored | null, isForced = false): Promise<void> {
+  const withdraws = ({ frame: { options } }: QuietMessage): boolean =>
+    isForced || options.withdraw === true || options.recover === true;
+  const rows = messages.filter(withdraws).flatMap((each) => each.rows);
+  if (rows.length > 0) await stored?.remove(rows.map(({ id }) => id));
+}

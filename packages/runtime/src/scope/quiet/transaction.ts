@@ -1,0 +1,319 @@
+import { propertyOf } from '../../common/reflection.js';
+import { isConflict, isFromServer, repeat } from '../../store/shared/database-errors.js';
+import type { EarlyReason } from '../../telemetry/scope-reports.js';
+import { allowsReadCommitted, noteRefusedLevel } from '../connection/mysql-traits.js';
+import { limits } from '../connection/pool.js';
+import type { Batched, Connection, Send, Statement } from '../connection/pool.js';
+import { findTraits, readTraits } from '../connection/postgres-traits.js';
+import type { Traits } from '../connection/postgres-traits.js';
+import type { Work } from '../connection/separate-connection.js';
+import type { SharedConnection } from '../connection/shared-connection.js';
+import { nameOf } from '../state/scope.js';
+
+/** What a transaction needs of its scope. */
+export interface Committer {
+  /** Stores the waiting messages and commits. Null is for the commit before a further write. */
+  commit(reason: EarlyReason | null): Promise<void>;
+  /** Called before each write. */
+  onWrite(): void;
+  /** Called when a write has had to run without the transaction. */
+  onAutocommit(reason: EarlyReason): void;
+  /** Called when the database has lost a write that the code takes for committed. */
+  onLoss(error: unknown): void;
+}
+
+const savepoint = 'SAVEPOINT outbox_kept';
+
+/** Checks deferred constraints as the write's own commit did. It cannot precede the write, whose triggers may count on the deferral. */
+const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
+
+/** By the name of a scope: how many transactions it has begun, or -Infinity once it has read in one. */
+const withoutReads = new Map<string, number>();
+
+/**
+ * Holds one write of a quiet scope, or one transaction of the code's own, that the legacy code would have committed by now. It is
+ * never rolled back, and only reads follow it. Its methods are called one at a time.
+ */
+export class QuietTransaction<Real extends Connection> {
+  isOpen = false;
+  private reads = 0;
+  private isReadCommitted = true;
+  /** Whether a read would miss what others have committed meanwhile. */
+  private hasSnapshot = false;
+  /** On PostgreSQL: whether an error can be undone without the write. */
+  private hasSavepoint = false;
+
+  readonly shared: SharedConnection<Real>;
+  private readonly scope: Committer;
+
+  constructor(shared: SharedConnection<Real>, scope: Committer) {
+    this.shared = shared;
+    this.scope = scope;
+  }
+
+  /** Runs a statement that the legacy code would commit by itself. */
+  async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
+    if (statement.isUnaffected === true) return send(await this.shared.connect());
+    const reason = this.isOpen ? this.findReasonToCommit(statement) : 'none';
+    if (reason !== 'none') await this.scope.commit(reason === 'write' ? null : reason);
+    const connection = await this.shared.connect();
+    if (this.isOpen) return this.read(statement, connection, send);
+    if (isWrite(statement)) return this.write(statement, connection, send);
+    return statement.mayTimeOut === true ? this.sendAlone(statement, connection, send) : send(connection);
+  }
+
+  private findReasonToCommit(statement: Statement): EarlyReason | 'write' | 'none' {
+    if (isWrite(statement)) return statement.isCall === true ? 'statement' : 'write';
+    if (statement.isLockingRead === true || statement.mayAbort === true) return 'statement';
+    if (statement.mayTimeOut === true) return 'timeout';
+    if (this.hasSnapshot) return 'isolation';
+    if (statement.readsClock === true) return 'clock';
+    return this.reads >= limits.reads ? 'length' : 'none';
+  }
+
+  private async sendAlone<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    try {
+      return await send(connection);
+    } catch (error) {
+      if (this.mayStillRun(statement, error)) this.shared.abandon();
+      throw error;
+    }
+  }
+
+  /** True if the client has stopped waiting for a statement, so that its connection is still busy. */
+  private mayStillRun({ mayTimeOut }: Statement, error: unknown): boolean {
+    return mayTimeOut === true && !isFromServer(error);
+  }
+
+  private async read<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const { dialect } = this.shared.pool;
+    this.reads += 1;
+    this.hasSnapshot ||= !this.isReadCommitted;
+    if (dialect === 'mysql') withoutReads.set(nameOf(this.shared.scope), -Infinity);
+    try {
+      if (dialect === 'postgresql' && !this.hasSavepoint) await this.setSavepoint(connection);
+      const result = await this.sendInTransaction(statement, connection, send);
+      // The error of a later read must not undo a setting.
+      if (statement.changes !== undefined) this.hasSavepoint = false;
+      return result;
+    } catch (error) {
+      await this.recover(error);
+      throw error;
+    }
+  }
+
+  private async write<T>(statement: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const { dialect } = this.shared.pool;
+    this.scope.onWrite();
+    const hold = (): Promise<T> => this.hold(statement, connection, send, null);
+    const autocommit = async (reason: EarlyReason): Promise<T> => {
+      const result = await this.sendAlone(statement, connection, send);
+      this.scope.onAutocommit(reason);
+      return result;
+    };
+    if (dialect === 'postgresql') {
+      const traits = findTraits(this.shared.pool) ?? (await readTraits(this.shared.pool, connection));
+      // The commit of a serializable transaction may fail, and the write has to get that error.
+      return traits.level === 'serializable' ? autocommit('isolation') : this.hold(statement, connection, send, traits);
+    }
+    try {
+      // Outside a transaction, MongoDB itself begins again after a conflict. Inside one, it leaves that to the client.
+      return await (dialect === 'mongodb' ? repeat(hold, isConflict) : hold());
+    } catch (error) {
+      // MySQL has refused the write before it began, so nothing of it is repeated.
+      if (noteRefusedLevel(this.shared.pool, error)) return autocommit('isolation');
+      // MongoDB has refused the transaction whole. Without one it allows more, and `insertMany` keeps its first documents.
+      if (dialect === 'mongodb' && isRefusal(error)) return autocommit('statement');
+      throw error;
+    }
+  }
+
+  /** With nothing to protect yet, the write needs no savepoint, and waits for locks as it always did. */
+  private async hold<T>(
+    statement: Statement,
+    connection: Real,
+    send: Send<Real, T>,
+    traits: Traits | null,
+  ): Promise<T> {
+    await this.begin(statement, connection, traits);
+    try {
+      const result = await this.sendInTransaction(statement, connection, send);
+      await this.keep(connection, traits?.hasDeferrable === true);
+      return result;
+    } catch (error) {
+      await this.endAfter(statement, error);
+      throw error;
+    }
+  }
+
+  private async begin(statement: Statement, connection: Real, traits: Traits | null): Promise<void> {
+    const { shared } = this;
+    const isMysql = shared.pool.dialect === 'mysql';
+    // MySQL locks the rows that a write reads only above READ COMMITTED.
+    const wantsReadCommitted = isMysql && this.mayRead() && statement.readsRows !== true;
+    shared.isReadCommitted = wantsReadCommitted && (await allowsReadCommitted(shared.pool, connection));
+    this.hasSnapshot = traits?.level === 'repeatable read';
+    this.isReadCommitted = shared.isReadCommitted || !isMysql;
+    return shared.begin();
+  }
+
+  /**
+   * On MySQL, READ COMMITTED costs a round trip. A scope that has never read after its write saves that. If it does so after
+   * all, its first read is still fresh, and it commits before the second.
+   */
+  private mayRead(): boolean {
+    const name = nameOf(this.shared.scope);
+    const count = (withoutReads.get(name) ?? 0) + 1;
+    withoutReads.set(name, count);
+    return count <= limits.readlessScopes;
+  }
+
+  /** Leaves of a failed write what it would have left without a transaction. */
+  private async endAfter(statement: Statement, error: unknown): Promise<void> {
+    const { shared } = this;
+    const { dialect, isInterchangeable } = shared.pool;
+    if (this.mayStillRun(statement, error)) return shared.abandon();
+    const isUndone =
+      dialect === 'mongodb' || isInterchangeable === true || (dialect !== 'mysql' && isFromServer(error));
+    if (isUndone) return shared.rollBack();
+    // The client may have failed on the result. Of several statements in one string, MySQL has kept those before the error.
+    await shared.commit().catch(() => shared.rollBack());
+  }
+
+  /** A local setting of the statement ends with it, as it did. */
+  private async sendInTransaction<T>({ settings }: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
+    const before = settings === undefined ? null : await this.shared.readSettings(settings);
+    const result = await send(connection);
+    if (before !== null) await this.shared.restoreSettings(before);
+    return result;
+  }
+
+  private async keep(connection: Real, mustCheck: boolean): Promise<void> {
+    this.hasSavepoint = false;
+    if (mustCheck) await this.setSavepoint(connection, [checkConstraints]);
+    this.isOpen = true;
+    this.reads = 0;
+  }
+
+  private async setSavepoint({ sql }: Real, before: readonly string[] = []): Promise<void> {
+    await sql?.control([...before, savepoint]);
+    this.hasSavepoint = true;
+  }
+
+  /** Takes over a transaction of the code's own in place of its commit. Rejects if that commit would have failed. */
+  async adopt(own: { readonly isReadCommitted: boolean; readonly hasSnapshot: boolean }): Promise<void> {
+    await this.keep(await this.shared.connect(), this.shared.pool.dialect === 'postgresql');
+    this.isReadCommitted = own.isReadCommitted;
+    this.hasSnapshot = own.hasSnapshot;
+  }
+
+  /** Returns to the state before a failed statement. If the write is lost, it rejects with the statement's error. */
+  private async recover(error: unknown): Promise<void> {
+    const { shared } = this;
+    const { sql } = await shared.connect();
+    try {
+      shared.session.invalidate();
+      if (shared.pool.dialect === 'postgresql') await sql?.control([`ROLLBACK TO ${savepoint}`]);
+      if (shared.pool.dialect !== 'mysql') return;
+      if (isConflict(error)) throw error;
+      // Some errors end MySQL's transaction, and a COMMIT would still succeed. A savepoint lasts only inside one.
+      await sql?.control([savepoint, `RELEASE ${savepoint}`]);
+    } catch {
+      throw await this.lose(error);
+    }
+  }
+
+  private async lose(error: unknown): Promise<unknown> {
+    this.isOpen = false;
+    this.shared.isBroken = true;
+    await this.shared.rollBack();
+    this.scope.onLoss(error);
+    return error;
+  }
+
+  /** Runs statements of the outbox and commits. Resolves to their error, which costs no write. Rejects if the write is lost. */
+  async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
+    const failure = last === null ? null : await this.tryLast(last);
+    try {
+      if (this.shared.hasBegun) await this.shared.commit();
+    } catch (error) {
+      // On MongoDB, the failure has ended the transaction, and tells why.
+      throw await this.lose(failure?.error ?? error);
+    }
+    this.isOpen = false;
+    return failure;
+  }
+
+  /** With pg, it commits in the same round trip. If that commit fails, the savepoint is gone, so the loss is noticed. */
+  private async tryLast(last: Work): Promise<{ readonly error: unknown } | null> {
+    const connection = await this.shared.connect();
+    const handle = this.shared.session.handleOf(connection);
+    const commitWith = handle === connection.handle ? (connection.findBatchCommit?.() ?? null) : null;
+    const first = this.hasSavepoint ? [lockTimeout()] : [savepoint, lockTimeout()];
+    let statements: readonly Batched[] = [];
+    try {
+      if (commitWith !== null) statements = await collect(last);
+    } catch (error) {
+      // Nothing has reached the database.
+      return { error };
+    }
+    try {
+      if (commitWith === null) {
+        if (this.shared.pool.dialect === 'postgresql') await connection.sql?.control(first);
+        await last(handle);
+      } else {
+        await commitWith([...first.map((text) => ({ text, values: [] as unknown[] })), ...statements]);
+        this.shared.noteCommit();
+      }
+      return null;
+    } catch (error) {
+      await this.recover(error);
+      return { error };
+    }
+  }
+
+  /** Runs statements of the outbox in a transaction without a write of the code. */
+  async runAlone(work: Work): Promise<void> {
+    const { shared } = this;
+    const connection = await shared.connect();
+    if (connection.resumeTransaction?.() === true) return work(connection.handle);
+    const isReadCommitted = await allowsReadCommitted(shared.pool, connection);
+    await shared.begin(() => connection.begin(isReadCommitted));
+    try {
+      if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout()]);
+      await shared.commit(work);
+    } catch (error) {
+      noteRefusedLevel(shared.pool, error);
+      await shared.rollBack();
+      throw error;
+    }
+  }
+}
+
+/** A locked outbox must not hold the handler up. No statement of the code follows in this transaction. */
+function lockTimeout(): string {
+  return `SET LOCAL lock_timeout = ${limits.patienceMs}`;
+}
+
+/** True for an answer of a MongoDB server. After any other error, nothing tells what has become of the command. */
+function isRefusal(error: unknown): boolean {
+  const hasTimedOut = propertyOf(error, 'codeName') === 'MaxTimeMSExpired';
+  return !hasTimedOut && !/Network|ServerSelection|Timeout|Abort/.test(String(propertyOf(error, 'name')));
+}
+
+/** Returns the statements of a work that reads no results. */
+async function collect(work: Work): Promise<readonly Batched[]> {
+  const statements: Batched[] = [];
+  const runner: unknown = {
+    runStatement(text: string, values: readonly unknown[]): Promise<unknown> {
+      statements.push({ text, values });
+      return Promise.resolve({ rows: [], affected: 0 });
+    },
+  };
+  await work(runner as Connection['handle']);
+  return statements;
+}
+
+export function isWrite({ kind, callsBuiltIns }: Statement): boolean {
+  return kind === 'write' && callsBuiltIns !== true;
+}

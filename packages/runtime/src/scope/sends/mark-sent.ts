@@ -1,0 +1,128 @@
+import { AsyncResource } from 'async_hooks';
+import { performance } from 'perf_hooks';
+import { setTimeout } from 'timers';
+import { processWide } from '../../common/process-wide.js';
+import { backlogNote, notConfirmed, readNote, sentNote, unconfirmable } from '../../store/shared/row-notes.js';
+import { replaceNote } from '../../store/update-rows.js';
+import { log } from '../../telemetry/logger.js';
+import { findRecovery, heldRows, isStopping } from './recovery-link.js';
+
+export { backlogNote, notConfirmed, sentNote, unconfirmable };
+
+/** @public Release 0.6.0 exports it. */
+export function isInBacklog(note: string | null): boolean {
+  return readNote(note)?.kind === 'backlog';
+}
+
+/** Runs work in a transaction of its own, which a single statement may do without. */
+type Transact = (
+  work: (transaction: Parameters<typeof replaceNote>[0]) => Promise<void>,
+  isOneStatement?: boolean,
+) => PromiseLike<unknown>;
+
+const batchSize = 500;
+/** With this many sends within a second, a service is busy, and gathers its notes for some milliseconds. */
+const busy = { sends: 50, gatherMs: 100, gatherToCloseMs: 10 };
+const warningPauseMs = 60_000;
+const patienceMs = 2_000;
+
+/** The ids that wait, for each database whose notes are being written. */
+const queues = new Map<object, string[]>();
+const writers = processWide('noteWriters', new Set<Promise<void>>());
+let warnedAt = -Infinity;
+/** The times of the last sends, oldest first. */
+const notedAt: number[] = [];
+/** What ends each pause of a writer. */
+const pauses = processWide('notePauses', new Set<() => void>());
+
+/** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */
+const noRequest = new AsyncResource('OutboxNotes');
+// It stays usable, and Jest no longer takes it for an open handle.
+noRequest.emitDestroy();
+
+/**
+ * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a
+ * database. If a note is lost, that event is delivered a second time.
+ */
+export function noteSent(database: object, ids: readonly string[], transact: Transact, mayGather = false): void {
+  if (notedAt.push(performance.now()) > busy.sends) notedAt.shift();
+  const queue = queues.get(database) ?? [];
+  for (const id of ids) queue.push(id);
+  if (queues.has(database) || queue.length === 0) return;
+  queues.set(database, queue);
+  const writer: Promise<void> = noRequest
+    .runInAsyncScope(() => write(database, queue, transact, mayGather))
+    .then((): void => void writers.delete(writer));
+  writers.add(writer);
+}
+
+/** Resolves when the notes so far are written. A script awaits it before it closes the database. */
+export async function flushSendNotes(): Promise<void> {
+  while (writers.size > 0) {
+    pauses.forEach((resume) => resume());
+    await Promise.all(Array.from(writers));
+  }
+}
+
+export function hasNotes(): boolean {
+  return writers.size > 0;
+}
+
+/**
+ * Lets the notes so far begin. A pool hands out a free connection on the next tick, and none once the caller has closed it.
+ * A process that is stopping may exit as soon as its request has ended, so there it waits until they are written.
+ */
+export function yieldToNotes(): Promise<void> {
+  if (!isStopping()) return new Promise((resolve) => process.nextTick(resolve));
+  // The caller may itself hold the last connection of the pool.
+  return Promise.race([flushSendNotes(), new Promise<void>((resolve) => setTimeout(resolve, patienceMs).unref())]);
+}
+
+async function write(database: object, queue: string[], transact: Transact, mayGather: boolean): Promise<void> {
+  while (queue.length > 0) {
+    if (mayGather && isBusy() && !isStopping() && queue.length < batchSize) await pause();
+    const ids = queue.splice(0, batchSize);
+    try {
+      await writeNotes(ids, transact);
+      for (const id of ids) heldRows.delete(id);
+    } catch (error) {
+      const held = ids.filter((id) => heldRows.has(id));
+      if (held.length > 0) findRecovery()?.retry(() => noteSent(database, held, transact));
+      warn(error, held.length > 0);
+    }
+  }
+  queues.delete(database);
+}
+
+/** The rows of `store` are not held, and are left to the relay even in a service with recovery. */
+async function writeNotes(ids: readonly string[], transact: Transact): Promise<void> {
+  const close = findRecovery()?.closeRows ?? null;
+  const closed = close === null ? [] : ids.filter((id) => heldRows.has(id));
+  const noted = closed.length === 0 ? ids : ids.filter((id) => !heldRows.has(id));
+  if (close !== null && closed.length > 0) await transact((transaction) => close(transaction, closed), true);
+  if (noted.length > 0) await transact((transaction) => replaceNote(transaction, noted, notConfirmed, sentNote));
+}
+
+/** A script that ends after a few messages is never busy, so its notes precede the close of its pool. */
+function isBusy(): boolean {
+  return notedAt.length === busy.sends && performance.now() - (notedAt[0] ?? 0) < 1_000;
+}
+
+function pause(): Promise<void> {
+  return new Promise((resolve) => {
+    const resume = (): void => {
+      pauses.delete(resume);
+      resolve();
+    };
+    pauses.add(resume);
+    // Without an inbox, a crash turns each note that waits into a duplicate.
+    setTimeout(resume, findRecovery()?.closeRows ? busy.gatherToCloseMs : busy.gatherMs);
+  });
+}
+
+function warn(error: unknown, isRetried: boolean): void {
+  if (Date.now() - warnedAt < warningPauseMs) return;
+  warnedAt = Date.now();
+  const result = isRetried ? 'that is tried again' : 'the relay will send that event again';
+  log.warn(`a send could not be noted on its row, so ${result}.`, error);
+}

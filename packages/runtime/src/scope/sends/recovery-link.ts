@@ -1,0 +1,94 @@
+// All that scopes know of recovery. They cannot import its code, which only a service with `startRecovery` has.
+import { processWide } from '../../common/process-wide.js';
+import type { Handle } from '../../store/run.js';
+import type { OutboxRow } from '../../store/shared/types.js';
+
+/** Where the rows of one message wait for the end of an outage. */
+export interface Backlog {
+  /** The same for all messages to one destination. */
+  readonly name: string;
+  /** False if the broker has rejected this very message. */
+  isOutage(error: unknown): boolean;
+  /** Whether a message has to go behind earlier ones. Null if this process knows of no backlog, so that there is nothing to await. */
+  isAhead(): Promise<boolean> | null;
+  /** Puts the rows into the backlog. `failure` is set if their own send has failed. */
+  add(handle: Handle, failure: { readonly error: unknown } | null): Promise<void>;
+  /** Logs that a publisher has stopped waiting for its client. */
+  reportSilence(error: unknown): void;
+  /** Returns the error of recovery's last attempt, once. */
+  takeOutage(): Error | null;
+}
+
+/** What `dispatch/recovery/start` registers. */
+export interface RecoveryHooks {
+  /** Closes the rows of successful sends by one statement. Null if a relay sends every row, so that they are only noted. */
+  readonly closeRows: ((handle: Handle, ids: readonly string[]) => Promise<void>) | null;
+  /** Called when a row is held. */
+  onHold(): void;
+  /** Takes a note that has failed, to write it later. */
+  retry(note: () => void): void;
+  deleteRows(handle: Handle, ids: readonly string[]): Promise<void>;
+  /** Whether an event of this type follows if its send fails. */
+  isRecovered(type: string): boolean;
+  /** Returns null if recovery does not run for these rows. */
+  findBacklog(rows: readonly OutboxRow[]): Backlog | null;
+}
+
+/** Exported only because earlier releases did. Use the functions below. */
+export const recovery = processWide('recovery', {
+  hooks: null as RecoveryHooks | null,
+  /** The process has been told to stop, so notes are written without delay. */
+  isStopping: false,
+  /** Set while the process is about to be killed. No send may begin, since its note would be lost. */
+  dying: null as Promise<void> | null,
+});
+
+export function registerRecovery(hooks: RecoveryHooks): void {
+  recovery.hooks = hooks;
+}
+
+/** Returns null in a process that has not started recovery. */
+export function findRecovery(): RecoveryHooks | null {
+  return recovery.hooks;
+}
+
+export function setStopping(value: boolean): void {
+  recovery.isStopping = value;
+}
+
+/** Whether the process has been told to stop. */
+export function isStopping(): boolean {
+  return recovery.isStopping;
+}
+
+/** Keeps sends from beginning while the process is being killed. `kill` resolves only if the process survives. */
+export async function stopSendsDuring(kill: Promise<void>): Promise<void> {
+  recovery.dying = kill;
+  await kill;
+  recovery.dying = null;
+}
+
+export function isBeingKilled(): boolean {
+  return recovery.dying !== null;
+}
+
+/** The ids of the rows that this process keeps from being recovered. The value is true once a heartbeat has seen the row. */
+export const heldRows = processWide('heldRows', new Map<string, boolean>());
+
+export function holdRows(rows: readonly { readonly id: string }[]): void {
+  if (recovery.hooks === null || rows.length === 0) return;
+  for (const { id } of rows) heldRows.set(id, false);
+  recovery.hooks.onHold();
+}
+
+export function releaseRows(rows: readonly { readonly id: string }[]): void {
+  for (const { id } of rows) heldRows.delete(id);
+}
+
+/** Waits for the end of a process that is being killed. It goes on only if the signal is ignored, as it is for process 1. */
+export async function waitForKill(unsent: readonly { readonly id: string }[]): Promise<void> {
+  const held = unsent.filter(({ id }) => heldRows.has(id));
+  releaseRows(held);
+  await recovery.dying;
+  holdRows(held);
+}

@@ -1,0 +1,53 @@
+// What both kinds of scope do with a message that waits for the commit.
+import type { OnSent } from '../../brokers/shared/send-outcome.js';
+import { checkRows, dropsSend } from '../../prove/crash-pass.js';
+import type { RunAlone } from '../../prove/crash-pass.js';
+import { findTracedRow } from '../../prove/trace.js';
+import { insertRows } from '../../store/rows.js';
+import type { OutboxRow } from '../../store/shared/types.js';
+import { notConfirmed, unconfirmable } from '../sends/mark-sent.js';
+import { findRecovery, releaseRows } from '../sends/recovery-link.js';
+import { outside } from './frames.js';
+import type { Deferred } from './scope.js';
+
+export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
+  const rows = deferred.flatMap(rowsOf);
+  if (rows.length > 0) await insertRows(handle, rows);
+}
+
+/** Notes on stored rows that their messages are sent, without waiting. */
+export interface NoteSent {
+  (ids: readonly string[]): void;
+  /** With a joined pool: reaches the database of those rows. */
+  readonly runAlone?: RunAlone;
+}
+
+/** Notes in the trace that rows have committed. Returns the sends that a crash pass drops. */
+export async function traceCommit(deferred: readonly Deferred[], { runAlone }: NoteSent): Promise<readonly Deferred[]> {
+  for (const row of deferred.flatMap(({ rows }) => rows)) findTracedRow(row)?.update({ isStored: true });
+  const dropped = deferred.filter(({ rows }) => rows.some(dropsSend));
+  for (const { rows, frame } of dropped) await outside(() => checkRows(rows, frame.options.events, runAlone));
+  return dropped;
+}
+
+/** A row whose send will be noted says so from the start: after a crash, recovery then knows that it was not sent. */
+export function rowsOf(message: Deferred): readonly OutboxRow[] {
+  const note = message.reportsSend === true ? notConfirmed : unconfirmable;
+  return isNoted(message) ? message.rows.map((row) => ({ ...row, note })) : message.rows;
+}
+
+/** Whether a send is noted on its rows. Where recovery closes them, one that cannot be confirmed counts as sent. */
+export function isNoted({ reportsSend, frame }: Deferred): boolean {
+  if (frame.options.stage !== 'dual-publish') return false;
+  return reportsSend === true || Boolean(findRecovery()?.closeRows);
+}
+
+/** Returns what a send calls with its outcome. One that cannot report it is noted at once. */
+export function watchOutcome(message: Deferred, note: () => void): OnSent | undefined {
+  if (!isNoted(message)) return undefined;
+  const fail = (): void => releaseRows(message.rows);
+  if (message.reportsSend === true)
+    return Object.assign(note, { fail, assume: findRecovery()?.closeRows ? note : fail });
+  note();
+  return undefined;
+}

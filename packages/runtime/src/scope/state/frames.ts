@@ -1,0 +1,56 @@
+// Finds the scope that the caller runs in. It travels with the async context.
+import { AsyncLocalStorage } from 'async_hooks';
+import { processWide } from '../../common/process-wide.js';
+import { currentTrace, inTrace } from '../../prove/trace.js';
+import type { EventIds, Frame, Scope } from './scope.js';
+import { runWithSharedFunctions, shareFunctions } from './shared-functions.js';
+
+export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
+
+/** Set for the work of an outermost scope that is switched off. Its messages must still not pass on the id of another. */
+export const switchedOff = processWide('switchedOff', new AsyncLocalStorage<Pick<Scope, 'options' | 'eventIds'>>());
+
+/** A quiet scope also stores the messages of work that outlives it. */
+function sendingFrame(): Frame | null {
+  const frame = frames.getStore();
+  return frame?.scope.quiet !== undefined && switchedOff.getStore() === undefined ? frame : openFrame();
+}
+
+export function currentEventIds(): EventIds | undefined {
+  return (sendingFrame()?.scope ?? switchedOff.getStore())?.eventIds;
+}
+
+export function runIn<T>(frame: Frame, work: () => T): T {
+  return runWithSharedFunctions(() => frames.run(frame, work));
+}
+
+/** Runs a call in no scope. A socket or timer keeps the context that it was made in. */
+export function outside<T>(call: () => T): T {
+  return frames.run(undefined as unknown as Frame, () => inTrace(undefined, call));
+}
+
+/** Returns a callback that runs in the caller's scope, or in none, whoever calls it. */
+export function bindToScope<Args extends unknown[]>(callback: (...args: Args) => void): (...args: Args) => void {
+  const frame = frames.getStore();
+  const trace = currentTrace();
+  return function (this: unknown, ...args) {
+    const call = (): void => inTrace(trace, () => callback.apply(this, args));
+    return frame === undefined ? outside(call) : runIn(frame, call);
+  };
+}
+
+/** Returns the caller's frame. Work that outlives its scope has none. */
+export function openFrame(): Frame | null {
+  const frame = frames.getStore();
+  return frame?.scope.isOpen === true ? frame : null;
+}
+
+/** Tells a bus whether its call is in a quiet scope, and whether the code gets the client's own answer. */
+function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean } {
+  const frame = sendingFrame();
+  const isQuiet = (frame ?? switchedOff.getStore())?.options.quiet === true;
+  const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');
+  return { isQuiet, isAnswered: isQuiet && isInPlace };
+}
+
+shareFunctions({ eventIds: currentEventIds, sending: describeSending });

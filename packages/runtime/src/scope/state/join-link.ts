@@ -1,0 +1,86 @@
+// All that scopes and recovery know of a joined pool. They cannot import its code, which only a service with `joinPool` has.
+import { processWide } from '../../common/process-wide.js';
+import { isQuiet } from './scope.js';
+import type { Quiet, Scope } from './scope.js';
+
+/** What `scope/join/activate` registers. */
+export interface Join {
+  createQuiet(scope: Scope): Quiet;
+  /** Awaited when the work of a scope of one transaction has thrown, before the rollback. */
+  afterError(scope: Scope): Promise<void>;
+  /** Returns the joined pools that are open. */
+  findPools(): readonly unknown[];
+}
+
+/** Packages that share a pool share this object, even if their runtimes are of different releases. Keep its fields. */
+interface JoinState extends Partial<Join> {
+  isActive: boolean;
+  afterStore?(): void;
+  /** Missing once the check of the join has started. */
+  startSelfTest?(): void;
+  /** The running check. Null once it has ended. */
+  selfTest?: Promise<void> | null;
+  isBroken?: boolean;
+}
+
+/** Exported only for `join-shared`, which links the runtimes of two packages. */
+export const joins = processWide<JoinState>('joins', { isActive: false });
+
+export function registerJoin(join: Join): void {
+  Object.assign(joins, join, { isActive: true });
+}
+
+export function isPoolJoined(): boolean {
+  return joins.isActive;
+}
+
+/** Returns null if no pool is joined. A join of an earlier release lacks some functions. */
+export function findJoin(): Partial<Join> | null {
+  return joins.isActive ? joins : null;
+}
+
+/** Returns the transaction of a quiet scope, or null if no pool is joined. */
+export function quietOf(scope: Scope): Quiet | null {
+  return isQuiet(scope) ? (scope.quiet.transaction ??= joins.createQuiet?.(scope) ?? null) : null;
+}
+
+/** Adds a listener for each commit of stored messages. It wakes a relay that runs in this process. */
+export function onStore(listener: () => void): void {
+  const callEarlier = joins.afterStore?.bind(joins);
+  joins.afterStore = () => {
+    callEarlier?.();
+    listener();
+  };
+}
+
+export function announceStore(): void {
+  joins.afterStore?.();
+}
+
+/** Has the next scope start the check of the join, unless one has run. After 'not-connected', the scope after it tries again. */
+export function scheduleJoinCheck(start: () => Promise<unknown> | 'skipped' | 'not-connected'): void {
+  if (joins.selfTest !== undefined) return;
+  joins.startSelfTest = () => {
+    const check = start();
+    if (check === 'not-connected') return;
+    delete joins.startSelfTest;
+    if (check !== 'skipped') joins.selfTest = check.then((): void => void (joins.selfTest = null));
+  };
+}
+
+export function startJoinCheck(): void {
+  joins.startSelfTest?.();
+}
+
+export function findRunningJoinCheck(): Promise<void> | null {
+  return joins.selfTest ?? null;
+}
+
+export function markJoinBroken(): void {
+  joins.isBroken = true;
+}
+
+/** Whether the check has found that queries do not reach their scope. */
+export function isJoinBroken(): boolean {
+  return joins.isBroken === true;
+}

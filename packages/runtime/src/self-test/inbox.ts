@@ -1,0 +1,29 @@
+import { rejects } from 'assert';
+import { randomUUID } from '../common/random-uuid.js';
+import { withInbox } from '../inbox/with-inbox.js';
+import { SqlNames } from '../store/shared/sql-names.js';
+import { expectEqual } from './kit.js';
+import type { Checks } from './kit.js';
+import { count, remove } from './tables.js';
+
+export const table = new SqlNames('"').inbox;
+
+export const checks: Checks = {
+  async 'duplicate: a failed delivery can be repeated, and a copy is skipped'(context) {
+    const options = { consumer: context.name, message: { eventId: randomUUID() }, database: () => context.database };
+    const deliver = (error?: Error): Promise<void> =>
+      withInbox(options, async () => {
+        await context.write();
+        if (error !== undefined) throw error;
+      });
+    try {
+      await rejects(deliver(new Error('on purpose')), /on purpose/);
+      expectEqual({ rowsAfterFailure: await count(context, context.name) }, { rowsAfterFailure: 0 });
+      await deliver();
+      await deliver();
+      expectEqual({ rows: await count(context, context.name) }, { rows: 1 });
+    } finally {
+      await remove(context, table, { consumer: context.name });
+    }
+  },
+};

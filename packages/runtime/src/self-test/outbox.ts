@@ -1,0 +1,95 @@
+import { rejects } from 'assert';
+import type { Bus } from '../brokers/shared/bus.js';
+import { settings } from '../common/settings.js';
+import type { CapturedRoute } from '../message/delivery.js';
+import { withOutbox } from '../scope/api.js';
+import { capture } from '../scope/capture/capture.js';
+import { flushSendNotes } from '../scope/sends/mark-sent.js';
+import type { ScopeOptions } from '../scope/state/options.js';
+import { SqlNames } from '../store/shared/sql-names.js';
+import { expectEqual, withJoin } from './kit.js';
+import type { Checks, Context } from './kit.js';
+import { count, remove } from './tables.js';
+
+const names = new SqlNames('"');
+
+export const table = names.outbox;
+
+/** It has no broker, and no relay of the service has a route for its messages. */
+const bus: Bus = {
+  transport: 'check',
+  read({ args }, newId) {
+    const id = newId();
+    const payload = JSON.stringify({ eventId: id });
+    return { messages: [{ id, payload, delivery: { destination: 'check', encoding: 'json' } }], args, result: 0 };
+  },
+};
+
+/** The same for a client whose send returns a promise. */
+const asyncBus: Bus = { ...bus, read: (...given) => ({ ...bus.read(...given), result: Promise.resolve() }) };
+
+/** A handler that saves a row and publishes an event. */
+interface Handler {
+  readonly route: CapturedRoute;
+  run(stage: ScopeOptions['stage'], error?: Error): Promise<void>;
+  /** Runs in the scope that a rewrite writes. `send` is the broker's client. */
+  runQuietly(send: () => Promise<unknown>, error?: Error): Promise<void>;
+  outcome(status?: string): Promise<{ rows: number; events: number; sends: number }>;
+}
+
+/** Removes the handler's events after the check. */
+export function withHandler(check: (handler: Handler, context: Context) => Promise<void>): Checks[string] {
+  return (context) => {
+    const route = { type: context.name, transport: 'check', destinations: ['check'] };
+    const own = { [settings.columns.messageType]: context.name };
+    let sends = 0;
+    const handler: Handler = {
+      route,
+      run: (stage, error) =>
+        withOutbox({ stage, events: [route] }, async () => {
+          await context.write();
+          capture(bus, { send: () => (sends += 1) }).send();
+          if (error !== undefined) throw error;
+        }),
+      runQuietly: (send, error) =>
+        withOutbox(
+          { stage: 'dual-publish', events: [route], quiet: true, recover: true, idleMs: Infinity },
+          async () => {
+            await context.write();
+            await capture(asyncBus, { send: () => send().then(() => (sends += 1)) }).send();
+            if (error !== undefined) throw error;
+          },
+        ),
+      outcome: async (status = 'pending') => ({
+        rows: await count(context, context.name),
+        events: await count(context, names.outbox, { ...own, status }),
+        sends,
+      }),
+    };
+    return check(handler, context).finally(() => remove(context, names.outbox, own));
+  };
+}
+
+export const checks: Checks = {
+  'commit: the write and its event are stored, and the event is sent': withHandler(async (handler) => {
+    await handler.run('dual-publish');
+    expectEqual(await handler.outcome(), { rows: 1, events: 1, sends: 1 });
+  }),
+  'rollback: a handler that throws stores and sends nothing': withHandler(async (handler) => {
+    await rejects(handler.run('dual-publish', new Error('on purpose')), /on purpose/);
+    expectEqual(await handler.outcome(), { rows: 0, events: 0, sends: 0 });
+  }),
+  'quiet scope: the write and its event commit before the send, and a later error undoes nothing': withJoin(
+    withHandler(async (handler) => {
+      let atSend = {};
+      // A send runs outside the scope, so it sees only what is committed.
+      const send = async (): Promise<unknown> => (atSend = await handler.outcome());
+      await rejects(handler.runQuietly(send, new Error('on purpose')), /on purpose/);
+      await flushSendNotes();
+      expectEqual(
+        { atSend, after: await handler.outcome() },
+        { atSend: { rows: 1, events: 1, sends: 0 }, after: { rows: 1, events: 1, sends: 1 } },
+      );
+    }),
+  ),
+};

@@ -1,0 +1,86 @@
+import { settings } from '../../common/settings.js';
+import { collectionOf } from '../../orms/mongodb/database.js';
+import type { Transaction } from '../../orms/mongodb/database.js';
+import type { StoredPayload, UnsentRow } from '../shared/claimed-row.js';
+import { sentNote, unconfirmable } from '../shared/row-notes.js';
+import type { SentMark } from '../shared/row-store.js';
+
+/** The driver's own types differ too much between its versions. */
+interface Documents {
+  aggregate(pipeline: object[], options: object): { toArray(): Promise<unknown[]> };
+  updateMany(filter: object, update: object[], options?: object): Promise<{ readonly matchedCount: number }>;
+  bulkWrite(updates: object[]): Promise<unknown>;
+  deleteMany(filter: object): Promise<{ readonly deletedCount?: number }>;
+}
+
+/** Each command is whole by itself. The session only leads to the client. */
+export const documentsOf = (session: Transaction): Documents =>
+  collectionOf(session, settings.outbox) as unknown as Documents;
+
+export async function read<Row>(session: Transaction, pipeline: object[]): Promise<Row[]> {
+  return (await documentsOf(session).aggregate(pipeline, { readPreference: 'primary' }).toArray()) as Row[];
+}
+
+/** All times that decide about a send are the database's. */
+export const inMs = (milliseconds: number): object => ({ $add: ['$$NOW', milliseconds] });
+export const ofIds = (ids: readonly string[]): object => ({ _id: { $in: ids.map((id) => id.toLowerCase()) } });
+
+/** An expression that no index serves. Beside a list of ids, a plain filter makes the planner read every pending document. */
+export const isPending = { $in: ['$status', ['pending']] };
+
+/** A payload that is no string must fail by itself, and not fail the claim. */
+export const payloadSize = { $strLenBytes: { $convert: { input: '$payload', to: 'string', onError: '', onNull: '' } } };
+
+/** Returns how many were marked. */
+export async function markSent(
+  session: Transaction,
+  ids: readonly string[],
+  { note, clears = false, lease = null }: SentMark,
+): Promise<number> {
+  if (ids.length === 0) return 0;
+  const sent = {
+    status: 'sent',
+    sent_at: '$$NOW',
+    last_error: note === sentNote ? { $cond: [{ $eq: ['$last_error', unconfirmable] }, unconfirmable, note] } : note,
+    ...(clears ? { payload: '{}' } : {}),
+    ...(lease === null ? {} : { attempts: { $max: [0, { $subtract: ['$attempts', 1] }] } }),
+  };
+  const filter = { ...ofIds(ids), ...(lease === null ? {} : { $expr: isPending, lease }) };
+  const update = [{ $set: sent }, { $unset: clears ? ['lease', 'delivery'] : 'lease' }];
+  return (await documentsOf(session).updateMany(filter, update)).matchedCount;
+}
+
+export async function markUnsent(
+  session: Transaction,
+  rows: readonly UnsentRow[],
+  lease: string | null,
+): Promise<void> {
+  if (rows.length === 0) return;
+  const updates = rows.map(({ id, reason, retryInMs, attempts }) => {
+    const unsent = {
+      attempts,
+      status: retryInMs === null ? 'failed' : 'pending',
+      available_at: inMs(retryInMs ?? 0),
+      ...(reason === null ? {} : { last_error: { $literal: reason } }),
+    };
+    const filter = { _id: id, $expr: isPending, ...(lease === null ? {} : { lease }) };
+    return { updateOne: { filter, update: [{ $set: unsent }, { $unset: 'lease' }] } };
+  });
+  await documentsOf(session).bulkWrite(updates);
+}
+
+/** Reads the payloads that a claim has left out. */
+export function readPayloads(session: Transaction, ids: readonly string[]): Promise<readonly StoredPayload[]> {
+  return read(session, [{ $match: ofIds(ids) }, { $project: { _id: 0, id: '$_id', payload: 1 } }]);
+}
+
+/** Deletes up to `limit` documents that were sent longer ago than this. Returns their number. */
+export async function purgeSent(session: Transaction, ageMs: number, limit: number): Promise<number> {
+  const before = new Date(Date.now() - ageMs);
+  // The first time keeps the search on the index.
+  const isOld = { status: 'sent', occurred_at: { $not: { $gte: before } }, sent_at: { $lt: before } };
+  const pipeline = [{ $match: isOld }, { $limit: limit }, { $project: { id: '$_id' } }];
+  const ids = (await read<{ readonly id: unknown }>(session, pipeline)).map(({ id }) => id);
+  if (ids.length === 0) return 0;
+  return (await documentsOf(session).deleteMany({ _id: { $in: ids }, sent_at: isOld.sent_at })).deletedCount ?? 0;
+}

@@ -1,0 +1,3 @@
+// Inserts rows into the outbox and the inbox.
+// This file is a selector: a service gets the variant for its stack in its place. `build/module-names.json` lists them.
+export * from './postgresql/rows.js';

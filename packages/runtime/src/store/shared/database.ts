@@ -1,0 +1,3 @@
+// Runs a statement or a transaction through the service's ORM.
+// This file is a selector: a service gets the variant for its stack in its place. `build/module-names.json` lists them.
+export * from '../../orms/typeorm/database.js';

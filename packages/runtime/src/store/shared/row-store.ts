@@ -1,0 +1,15 @@
+// The relay and recovery choose their rows differently. What they then do with a row is in one store for each dialect.
+import type { Result } from './types.js';
+
+/** Runs a statement on the caller's connection. */
+export type RunStatement = <Row>(statement: string, values: readonly unknown[]) => Promise<Result<Row>>;
+
+/** How rows are marked as sent. */
+export interface SentMark {
+  /** The new `last_error`. With the note of the service's own send, a row whose send cannot be confirmed keeps saying so. */
+  readonly note: string | null;
+  /** Whether payload and delivery are emptied too. */
+  readonly clears?: boolean;
+  /** The relay's lease. Only rows that still have it are marked, and the attempt that it has counted is taken back. */
+  readonly lease?: string | null;
+}

@@ -1,0 +1,3 @@
+// The metrics of scopes.
+// This file is a selector: a service gets the variant for its stack in its place. `build/module-names.json` lists them.
+export * from './built-in/scope-metrics.js';
