@@ -4,15 +4,16 @@ import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics';
 import { afterAll, describe, expect, it } from 'vitest';
 import { codeStyleOf } from '../../src/scaffold/node/code-style.js';
 import { memoryWorkspace } from '../../src/workspace/workspace.js';
-import { countDelivery } from '../../packages/runtime/src/telemetry/opentelemetry/inbox-metrics.js';
 import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
-import { RelayMetrics } from '../../packages/runtime/src/telemetry/opentelemetry/relay-metrics.js';
 import { renderAll } from '../templates/render.js';
+import { loadMetrics } from './metrics-kit.js';
 
 class Reader extends MetricReader {
   protected override onShutdown = (): Promise<void> => Promise.resolve();
   protected override onForceFlush = (): Promise<void> => Promise.resolve();
 }
+
+const { countDelivery, RelayMetrics } = loadMetrics('opentelemetry');
 
 describe('metrics of a service that has OpenTelemetry', () => {
   const reader = new Reader();
@@ -60,12 +61,8 @@ describe('the metrics of generated code', () => {
     [null, { '@opentelemetry/api': '^1' }],
   ])('stand on %s where the service does', (expected, dependencies) => {
     const style = codeStyleOf(memoryWorkspace({ 'package.json': JSON.stringify({ dependencies }) }), { root: '.' });
-    const files = renderAll(style, ['amqp']).filter(({ file }) => /metrics\.ts$/.test(file));
-    expect(files.map(({ file }) => file).sort()).toEqual([
-      'source/outbox/inbox-metrics.ts',
-      'source/outbox/relay/metrics.ts',
-      'source/outbox/scope-metrics.ts',
-    ]);
+    const files = renderAll(style, ['amqp']).filter(({ file }) => file.endsWith('/telemetry/registry.ts'));
+    expect(files).toHaveLength(1);
     for (const { content } of files) expect(/from '([^'.]+)'/.exec(content)?.[1] ?? null).toBe(expected);
   });
 });

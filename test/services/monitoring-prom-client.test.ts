@@ -1,11 +1,12 @@
 import type { AddressInfo } from 'node:net';
 import { Counter, register } from 'prom-client';
 import { afterEach, describe, expect, it } from 'vitest';
-import { countDelivery } from '../../packages/runtime/src/telemetry/prom-client/inbox-metrics.js';
 import { RelayMetrics as TextMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
-import { RelayMetrics } from '../../packages/runtime/src/telemetry/prom-client/relay-metrics.js';
 import { serveMonitoring } from '../../packages/runtime/src/dispatch/relay/process/monitoring.js';
+import { loadMetrics } from './metrics-kit.js';
 import { freePort } from './relay-kit.js';
+
+const { countDelivery, RelayMetrics } = loadMetrics('prom-client');
 
 describe('metrics of a service that has prom-client', () => {
   afterEach(() => register.clear());

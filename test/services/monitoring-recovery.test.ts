@@ -19,7 +19,7 @@ const endpoints = {
 };
 
 const script = `(async () => {
-  const recovery = require('./source/outbox/recovery/metrics').recoveryMetrics();
+  const recovery = require('./source/outbox/relay/metrics').recoveryMetrics();
   recovery.set('outbox_pending_seconds', 40);
   recovery.add('outbox_published_total', 2, { type: 'a' });
   const alone = await scrape();
@@ -44,7 +44,7 @@ it.each(['text', 'prom-client', 'opentelemetry'] as const)(
       quotes: 'single',
       ...(kind === 'text' ? {} : { metrics: kind }),
     } as const;
-    const files = renderWithImports({ service, tables, style }, ['telemetry/recovery-metrics.ts', 'scope-metrics.ts']);
+    const files = renderWithImports({ service, tables, style }, ['relay/metrics.ts', 'scope-metrics.ts']);
     const cwd = temporaryProject({
       'package.json': '{}',
       ...Object.fromEntries(files.map(({ file, content }) => [file, content])),

@@ -64,14 +64,15 @@ function locateExports(module) {
 
 /** @type {(module: string) => void} Writes a module under its name. What is not public is marked as deprecated. */
 function writeForwarder(module) {
+  const hasSource = module in sources;
   const moved = Object.entries(movedExports[module] ?? {}).flatMap(([stem, list]) => list.map((name) => [name, stem]));
   const movedValues = moved.filter(([name]) => !name.startsWith('type '));
   write(
     `${module}.js`,
-    `module.exports = require(${specifier(module, sources[module])});`,
+    ...(hasSource ? [`module.exports = require(${specifier(module, sources[module])});`] : []),
     ...movedValues.map(([name, stem]) => `module.exports.${name} = require(${specifier(module, stem)}).${name};`),
   );
-  const own = [...locateExports(module).keys()].map((name) => [name, sources[module]]);
+  const own = hasSource ? [...locateExports(module).keys()].map((name) => [name, sources[module]]) : [];
   const declarations = [...own, ...moved].map(([name, stem]) => {
     const warning = entryPoints[module]?.includes(name) ? '' : '/** @deprecated Not part of the public API. */ ';
     return `export { ${warning}${name.replace('type ', '')} } from ${specifier(module, stem)};`;
@@ -144,7 +145,8 @@ rmSync('dist', { recursive: true, force: true });
 for (const { filePath, text } of output.getFiles()) write(filePath, text);
 for (const module of variantsByModule.keys()) writeSelector(module);
 writeSelector('relay/database', 'database');
-for (const module of Object.keys(sources)) writeForwarder(module);
+for (const module of Object.keys({ ...sources, ...movedExports }))
+  if (sources[module] !== module) writeForwarder(module);
 for (const adapter of listAdapters(variantsByModule)) writeAdapter(adapter);
 write('common/settings.js', "exports.settings = { ...require('../index.js').configuration(), name: 'package' };");
 // The sources are ES modules, and the build is not.

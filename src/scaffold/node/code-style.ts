@@ -86,11 +86,12 @@ export function forLibraries(template: string, { metrics, tracing, hasPostgresJs
   if (hasMysql === true && /\/open(?:-database)?\.mysql2\.ts$/.test(template))
     return template.replace('mysql2', 'mysql');
   if (template === 'outbox/join.pool.ts' && hasPostgresJs === true) return 'outbox/join.postgres-js.ts';
-  const library = /^outbox\/(?:relay\/|\w+-)metrics\.ts$/.test(template)
-    ? metrics
-    : template.endsWith('/trace-context.ts')
-      ? tracing
-      : undefined;
+  const library =
+    template === 'outbox/telemetry/registry.ts'
+      ? metrics
+      : template.endsWith('/trace-context.ts')
+        ? tracing
+        : undefined;
   return library === undefined ? template : template.replace(/\.ts$/, `.${library}.ts`);
 }
 

@@ -1,3 +1,23 @@
-// The inbox's metrics.
-// This file is a selector: a service gets the variant for its stack in its place. `build/module-names.json` lists them.
-export * from './built-in/inbox-metrics.js';
+import { processWide } from '../common/process-wide.js';
+import type { Metric, MetricRegistry } from './metric.js';
+import { Registry } from './registry.js';
+
+const duplicates: Metric = {
+  name: 'inbox_duplicates_total',
+  type: 'counter',
+  help: 'Copies of messages that the inbox turned away.',
+  labelNames: ['consumer'],
+};
+
+const registry = processWide<MetricRegistry>('inboxRegistry', new Registry('inbox'));
+registry.describe(duplicates);
+
+/** Counts duplicates. A consumer has a series from its first message on, so a dashboard can tell none from no data. */
+export function countDelivery(consumer: string, isFirst: boolean): void {
+  registry.add(duplicates, isFirst ? 0 : 1, { consumer });
+}
+
+/** Returns the count of duplicates in Prometheus' text format, for your metrics endpoint. Empty with prom-client or OpenTelemetry, which get it directly. */
+export function inboxMetrics(): string {
+  return registry.ownText();
+}

@@ -7,7 +7,7 @@ import { findJoin } from '../../scope/state/join-link.js';
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import { log } from '../../telemetry/logger.js';
 import type { Logger } from '../../telemetry/logger.js';
-import { recoveryMetrics } from '../../telemetry/recovery-metrics.js';
+import { recoveryMetrics } from '../../telemetry/relay-metrics.js';
 import type { Metrics } from '../engine/dispatcher.js';
 import { hasConnection, hasOtherWork, hasServer } from './liveness.js';
 import { isSwitchedOff } from './options.js';
