@@ -4,26 +4,18 @@ import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import type { Publisher } from '../shared/publisher.js';
-import { Gathering } from '../shared/request-batches.js';
-import type { Answer, Outgoing } from '../shared/request-batches.js';
 import { bytesOf, optionsOf } from '../shared/stored-message.js';
-import { isFifo, toAwsEntry, toCapturedAwsEntry } from './batch-entry.js';
+import { toAwsEntry, toCapturedAwsEntry } from './batch-entry.js';
+import { gatherBatches } from './batches.js';
 import { RegionalClients } from './regional-clients.js';
-import type { Address } from './regional-clients.js';
-import { batchLimits, inTime, toAwsFault, toBatchAnswer, toUnconfirmedFault } from './responses.js';
-
-interface Sending extends Outgoing, Address<SNSClient> {
-  readonly entry: PublishBatchRequestEntry & { readonly Id: string };
-}
+import { inTime, toAwsFault, toUnconfirmedFault } from './responses.js';
 
 /** Publishes to topics of Amazon SNS, up to ten messages by one request. A FIFO topic takes each event once within five minutes. */
 export class SnsPublisher implements Publisher {
   private readonly clients: RegionalClients<SNSClient>;
-  private readonly gathering = new Gathering<Sending>({
-    limits: batchLimits,
-    isOrdered: ({ destination }) => isFifo(destination),
-    send: (items) => this.send(items),
-  });
+  private readonly gathering = gatherBatches<SNSClient, PublishBatchRequestEntry>(({ client, target }, entries) =>
+    client.send(new PublishBatchCommand({ TopicArn: target, PublishBatchRequestEntries: entries }), inTime()),
+  );
 
   /** What the service gives to its own client, if anything. A captured row brings its own region. */
   constructor(config: SNSClientConfig = {}) {
@@ -77,22 +69,5 @@ export class SnsPublisher implements Publisher {
   close(): Promise<void> {
     this.clients.destroy();
     return Promise.resolve();
-  }
-
-  private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
-    const [first] = items;
-    if (first === undefined) return [];
-    try {
-      const answer = await first.client.send(
-        new PublishBatchCommand({
-          TopicArn: first.target,
-          PublishBatchRequestEntries: items.map(({ entry }) => entry),
-        }),
-        inTime(),
-      );
-      return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));
-    } catch (error) {
-      throw toAwsFault(error);
-    }
   }
 }

@@ -4,17 +4,11 @@ import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import type { Publisher } from '../shared/publisher.js';
-import { Gathering } from '../shared/request-batches.js';
-import type { Answer, Outgoing } from '../shared/request-batches.js';
 import { bytesOf, delayOf } from '../shared/stored-message.js';
-import { isFifo, toAwsEntry, toCapturedAwsEntry } from './batch-entry.js';
+import { toAwsEntry, toCapturedAwsEntry } from './batch-entry.js';
+import { gatherBatches } from './batches.js';
 import { RegionalClients } from './regional-clients.js';
-import type { Address } from './regional-clients.js';
-import { batchLimits, inTime, toAwsFault, toBatchAnswer } from './responses.js';
-
-interface Sending extends Outgoing, Address<SQSClient> {
-  readonly entry: SendMessageBatchRequestEntry & { readonly Id: string };
-}
+import { inTime } from './responses.js';
 
 /** The limit of SQS. What is left of a delay can exceed it if the service's clock is ahead of the relay's. */
 const maxDelaySeconds = 900;
@@ -22,11 +16,9 @@ const maxDelaySeconds = 900;
 /** Sends to queues of Amazon SQS, up to ten messages by one request. A FIFO queue takes each event once within five minutes. */
 export class SqsPublisher implements Publisher {
   private readonly clients: RegionalClients<SQSClient>;
-  private readonly gathering = new Gathering<Sending>({
-    limits: batchLimits,
-    isOrdered: ({ destination }) => isFifo(destination),
-    send: (items) => this.send(items),
-  });
+  private readonly gathering = gatherBatches<SQSClient, SendMessageBatchRequestEntry>(({ client, target }, entries) =>
+    client.send(new SendMessageBatchCommand({ QueueUrl: target, Entries: entries }), inTime()),
+  );
 
   /** What the service gives to its own client, if anything. A captured row brings its own region. */
   constructor(config: SQSClientConfig = {}) {
@@ -78,19 +70,5 @@ export class SqsPublisher implements Publisher {
   close(): Promise<void> {
     this.clients.destroy();
     return Promise.resolve();
-  }
-
-  private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
-    const [first] = items;
-    if (first === undefined) return [];
-    try {
-      const answer = await first.client.send(
-        new SendMessageBatchCommand({ QueueUrl: first.target, Entries: items.map(({ entry }) => entry) }),
-        inTime(),
-      );
-      return items.map(({ entry }) => toBatchAnswer(entry.Id, answer));
-    } catch (error) {
-      throw toAwsFault(error);
-    }
   }
 }

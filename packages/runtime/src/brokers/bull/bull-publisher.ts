@@ -3,10 +3,8 @@ import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { serverAt } from '../redis/address.js';
-import { toRedisFault } from '../redis/errors.js';
-import { Connection } from '../shared/connection.js';
-import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
+import { Queues } from './queues.js';
 import { addCapturedJob } from './stored-job.js';
 
 type Queue = bullPackage.Queue;
@@ -23,7 +21,12 @@ const failFast = { maxRetriesPerRequest: 0, retryStrategy: (): null => null };
 
 /** Adds captured jobs to queues of Bull. While a job is kept, Bull ignores a second one with its id. */
 export class BullPublisher implements Publisher {
-  private readonly queues = new Map<string, Connection<Queue>>();
+  private readonly queues = new Queues<Queue>({
+    make: (name, prefix) => new Bull(name, this.url, { prefix, redis: this.redisOptions() }),
+    connect,
+    ping: (queue) => queue.client.ping(),
+    end,
+  });
 
   private readonly url: string;
 
@@ -50,38 +53,15 @@ export class BullPublisher implements Publisher {
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination, prefix = 'bull', name = '__default__' } = message.delivery;
-    const queue = await this.connectionOf(destination, prefix).get();
-    try {
-      await addCapturedJob(queue, name, message);
-    } catch (error) {
-      if (/^[A-Z]+ /.test(reasonOf(error))) throw toRedisFault(error);
-      // Bull refuses options before it asks the server; when that still answers, the job is at fault.
-      await queue.client.ping().catch(() => {
-        throw new BrokerFault(reasonOf(error));
-      });
-      throw error;
-    }
+    await this.queues.add(destination, prefix, (queue) => addCapturedJob(queue, name, message));
   }
 
-  async reset(): Promise<void> {
-    await Promise.all([...this.queues.values()].map((connection) => connection.drop()));
+  reset(): Promise<void> {
+    return this.queues.drop();
   }
 
-  async close(): Promise<void> {
-    await Promise.all([...this.queues.values()].map((connection) => connection.close()));
-  }
-
-  private connectionOf(name: string, prefix: string): Connection<Queue> {
-    const key = `${prefix}:${name}`;
-    const connection =
-      this.queues.get(key) ??
-      new Connection<Queue>({
-        make: () => new Bull(name, this.url, { prefix, redis: this.redisOptions() }),
-        connect,
-        end,
-      });
-    this.queues.set(key, connection);
-    return connection;
+  close(): Promise<void> {
+    return this.queues.close();
   }
 
   /** Bull does not read the scheme of the address. */

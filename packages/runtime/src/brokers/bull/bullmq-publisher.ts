@@ -3,15 +3,18 @@ import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { parseRedisUrl, serverAt } from '../redis/address.js';
-import { toRedisFault } from '../redis/errors.js';
-import { Connection } from '../shared/connection.js';
-import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
+import { Queues } from './queues.js';
 import { addCapturedJob } from './stored-job.js';
 
 /** Adds jobs to queues of BullMQ. The id of the job is that of the event: as long as the job is kept, a copy of it is none. */
 export class BullmqPublisher implements Publisher {
-  private readonly queues = new Map<string, Connection<Queue>>();
+  private readonly queues = new Queues<Queue>({
+    make: (name, prefix) => this.make(name, prefix),
+    connect: (queue) => queue.waitUntilReady(),
+    ping: (queue) => queue.count(),
+    end: (queue) => queue.close(),
+  });
 
   private readonly url: string;
   private readonly prefix;
@@ -33,7 +36,7 @@ export class BullmqPublisher implements Publisher {
   async publish(route: Route, message: OutboxMessage): Promise<void> {
     if (route.transport !== 'bullmq') throw new Error(`'${message.type}' does not go to a queue of BullMQ`);
     const data: unknown = JSON.parse(message.payload);
-    await this.add(this.connectionOf(route.queue, this.prefix), (queue) =>
+    await this.queues.add(route.queue, this.prefix, (queue) =>
       queue.add(route.name, data, { ...route.options, jobId: message.id }),
     );
   }
@@ -44,42 +47,15 @@ export class BullmqPublisher implements Publisher {
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
     const { destination, prefix = this.prefix, name = '' } = message.delivery;
-    await this.add(this.connectionOf(destination, prefix), (queue) => addCapturedJob(queue, name, message));
+    await this.queues.add(destination, prefix, (queue) => addCapturedJob(queue, name, message));
   }
 
-  private async add(connection: Connection<Queue>, add: (queue: Queue) => Promise<unknown>): Promise<void> {
-    const queue = await connection.get();
-    try {
-      await add(queue);
-    } catch (error) {
-      if (/^[A-Z]+ /.test(reasonOf(error))) throw toRedisFault(error);
-      // BullMQ refuses options before it asks the server; when that still answers, the job is at fault.
-      await queue.count().catch(() => {
-        throw new BrokerFault(reasonOf(error));
-      });
-      throw error;
-    }
+  reset(): Promise<void> {
+    return this.queues.drop();
   }
 
-  async reset(): Promise<void> {
-    await Promise.all([...this.queues.values()].map((connection) => connection.drop()));
-  }
-
-  async close(): Promise<void> {
-    await Promise.all([...this.queues.values()].map((connection) => connection.close()));
-  }
-
-  private connectionOf(name: string, prefix: string): Connection<Queue> {
-    const key = `${prefix}:${name}`;
-    const known = this.queues.get(key);
-    if (known !== undefined) return known;
-    const connection = new Connection<Queue>({
-      make: () => this.make(name, prefix),
-      connect: (queue) => queue.waitUntilReady(),
-      end: (queue) => queue.close(),
-    });
-    this.queues.set(key, connection);
-    return connection;
+  close(): Promise<void> {
+    return this.queues.close();
   }
 
   /** The relay waits and tries again by itself: a command without a connection is to fail at once. */

@@ -25,7 +25,7 @@ export function toNatsMessage(message: CapturedOutboxMessage, headers: () => Nat
   };
 }
 
-interface StreamConnection {
+export interface StreamConnection {
   request(subject: string): Promise<{ readonly data: Uint8Array }>;
 }
 
@@ -63,7 +63,7 @@ function readWindow(connection: StreamConnection, stream: string): Promise<numbe
   return result;
 }
 
-interface CoreConnection {
+export interface CoreConnection {
   publish(subject: string, data: Buffer | Uint8Array, options: object): void;
   flush(): Promise<void>;
   status(): AsyncIterable<unknown>;
