@@ -33,7 +33,7 @@ import type { Stored } from './sends.js';
 import { isWrite, QuietTransaction } from './transaction.js';
 import { WaitingMessages } from './waiting-messages.js';
 
-/** Decides when a quiet scope commits, and where its messages are stored. README.md in this folder describes its states. */
+/** Decides when a quiet scope commits, and where its messages are stored. Among the runtime's sources, this folder's README describes its states. */
 export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
   readonly isQuiet = true;
   usesDatabase = false;
