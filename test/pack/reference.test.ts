@@ -6,9 +6,9 @@ import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
 import { findLoggedIds, findPrintedIds } from './printed-ids.js';
 
-test('docs/reference.md is current (node scripts/reference.mjs)', () => {
-  const current = execFileSync(process.execPath, ['scripts/reference.mjs', '--print'], { encoding: 'utf8' });
-  expect(readFileSync('docs/reference.md', 'utf8').split(/\r?\n/)).toEqual(current.split(/\r?\n/));
+test.each(['reference', 'runtime-api'])('docs/%s.md is what its script writes', (name) => {
+  const current = execFileSync(process.execPath, [`scripts/${name}.mjs`, '--print'], { encoding: 'utf8' });
+  expect(readFileSync(`docs/${name}.md`, 'utf8').split(/\r?\n/)).toEqual(current.split(/\r?\n/));
 });
 
 test.each([

@@ -169,24 +169,6 @@ function unpack(root: string): string {
   return folder;
 }
 
-// A forwarder replaces its `module.exports`, so a module in a cycle with it would keep an empty object.
-it('has no import cycle through a module with variants', () => {
-  const files = globSync('dist/**/*.js', { cwd: unpack(temporaryProject({})), absolute: true });
-  const variantsOf = (file: string): string[] =>
-    files.filter((each) => each !== file && each.startsWith(file.slice(0, -'js'.length)));
-  const forwarders = files.filter((file) => variantsOf(file).length > 0);
-  expect(forwarders).not.toEqual([]);
-  for (const forwarder of forwarders) {
-    const reached = new Set(variantsOf(forwarder));
-    for (const file of reached) {
-      const imports = readFileSync(file, 'utf8').match(/(?<=require\(")\.[^"]+/g) ?? [];
-      for (const next of [...imports.map((each) => path.join(file, '..', each)), ...variantsOf(file)])
-        reached.add(next);
-    }
-    expect([...reached]).not.toContain(forwarder);
-  }
-});
-
 const [released, redis] = await Promise.all([freshDatabase(), service('redis')]);
 
 it.skipIf(!released.available || !redis.available)(

@@ -77,7 +77,7 @@ function writeForwarder(module) {
     const warning = entryPoints[module]?.includes(name) ? '' : '/** @deprecated Not part of the public API. */ ';
     return `export { ${warning}${name.replace('type ', '')} } from ${specifier(module, stem)};`;
   });
-  write(`${module}.d.ts`, ...declarations, 'export {};');
+  write(`${module}.d.ts`, ...declarations, hasSource ? `export * from ${specifier(module, sources[module])};` : '');
 }
 
 /** @type {(module: string, source?: string) => void} Writes the file that loads the configured variant of `source`. */

@@ -47,6 +47,7 @@ test('each file is in a folder of the README, and imports only from the folders 
   expect(folders.filter((folder) => exports[`./${folder}*`] !== null)).toEqual([]);
 });
 
+// In a cycle, a CommonJS copy and the package's selectors would see exports that are still empty.
 test('no files import each other, whichever variants a service has', () => {
   const reExports = Object.entries(movedExports).flatMap(([module, moved]) =>
     Object.keys(moved)

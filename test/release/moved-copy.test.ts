@@ -1,0 +1,65 @@
+import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+import { globSync } from 'tinyglobby';
+import { expect, test } from 'vitest';
+import { openContext } from '../../src/cli/context.js';
+import { renderSupportFiles } from '../../src/scaffold/node/support-files.js';
+import { resolveServices } from '../../src/workspace/services.js';
+import { forgetRuntimes } from '../new-process.js';
+import { runOk } from './command-line.js';
+import { exportedNames } from './exported-names.js';
+import { copyProject, editFile, readText, sixthRelease } from './fixture.js';
+import { isRemoved } from './removed-exports.js';
+import { compile } from './updated-project.js';
+
+function compileAndLoad(project) {
+  symlinkSync(path.resolve('node_modules'), path.join(project, 'node_modules'), 'junction');
+  expect(compile(project)).toEqual([]);
+  forgetRuntimes();
+  return createRequire(path.join(project, 'dist/outbox/runtime/'));
+}
+
+test('update moves a copy of 0.6.0 into folders, and its old paths keep their exports', async () => {
+  const project = copyProject({ release: sixthRelease });
+  const runtime = path.join(project, 'src/outbox/runtime');
+  const listExports = (files) =>
+    files.flatMap((file) => exportedNames(path.join(runtime, file)).map((name) => [file.slice(0, -3), name]));
+  const files = globSync('**/*.ts', { cwd: runtime });
+  const released = listExports(files).filter(([module, name]) => !isRemoved(module, name));
+  editFile(project, 'src/outbox/relay/publishers.ts', (text) => text.replace(/^import .*/gm, '$& // ours'));
+
+  expect(await runOk(project, ['update', '--write'])).toMatchObject({ reasons: [] });
+  expect(readText(project, 'src/outbox/relay/publishers.ts')).toContain('// ours');
+  const kept = new Set(listExports(files).map(String));
+  expect(released.length).toBeGreaterThan(300);
+  expect(released.filter((each) => !kept.has(String(each)))).toEqual([]);
+
+  rmSync(path.join(runtime, 'pool/turns.ts'));
+  expect(await runOk(project, ['update'])).toMatchObject({ outcome: 'nothing-to-do' });
+  const load = compileAndLoad(project);
+  expect(load('./pool/pool.js').limits).toBe(load('./scope/connection/pool.js').limits);
+  const { withOutbox, openFrame } = load('./scope.js');
+  const options = { stage: 'outbox-only', events: [] };
+  expect(await withOutbox(options, async () => openFrame().options)).toEqual(options);
+});
+
+test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {
+  const project = copyProject({ release: sixthRelease });
+  const names = ['enlist.ts', 'decorator.ts', 'store.ts', 'inbox.ts', 'stored-events.ts', 'buses/kafkajs.ts'];
+  for (const name of names) rmSync(path.join(project, 'src/outbox/runtime', name), { force: true });
+  const { workspace, config } = await openContext({ cwd: project, quiet: true });
+  const [service] = resolveServices(workspace, config);
+  for (const { file, content } of renderSupportFiles(workspace, service, config.tables, ...names)) {
+    mkdirSync(path.join(project, file, '..'), { recursive: true });
+    writeFileSync(path.join(project, file), content, { flag: 'wx' });
+  }
+  expect(existsSync(path.join(project, 'src/outbox/runtime/scope/state/frames.ts'))).toBe(false);
+  const load = compileAndLoad(project);
+  const { enlist } = load('./enlist.js');
+  const { runtime, waitFor, openFrame } = load('./scope.js');
+  expect(runtime).toMatchObject({ enlist, waitFor });
+  const method = { value: async () => openFrame().options.stage };
+  load('./decorator.js').WithOutbox({ stage: 'outbox-only', events: () => [] })({}, 'run', method);
+  expect(await method.value()).toBe('outbox-only');
+});

@@ -1,0 +1,17 @@
+/** Internal steps of 0.6.0 that have no counterpart today. docs/upgrading.md tells users of them. */
+const removed = {
+  'recovery/backlog': 'Recoverer obstacles isOutage',
+  'recovery/batch': 'Batch BatchResult sendBatch',
+  'recovery/claim': 'dueRows claimDue listBacklogs claimBacklog takeWhile',
+  'recovery/loop': 'repeat',
+  'recovery/options': 'endProblem',
+  'recovery/resend/redis-client': 'isRedisOutage',
+  'recovery/rows': 'findDueType hasBacklog findBacklogNotes readBacklog postponeRows closeNotedRows',
+  'recovery/send-rows': 'Outcomes sendRows',
+  'recovery/types': 'DueRows Claim BacklogRow Obstacle Postponed Closing',
+  'scope-reports': 'reportQuietCommit',
+};
+
+export function isRemoved(module, name) {
+  return removed[module.split('.')[0]]?.split(' ').includes(name) === true;
+}
