@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import mysql from 'mysql2/promise';
 import { DataSource, type EntityManager } from 'typeorm';
-import { beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { replaceNote } from '../../packages/runtime/src/store/mysql/update-rows.js';
 import { claimRows, markRowsSent } from '../../packages/runtime/src/store/mysql/relay-rows.js';
 import { insertRows } from '../../packages/runtime/src/store/mysql/rows.js';
@@ -13,6 +13,7 @@ import { temporaryProject } from '../project.js';
 import { service } from '../services/service.js';
 import { php, Shop } from '../services/symfony-runtime/shop.js';
 import { keepsApart, target, type Target } from '../services/target.js';
+import { takeDeprecations } from '../symfony/deprecations.js';
 
 const server = await service('mysql-5.7');
 const openId = randomUUID();
@@ -97,6 +98,10 @@ describe.skipIf(!server.available || !php.available)('Symfony on MySQL 5.7', () 
     shop = await Shop.create('mysql', { server: server.url, migrates: true, flags: { relay: ['--with', 'ordering'] } });
   });
   beforeEach(() => shop.reset());
+  // DBAL 4 deprecates this server itself, and says so to whichever code first asks for the platform.
+  afterEach(() => {
+    expect(takeDeprecations().filter((line) => !line.startsWith('Support for MySQL < 8 is deprecated'))).toEqual([]);
+  });
 
   it('passes app:outbox:test', async () => {
     expect(await shop.console(['app:outbox:test'])).toBe(
