@@ -85,8 +85,9 @@ export default defineConfig({
           // These tests often wait for a server, so three at once suit two cores.
           maxWorkers: 3,
           sequence: { groupOrder: 1 },
-          testTimeout: 360_000,
-          hookTimeout: 480_000,
+          // On a new machine, a long test may first have to install or compile what it runs.
+          testTimeout: name === 'services' ? 360_000 : 900_000,
+          hookTimeout: name === 'services' ? 480_000 : 900_000,
           include: [...include],
           globalSetup: ['test/tools/setup.ts', 'test/symfony/opcache.ts', keeper, installFolder],
           provide: { postgres: 'postgres' as const, symfony, isLong: name !== 'services' },

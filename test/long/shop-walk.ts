@@ -38,7 +38,11 @@ const subscribers = [
   'RefundMailsController.onPaymentRefunded',
 ];
 /** The recorded answers, by the id of the question. Any other question fails the test. */
-const answers: readonly (readonly [RegExp, string])[] = [[/^database:/, 'yes']];
+const answers: readonly (readonly [RegExp, string])[] = [
+  [/^database:/, 'yes'],
+  // This handler awaits its publish before its only write.
+  [/^order:.*:PricesService\.change$/, 'commit-first'],
+];
 
 const effectsOfRound = {
   orders: ['cancelled', 'declined', 'returned'],
