@@ -1,4 +1,6 @@
 import { randomBytes } from 'node:crypto';
+import { request, type IncomingMessage } from 'node:http';
+import { json } from 'node:stream/consumers';
 import pg from 'pg';
 import { afterAll, inject } from 'vitest';
 
@@ -153,9 +155,14 @@ async function askPatiently(route: string): Promise<KeeperAnswer> {
 }
 
 async function ask(route: string, body: object = {}): Promise<KeeperAnswer> {
-  const response = await fetch(inject('keeper') + route, { method: 'POST', body: JSON.stringify(body) });
+  // `fetch` gives up after five minutes, and the first request for a service may have to compile it.
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    request(inject('keeper') + route, { method: 'POST' }, resolve)
+      .once('error', reject)
+      .end(JSON.stringify(body));
+  });
   // The keeper is ours: its answers have this shape.
-  const answer = (await response.json()) as KeeperAnswer;
-  if (!response.ok) throw new Error(answer.error ?? `the keeper answered ${response.status}`);
+  const answer = (await json(response)) as KeeperAnswer;
+  if (response.statusCode !== 200) throw new Error(answer.error ?? `the keeper answered ${response.statusCode}`);
   return answer;
 }
