@@ -24,6 +24,8 @@ const { values: options } = parseArgs({
   },
 });
 const names = Object.keys(options.all || options.only ? candidates : usualCandidates).filter((name) => name === 'outboxify' || new RegExp(options.only).test(name));
+/** Messages before the measured ones. pg-transactional-outbox takes one message at a time in as many polls as its batch has places. */
+const warmUp = 1_000;
 const code = buildCode();
 
 function measure(name) {
@@ -31,11 +33,11 @@ function measure(name) {
   return withDatabase(database, async (url) => {
     const [queue, folder] = [`bench_${randomUUID().slice(0, 8)}`, code.folder(database, 'rabbitmq')];
     // Not in the measured process: a scope turns on AsyncLocalStorage, which slows every promise.
-    await prepare(url, ahead + count, { generated: loaderOf(folder), queue });
+    await prepare(url, ahead + warmUp + count, { generated: loaderOf(folder), queue });
     // As a table in use is: the planner knows it.
     if (database === 'postgresql') await execute(url, 'ANALYZE');
     const brokerUrl = options['no-broker'] ? null : (await servers.rabbitmq()).url;
-    const run = { name, url, brokerUrl, queue, folder, ahead, count, seconds: Number(options.seconds) };
+    const run = { name, url, brokerUrl, queue, folder, ahead, warmUp, count, seconds: Number(options.seconds) };
     const args = [...process.execArgv, path.join(import.meta.dirname, 'relay/measure.mjs'), JSON.stringify(run)];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args, { env: { ...process.env, NODE_ENV: 'production' } });
     if (stderr !== '' && process.env.BENCH_DEBUG) console.error(stderr);

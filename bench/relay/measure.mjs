@@ -1,11 +1,11 @@
 // Runs one relay in a process of its own, on a backlog; relay.mjs passes the settings as JSON.
-// Prints how many messages were confirmed and what that took, from the first one to the last, or to the end of the time.
+// Prints how many messages were confirmed and what that took, from the end of the warm-up to the last, or to the end of the time.
 import { connect } from 'amqplib';
 import pg from 'pg';
 import { candidates, loaderOf } from './candidates.mjs';
 import { readDatabaseCpu } from './database.mjs';
 
-const { name, url, brokerUrl, queue, folder, seconds, ahead, count } = JSON.parse(process.argv[2]);
+const { name, url, brokerUrl, queue, folder, seconds, ahead, warmUp, count } = JSON.parse(process.argv[2]);
 const candidate = candidates[name];
 const generated = loaderOf(folder);
 if (ahead > 0) await holdSnapshot();
@@ -16,7 +16,7 @@ const route = { transport: 'amqp', queue };
 const publisher = new (generated('relay/amqp-publisher').AmqpPublisher)(brokerUrl);
 if (channel !== null) await publisher.publish(route, { id: 'connects', payload: '{}' });
 
-let waiting = ahead;
+let waiting = ahead + warmUp;
 let confirmed = 0;
 let start = null;
 let done = () => undefined;
