@@ -3,10 +3,11 @@ import { getOrMake, oncePerObject, oncePerPair } from '../core/memo.js';
 import { lineIn, type Place } from '../core/place.js';
 import { SCOPE_CALL } from '../core/scope-names.js';
 import { isInFolder, isOfTests } from './paths.js';
+import { toSourcePath } from './runtime-modules.js';
 import { filesIn, type Workspace } from './workspace.js';
 import { libraryOutboxes } from './library-outboxes.js';
 import { sharedPoolOf } from './shared-pools.js';
-import { pathInCopy, pathInLayout } from './layout.js';
+import { pathInLayout } from './layout.js';
 
 type Service = Pick<ServiceConfig, 'root' | 'outbox' | 'runtime'>;
 
@@ -43,12 +44,8 @@ export function assumeJoined(workspace: Workspace, service: Service): void {
 }
 
 export function hasJoinCode(workspace: Pick<Workspace, 'read'>, service: Pick<Service, 'outbox' | 'runtime'>): boolean {
-  return ['join.ts', 'join.js'].some(
-    (name) =>
-      (workspace.read(pathInCopy(service, name)) ?? workspace.read(pathInLayout(service, name)))?.includes(
-        'joinPool',
-      ) === true,
-  );
+  const files = ['join.ts', 'join.js'].flatMap((name) => [name, toSourcePath(name)]);
+  return files.some((file) => workspace.read(pathInLayout(service, file))?.includes('joinPool') === true);
 }
 
 /** Returns the first place where a service opens a scope, or null. */

@@ -194,7 +194,7 @@ describe('options of the table', () => {
   it('have the code keep the trace context only when it is asked for', async () => {
     const valuesOf = async (options: Partial<MigrationOptions>): Promise<string> => {
       const { read } = await migration(project(['typeorm', 'pg', '@opentelemetry/api']), { ...options, manual: true });
-      return ['runtime-settings', 'runtime/trace-context', 'outbox-message.entity']
+      return ['runtime-settings', 'runtime/telemetry/trace-context', 'outbox-message.entity']
         .map((name) => read(`src/outbox/${name}.ts`))
         .join('');
     };

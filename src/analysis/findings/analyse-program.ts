@@ -7,6 +7,7 @@ import type { ScanResult, SkippedFile } from '../../core/report.js';
 import type { Frontend } from '../../ir/frontend.js';
 import { libraryOutboxes } from '../../workspace/library-outboxes.js';
 import { findManifests, findParts } from '../../workspace/manifests.js';
+import { toModuleName } from '../../workspace/runtime-modules.js';
 import { generatedFolders } from '../../workspace/services.js';
 import { runtimeFileTest } from '../../workspace/shared-runtimes.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -102,7 +103,10 @@ export function analyseProgram({
   const textOf = ({ file, start, end }: Span): string => shorten((workspace.read(file) ?? '').slice(start, end));
   const isObserved = observedEvents(state, { trustsNames: !state.disabledHeuristics.has(OBSERVING_SUBSCRIBER.id) });
   const findings = groups.findings({ textOf }, isObserved);
-  const isRelay = (file: string): boolean => outboxes.some((outbox) => file.startsWith(`${outbox}/relay/`));
+  const isRelay = (file: string): boolean =>
+    outboxes.some(
+      (outbox) => file.startsWith(`${outbox}/`) && toModuleName(file.slice(outbox.length + 1)).startsWith('relay/'),
+    );
   const joinsAtPool = findJoinedPools(workspace, config, outboxes);
   const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend, joinsAtPool });
   const findUnseenCaller = unseenCallers(

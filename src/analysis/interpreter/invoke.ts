@@ -20,6 +20,9 @@ import { functionRef, homeOf, lineAt, type Frame, type InterpreterState } from '
 import { summarizeFunction } from './summaries.js';
 import { pushDoubt, pushLeftOut } from './unresolved-calls.js';
 
+/** The runtime's files that wrap a connection pool, by their names and in a copy's folders. */
+const POOL_WRAPPER = /\/(?:pool|orms\/[\w-]+|scope\/(?:connection|join|quiet|one-transaction))\/|\/orms\/sql-client\./;
+
 /** Wraps a function's effects in the transaction that it is bound to, if any. */
 function withBoundTransaction(
   state: InterpreterState,
@@ -59,7 +62,7 @@ export function invoke(
   const special = state.special(fn.file, ref.name);
   if (special !== undefined) return { value: callModel(state, frame, { kind: 'special', special }, call), ref };
   // The generated wrappers of connection pools have common method names, so a call on an unknown object can seem to lead there.
-  if (fn.file.includes('/pool/') && state.isScopeRuntime(fn.file)) return { value: UNKNOWN, ref };
+  if (POOL_WRAPPER.test(fn.file) && state.isScopeRuntime(fn.file)) return { value: UNKNOWN, ref };
   const [home, preset] = [homeOf(state, fn.file, fact), fn.preset ?? []];
   // Callbacks escape: if the callee stores them and no visible code calls them, they run as entries.
   if (call.fact.args.some(({ kind }) => kind === 'function')) handOver(state, call.args);

@@ -31,8 +31,8 @@ export function readReached(
     const found = read(file);
     if (found === null) continue;
     facts.set(file, found);
-    const specifiers = new Set(specifiersOf(found));
-    const mayBeForwarder = specifiers.size === 1;
+    const specifiers = specifiersOf(found);
+    const mayBeForwarder = specifiers.length === 1;
     if (isRuntime?.(file) === true && !mayBeForwarder) continue;
     for (const specifier of specifiers) {
       const target = resolve(specifier, file);

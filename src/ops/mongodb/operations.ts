@@ -12,7 +12,7 @@ import type { Collection, MongodbConnection } from '../../check/schema/mongodb/c
 import { readInboxFigures, readOutboxFigures, unconfirmedNote } from './figures.js';
 import { count, inBatches, ofTypes, read } from './queries.js';
 
-/** The documents, as `templates/outbox/rows.mongodb.ts` stores them. */
+/** The documents, as the runtime's `store/mongodb/rows.ts` stores them. */
 interface OutboxDocument {
   readonly _id: string;
   readonly aggregate_type: string;

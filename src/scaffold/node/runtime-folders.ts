@@ -35,7 +35,7 @@ export function renderForwarders(service: Layout, files: readonly NewFile[], sty
       ? '// An entry point of the runtime.'
       : '// Earlier releases had this path. You can delete this file if your code does not import it.';
     const code =
-      style.language === 'cjs' ? `module.exports = require('${specifier}');` : `export * from '${specifier}';`;
+      style.language === 'cjs' ? `module.exports = { ...require('${specifier}') };` : `export * from '${specifier}';`;
     return { file: joinPath(service.runtime ?? '', name), content: `${comment}\n${code}\n` };
   });
 }

@@ -5,7 +5,7 @@
 import type { OrmId } from '../../../../core/config.js';
 import type { ClientSource } from '../../../../scaffold/node/route-file.js';
 
-/** What the rewrite needs to know about an ORM. Its counterpart at run time is `templates/outbox/driver.<id>.ts`. */
+/** What the rewrite needs to know about an ORM. Its counterpart at run time is `orms/<id>/driver.ts`. */
 export interface OrmRewriter {
   readonly id: OrmId;
   /** The modules that its types come from, as the adapters name them. */
@@ -62,7 +62,7 @@ export type ArgumentPath = readonly [index: number, ...properties: string[]];
 
 /**
  * What the rewrite needs to know about a broker's client. Its counterpart at run time is a file in
- * `templates/outbox/buses/`.
+ * the runtime's `brokers/`.
  */
 export interface BusRewriter {
   /** `module:Type` of the client, as the adapters name it. */
