@@ -124,6 +124,18 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
   });
   beforeEach(() => shop.reset());
 
+  it("the relay sends an expired message after 'ops retry'", async () => {
+    const { queue, env } = newQueue();
+    await shop.run(dispatch('storeOnly').replace("'priority' => 3", "'expiration' => '900000'"), env);
+    await shop.age('outbox', ['occurred_at', 'available_at'], 1000);
+    await shop.relay(env);
+    expect(await shop.rows()).toMatchObject([{ status: 'failed' }]);
+    await shop.outboxify('ops', 'retry', '--all', '--db', shop.database.url, '--write');
+    await shop.relay(env);
+    expect(await shop.rows()).toMatchObject([{ status: 'sent' }]);
+    expect(await take(queue, 1)).toMatchObject([{ properties: { expiration: '900000' } }]);
+  });
+
   it('an outage fails no request, and recovery sends its backlog first', async () => {
     const [own, proxy] = await Promise.all([Shop.create('postgresql', { recovers: true }), lossyProxy()]);
     const { queue, env } = newQueue(proxy.url);

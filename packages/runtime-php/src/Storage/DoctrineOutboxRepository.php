@@ -374,9 +374,9 @@ final class DoctrineOutboxRepository implements OutboxRepository
         }
         $text = $this->sql->isPostgresql() ? 'payload::text' : $this->sql->json('payload');
         $isSmall = "LENGTH($text) <= " . self::MAX_INLINE_LENGTH;
-        // A retry leaves the relay's rows without a `last_error`.
-        $isRetried =
-            "last_error = '" . LegacyNotes::RETRIED . "' OR (last_error IS NULL AND available_at > occurred_at)";
+        // On the relay's rows, `ops retry` writes 'retried', and the console command leaves no `last_error`.
+        $marks = "'retried', '" . LegacyNotes::RETRIED . "'";
+        $isRetried = "last_error IN ($marks) OR (last_error IS NULL AND available_at > occurred_at)";
         $rows = $this->connection()->fetchAllNumeric(
             "SELECT {$this->sql->hex('id')} AS hex_id, $this->typeColumn, $this->aggregateColumns,
             CASE WHEN $isSmall THEN $text END, attempts, {$this->sql->secondsSince('occurred_at')},
