@@ -1,4 +1,4 @@
-// Says whose fault a failed send through the service's own client was.
+// Classifies an error of the service's broker client as an outage or as a rejection of the message. Recovery calls it.
 import { isKafkaOutage, isKafkaRefusal } from './kafka/errors.js';
 import { toRedisReplyFault } from './redis/errors.js';
 import { toCallFault } from './shared/client-errors.js';
@@ -18,7 +18,7 @@ export function toFault(resender: Resender | undefined, error: unknown, names: r
   return toRedisReplyFault(error) ?? toCallFault(error, names);
 }
 
-/** Whether the error of a handler's own send stops there, and leaves the event to recovery. A nack is an answer, so it does not. */
+/** Whether a direct publish failed because of an outage, so that recovery takes over. A full queue is not an outage. */
 export function isOutageOfSend(resender: Resender | undefined, error: unknown, names: readonly string[]): boolean {
   const fault = toFault(resender, error, names);
   return fault instanceof BrokerFault && !(fault instanceof DestinationFull);

@@ -1,3 +1,7 @@
+// Watches the handler's direct publish, and reports whether the broker confirmed it, so that its row can be marked as
+// sent. Clients confirm in different ways: by a promise, a callback, an observable or a later request. `capture` calls
+// `watchSend`, and handlers in the explicit form call `noteSend`.
+
 import { EventEmitter } from 'events';
 import { types } from 'util';
 import { followConfirm } from './amqp/wait-for-confirms.js';
@@ -19,8 +23,9 @@ const expected = (shared[expectedKey] ??= { events: new Map(), calls: new Set() 
 const maxEvents = 20_000;
 
 /**
- * Returns a broker's client whose successful sends are noted on their outbox rows, so that the cut-over can tell them from
- * those that the relay has to deliver: `noteSend(client).emit('order.placed', event)`. Other calls pass through.
+ * Wraps a broker client, and records each successful direct publish on the event's row:
+ * `noteSend(client).emit('order.placed', event)`. The cut-over then knows which rows the relay still has to send. Store
+ * the event with `noteSendIn`. Other calls pass through.
  */
 export function noteSend<Client>(client: Client): Client {
   const target = Object(client) as object;
@@ -39,13 +44,13 @@ export function noteSend<Client>(client: Client): Client {
   }) as unknown as Client;
 }
 
-/** Has `noteSend` report the send of a stored event. */
+/** Makes `noteSend` call `onSent` when this stored event has been sent. */
 export function expectEvent(id: string, onSent: OnSent): void {
   expected.events.set(id, onSent);
   if (expected.events.size > maxEvents) expected.events.delete(String(expected.events.keys().next().value));
 }
 
-/** Has `noteSend` report the call with these very arguments while `block` runs. What that throws at once is thrown at once. */
+/** Makes `noteSend` report the call with exactly these arguments while `block` runs. A synchronous error stays synchronous. */
 export function expectCall(args: readonly unknown[], onSent: OnSent, block: () => unknown): Promise<unknown> {
   const call = { args, onSent };
   const fail = (error: unknown): never => {
@@ -78,7 +83,7 @@ function takeExpected(args: readonly unknown[]): OnSent | null {
   return waiting.length === 0 ? null : () => waiting.forEach((onSent) => onSent());
 }
 
-/** An event may be encoded, and inside a record or a command. An event inside another one is only its data. */
+/** Finds event ids, also in encoded bodies, records and commands. It ignores an event that is nested in another event. */
 function eventIdsIn(value: unknown, depth: number): string[] {
   if (depth > 6) return [];
   if (typeof value === 'string' || value instanceof Uint8Array)
@@ -101,7 +106,7 @@ export function reportsResult(method: string, args: readonly unknown[]): boolean
   return method !== 'produce' || typeof args[args.length - 1] === 'function';
 }
 
-/** Calls a method of a client, and `onSent` when the best confirmation that the client has is there. Returns what the method returns. */
+/** Calls a client's method and returns its result. Calls `onSent` after the strongest confirmation that the client offers. */
 export function watchSend(client: object, method: string, args: readonly unknown[], onSent: OnSent): unknown {
   if (onSent.outage !== undefined) throw onSent.outage;
   try {
@@ -239,7 +244,7 @@ export function watchKafkaRecord(given: unknown): KafkaSend | null {
   return { record: (isBatch ? { ...record, topicMessages: watched } : watched[0]) as object, findMissing };
 }
 
-/** kafkajs would do the same, with lists that nothing watches. */
+/** kafkajs would merge them too, but into new arrays that `watchPlacements` could not observe. */
 function mergeTopics(parts: readonly KafkaTopic[]): KafkaTopic[] {
   const merged = new Map<unknown, KafkaTopic & { readonly messages: unknown[] }>();
   for (const part of parts) {
@@ -338,7 +343,7 @@ function ask(channel: Channel, unanswered: Unanswered): void {
   }
 }
 
-/** A close that the broker has answered is evidence too. */
+/** A clean close also proves that the broker has read the earlier messages. */
 function watchChannel(channel: Channel): Unanswered {
   const unanswered: Unanswered = { sends: [], isAsking: false };
   let hasFailed = false;

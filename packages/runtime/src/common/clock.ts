@@ -1,9 +1,9 @@
 import { performance } from 'perf_hooks';
 import { clearTimeout, setTimeout } from 'timers';
 
-/** The time of the engine. A simulation supplies its own. */
+/** The clock and timers of the relay and of recovery. A simulation supplies its own. */
 export interface Clock {
-  /** Milliseconds since some instant. Nobody sets this clock. */
+  /** Returns monotonic time in milliseconds. */
   now(): number;
   /** Makes a call after a delay, and returns the function that cancels it. The timer keeps the process alive only if `isRef`. */
   after(delayMs: number, call: () => void, isRef: boolean): () => void;

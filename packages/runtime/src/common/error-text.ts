@@ -1,3 +1,5 @@
+// Turns an error into a line that is safe to log, without credentials or quoted payloads.
+
 const maxLength = 500;
 const maxDepth = 6;
 

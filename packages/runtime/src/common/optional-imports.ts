@@ -1,3 +1,5 @@
+// Imports modules that may not be installed. The self-test uses it.
+
 /** Imports a module that the compiler must not look for. Returns null if it is not there. A relative name needs the caller's own `importer`. */
 export async function find<Module>(
   name: string,

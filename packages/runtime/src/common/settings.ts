@@ -1,6 +1,6 @@
-/** What differs between projects. In a copy of the run time, this file leads to the project's `runtime-settings`. */
+/** What differs between projects. In a copy of the runtime, this file leads to the project's `runtime-settings`. */
 export interface RuntimeSettings {
-  /** Copies of the run time that have the same name share their state within a process. */
+  /** Copies of the runtime that have the same name share their state within a process. */
   readonly name: string;
   readonly outbox: string;
   readonly inbox: string;

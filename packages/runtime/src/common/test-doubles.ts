@@ -1,3 +1,5 @@
+// Detects test runners and mocked broker clients, so that a service's tests keep working after a rewrite.
+
 type Members = Readonly<Record<string, unknown>>;
 
 const membersOf = (value: unknown): Members => Object(value) as Members;

@@ -4,14 +4,10 @@ import type { Transaction } from '../store/shared/database.js';
 import { countDelivery } from '../telemetry/inbox-metrics.js';
 
 /**
- * Whether this consumer sees the message for the first time. Call it first in the transaction that does the work, and
- * acknowledge after that transaction has committed, for a duplicate, too: its commit is what counts the duplicate.
- *
- * - `false`: the work is done already; return without doing anything.
- * - A message without an `eventId`, or with one that is not a UUID, has no identity: it is always a first delivery, as before.
- * - An envelope around the event, or a body that is not parsed yet, throws: every copy of it would pass for the first.
- * - `consumer` names the subscriber. Each has its own record; keep the name when you move or rename the code.
- * - `messageType` is recorded for people who read the table. It has no part in the decision.
+ * Records a message in the inbox, and returns false if this `consumer` has already processed it. Call it first in the
+ * subscriber's transaction, and acknowledge after the commit, also for a duplicate. Pass the parsed event: an envelope
+ * or an unparsed body throws. A message without a UUID in `eventId` always returns true. Keep the `consumer` name when
+ * you move the code. `messageType` is stored for information only.
  */
 export async function isFirstDelivery(
   transaction: Transaction,

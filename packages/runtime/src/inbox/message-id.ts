@@ -1,3 +1,6 @@
+// Finds the id of a received message in its headers, its body or the broker's fields. `withInbox` detects duplicates by
+// it.
+
 import { createHash } from 'crypto';
 import { hashBody } from '../message/body-hash.js';
 
@@ -8,7 +11,7 @@ interface Candidates {
   readonly headers: unknown[];
   readonly bodies: unknown[];
   readonly brokers: unknown[];
-  /** By a candidate that other messages may have too: what tells this message from them. */
+  /** For each id that other messages may share: the value that distinguishes this message. */
   readonly shared: Map<string, Sharing>;
 }
 
@@ -21,13 +24,13 @@ interface Sharing {
 export interface MessageIds {
   /** What the inbox records. */
   readonly id: string;
-  /** What the message says. It differs from `id` if other messages may say the same. */
+  /** The id that the message carries. It differs from `id` if other messages may carry the same one. */
   readonly eventId: string;
-  /** Whether an earlier run time may have recorded this message under `eventId`. */
+  /** Whether an earlier runtime may have recorded this message under `eventId`. */
   readonly hasFormerId: boolean;
 }
 
-/** The client's message that each parsed body came from. There is one map for all copies of the run time. */
+/** The client's message that each parsed body came from. There is one map for all copies of the runtime. */
 const sourcesKey = Symbol.for('outboxify.sources.v1');
 const sources = ((globalThis as unknown as { [sourcesKey]?: WeakMap<object, unknown> })[sourcesKey] ??= new WeakMap());
 
@@ -59,9 +62,9 @@ const bodyFields = ['content', 'value', 'data', 'body', 'Body', 'Message', 'payl
 const maxDepth = 6;
 
 /**
- * Returns the id by which the inbox knows the copies of a message, or null if it has none. The message is what the
- * subscriber was given: a body, a client's message, a job, a context of Nest, or an object of such parts.
- * The `eventId` header comes first, then the body's `eventId`, then the broker's id. Only a UUID counts.
+ * Returns the id by which the inbox detects duplicates of a message, or null if it has none. Pass what the subscriber
+ * received: a body, a client's message, a job, a Nest context, or an object of these. The `eventId` header comes first,
+ * then the body's `eventId`, then the broker's id. Only a UUID counts; a job without one gets a derived id.
  */
 export function messageIdOf(message: unknown): string | null {
   return identify(message)?.id ?? null;
@@ -79,7 +82,7 @@ export function identify(message: unknown): MessageIds | null {
     : { id: toUuid(`${eventId} ${sharing.difference}`), eventId, hasFormerId: sharing.mayBeOriginal };
 }
 
-/** Notes the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
+/** Records the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
 export function noteSource(body: unknown, message: unknown): void {
   if (typeof body === 'object' && body !== null && body !== message) sources.set(body, message);
 }
@@ -127,7 +130,7 @@ function collect(value: unknown, found: Candidates, depth: number): void {
   }
 }
 
-/** A body that does not have the hash in its headers is not the one that they were made for. */
+/** If the body does not match `eventHash`, the headers were copied from another message. */
 function checkHash(message: object, headers: unknown, found: Candidates): void {
   const [id, hash] = [uuidOf(headerOf(headers, 'eventId')), textOf(headerOf(headers, 'eventHash'))];
   if (id === null || hash === null || !generated.test(id)) return;

@@ -1,3 +1,5 @@
+// Implements `withInbox`, which records a message's id in the subscriber's transaction and skips duplicates.
+
 import { afterCommit } from '../scope/api.js';
 import { inOwnTurn } from '../scope/enlist/turns.js';
 import { runScope } from '../scope/one-transaction/run.js';
@@ -15,31 +17,33 @@ import { countDelivery } from '../telemetry/inbox-metrics.js';
 import { identify, noteSource } from './message-id.js';
 import type { MessageIds } from './message-id.js';
 
+/** The options of `withInbox`. */
 export interface InboxOptions {
-  /** Names the subscriber. Each has its own record; keep the name when you move or rename the code. */
+  /** The subscriber's name. Duplicates are detected separately for each name, so keep it when you move or rename the code. */
   readonly consumer: string;
-  /** What the subscriber was given. A message without an id is always a first delivery. */
+  /** The message as the subscriber received it. A message without an id is never skipped. */
   readonly message: unknown;
   /** Returns what the work writes to, or a promise of it: a pool, a client, a repository or a model. */
   readonly database: () => unknown;
-  /** Recorded for people who read the table. */
+  /** The message type. It is stored for information only. */
   readonly type?: string;
   /** Gives each query a savepoint, for work that catches a database error and goes on. */
   readonly savepoints?: boolean;
-  /** For MySQL, where reads would otherwise see the database as the first one did. */
+  /** On MySQL, `read-committed` lets each read see the latest commits instead of a snapshot. */
   readonly isolation?: 'read-committed';
   /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
   readonly retry?: boolean;
-  /** With a joined pool: how long the work may send no statement before it commits early. The default is 5 s. */
+  /** With a joined pool: the scope commits early if the work runs no query for this many milliseconds. The default is 5,000. */
   readonly idleMs?: number;
   /** With a joined pool: if the work throws, what it has written and published so far commits without the record, so a redelivery runs all of it again. */
   readonly keep?: boolean;
   /**
-   * `before` commits the record before the work, which then runs at most once: for effects outside the database, such as mail.
-   * `last` is for work that calls `commitSoFar`: what follows the last such call runs once, and a copy can repeat what precedes it.
+   * When the inbox record commits. By default, it commits with the work's writes. With `before`, it commits first, so
+   * the work runs at most once; use that for effects such as mail. Use `last` for work that calls `commitSoFar`: the
+   * part after the last call runs once, and a duplicate can repeat the earlier parts.
    */
   readonly record?: 'before' | 'last';
-  /** Runs in place of the work, after the duplicate is counted. For an acknowledgement that is part of the work. */
+  /** Runs instead of the work if the message is a duplicate. Use it to acknowledge the message if the work normally does that. */
   readonly onDuplicate?: () => unknown;
 }
 
@@ -89,8 +93,8 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
 }
 
 /**
- * Returns `body`, which was parsed from `message`. For a wrapper that passes only the body to its subscribers: an inbox that is
- * given this object also reads the id in the message's headers or options.
+ * Links a parsed `body` to the `message` that it came from, and returns `body`. Use it in a wrapper that passes only
+ * the body to its subscribers, so that `withInbox` still finds the id in the message's headers or options.
  */
 export function fromMessage<Body>(message: unknown, body: Body): Body {
   noteSource(body, message);
@@ -179,7 +183,7 @@ async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<
   return undefined;
 }
 
-/** Returns the pool in a box, and awaits only what is not the ORM's: some of its objects are thenable. */
+/** Returns the pool in a wrapper object. Some ORM objects are thenable, so they must not be awaited. */
 async function ownerOf({ consumer, database }: InboxOptions): Promise<{ readonly owner: object }> {
   const given = database();
   const owner = poolOf(given) ?? (given instanceof Promise || !isRoot(given) ? poolOf(await given) : null);

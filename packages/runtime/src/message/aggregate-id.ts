@@ -13,7 +13,7 @@ export function toAggregateId(value: string | number | null | undefined): string
   return [...text.slice(0, maxNameLength - hash.length)].filter(isStorable).join('') + hash;
 }
 
-/** PostgreSQL has no text with these characters. */
+/** Returns false for a string with NUL or an unpaired surrogate, which PostgreSQL cannot store. */
 export function isStorable(value: unknown): boolean {
   return typeof value !== 'string' || (!value.includes('\0') && !/[\ud800-\udfff]/u.test(value));
 }

@@ -1,4 +1,7 @@
 /// <reference lib="es2020" />
+// The format of the `delivery` column, which says where and how a captured message is sent, and the route that allows
+// it.
+
 /**
  * How `payload` holds the body: a JSON object or array as it is, text as a JSON string, or bytes as a JSON string in base64.
  * `none` is a message without a body, such as a Kafka tombstone.
@@ -17,7 +20,7 @@ export interface RedisServer {
   readonly database: number;
 }
 
-/** The `delivery` column: what the publish said about one message, besides its body. */
+/** The content of the `delivery` column: a captured message's destination, key, headers and options. */
 export interface Delivery {
   /** Topic, exchange, queue, channel, subject or pattern. The row's route has to allow it. */
   readonly destination: string;
@@ -35,6 +38,7 @@ export interface Delivery {
   readonly key?: string;
   /** Set if the key is binary. */
   readonly keyEncoding?: 'base64';
+  /** The message's headers or attributes. */
   readonly headers?: Readonly<Record<string, unknown>>;
   /** The remaining options of the client's call. */
   readonly options?: Readonly<Record<string, unknown>>;
@@ -42,6 +46,7 @@ export interface Delivery {
   readonly dueAt?: number;
   /** When it was published, in milliseconds since 1970. Set if its deduplication id is the hash of its body. */
   readonly hashedAt?: number;
+  /** How the `payload` column holds the body. */
   readonly encoding: Encoding;
   /** For a client that serializes the body itself: set if it was given a string or a Buffer, not a value to write as JSON. */
   readonly given?: 'string' | 'buffer';
@@ -50,9 +55,14 @@ export interface Delivery {
 /** Resolves an injection token of a Nest application. */
 export type FindDependency = <T = unknown>(token: string | symbol | (NewableFunction & { readonly prototype: T })) => T;
 
-/** A message type whose rows carry their own delivery. Each has a file in `routes/`. */
+/**
+ * Declares a type of captured message, and the destinations to which recovery or the relay may send it. Each has a file
+ * in `routes/`.
+ */
 export interface CapturedRoute {
+  /** The message type, which is stored in each row. */
   readonly type: string;
+  /** The kind of broker, such as `kafka`. */
   readonly transport: string;
   /** Where a row of this type may go. `*` stands for any text. */
   readonly destinations: readonly string[];

@@ -2,7 +2,9 @@ import type { Delivery } from './delivery.js';
 
 /** One claimed row, as publishers see it. */
 export interface OutboxMessage {
+  /** The event id, which is the same in every attempt. */
   readonly id: string;
+  /** The message type, which selects the route. */
   readonly type: string;
   /** What the event is about, as it was stored: some brokers keep the order of what has one key. */
   readonly aggregateId: string;
@@ -20,5 +22,5 @@ export interface OutboxMessage {
   readonly delivery?: Delivery;
 }
 
-/** A claimed row that carries its own delivery. */
+/** An `OutboxMessage` that was stored by `capture`, and so has a `delivery`. */
 export type CapturedOutboxMessage = OutboxMessage & { readonly delivery: Delivery };

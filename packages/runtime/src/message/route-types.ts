@@ -1,4 +1,4 @@
-/** Where a message goes: what the legacy publish did. */
+/** An entry of `routes.ts`. It says where the relay sends the events of one type that `store` has stored. */
 export type Route =
   /**
    * `ClientProxy.emit(pattern, message)`; `client` is the injection token: a string, or the symbol or class itself. With the body
@@ -83,10 +83,10 @@ export type Route =
     }
   /** For a publisher of your own. */
   | { readonly transport: 'custom'; readonly settings: Readonly<Record<string, unknown>> }
-  /** The code did not tell. Replace it by hand: the relay does not start while there is one. */
+  /** outboxify could not find the destination in the code. Replace this entry by hand; until then, the relay does not start. */
   | { readonly transport: 'unresolved'; readonly note: string };
 
-/** Options of the legacy publish that the relay repeats. */
+/** Options of the direct publish that the relay repeats. */
 export interface AmqpOptions {
   /** False: a message that no queue takes is dropped, as a plain publish would. By default it counts as a failure. */
   readonly mandatory?: boolean;
@@ -101,7 +101,10 @@ export interface AmqpOptions {
   readonly headers?: Readonly<Record<string, string | number | boolean>>;
 }
 
-/** What the broker keeps in order: the events of one aggregate, unless set. `{ field }`: of one value of that field of the message; null: nothing. */
+/**
+ * The partition or ordering key. The default is the aggregate id. `{ field }` uses that field of the message, and null
+ * uses no key.
+ */
 export type MessageKey = { readonly field: string } | null;
 
 /** Headers or attributes that each message has. */

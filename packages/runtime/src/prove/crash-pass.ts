@@ -32,7 +32,7 @@ export function dropsSend(row: TracedRow): boolean {
   }
 }
 
-/** Reads committed rows back, and notes in the trace whether the relay would send their messages. Never rejects. */
+/** Reads committed rows back, and records in the trace whether the relay would send their messages. Never rejects. */
 export async function checkRows(
   rows: readonly TracedRow[],
   routes: readonly CapturedRoute[],

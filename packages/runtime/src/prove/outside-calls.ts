@@ -1,3 +1,5 @@
+// Detects a handler's HTTP requests and child processes, for the trace that `outboxify prove` reads.
+
 import { maskIds } from './trace-text.js';
 
 type Listener = (message: { readonly request?: Readonly<Record<string, unknown>> }) => void;
@@ -12,8 +14,8 @@ const kinds = {
 };
 
 /**
- * Reports HTTP requests and child processes, each in the context of its caller. Returns what stops that, or null before
- * Node 20.16: an import of the module would fail on the oldest supported versions.
+ * Reports HTTP requests and child processes, each in its caller's context. Returns a function that stops watching.
+ * Returns null before Node 20.16, because importing the module would fail on the oldest supported versions.
  */
 export function watchOutsideCalls(onCall: (text: string) => void): (() => void) | null {
   const host = process as unknown as { getBuiltinModule?(name: string): Channels };

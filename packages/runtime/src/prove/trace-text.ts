@@ -1,4 +1,4 @@
-// Describes values and places for a trace, without the data in them.
+// Describes values, errors and call sites for the trace of `outboxify prove`, leaving out the user's data.
 
 /** A place in the application. */
 export interface Origin {
@@ -7,7 +7,7 @@ export interface Origin {
   readonly caller: string;
 }
 
-/** Returns the first frame above a function that is neither in a package nor in the run time. */
+/** Returns the first frame above a function that is neither in a package nor in the runtime. */
 export function findOrigin(below: (...args: never[]) => unknown): Origin {
   return readStack(captureStack(below)).find(isInApplication) ?? { site: '', caller: '' };
 }
@@ -22,7 +22,7 @@ export function listSitesInScope(stack: Error): string[] {
 let ownFolder = '';
 
 function isInApplication({ site }: Origin): boolean {
-  // In a bundle, the run time has no folder of its own. In the flat layout, this file is `scope-trace-text`.
+  // In a bundle, the runtime has no folder of its own. In the flat layout, this file is `scope-trace-text`.
   ownFolder ||=
     /^(.*[/\\])(?:prove[/\\]|scope-)trace-text\./.exec(readStack(captureStack())[0]?.site ?? '')?.[1] ?? '\0';
   return !site.startsWith(ownFolder) && !/^(?:node:|internal)|node_modules/.test(site);

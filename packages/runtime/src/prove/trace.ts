@@ -54,7 +54,7 @@ const initial = {
   hasWarned: false,
 };
 
-/** One for all copies of the run time, so that a trace also shows the statements that its own copy has missed. */
+/** One for all copies of the runtime, so that a trace also shows the statements that its own copy has missed. */
 const stateKey = Symbol.for('outboxify.trace.v1');
 if (!Reflect.has(globalThis, stateKey)) Reflect.set(globalThis, stateKey, initial);
 /** Exported only because earlier releases did. Use the functions below. */
@@ -64,7 +64,7 @@ export const tracing = Reflect.get(globalThis, stateKey) as typeof initial;
 interface Preload {
   /** Returns a publish with the client and the send that it is to use, and fields for its messages in the trace. */
   adapt<Publish>(publish: Publish): Publish & { readonly marks: Step };
-  /** True while it loads the real module behind a mock, which is no wait of the handler. */
+  /** True while it loads a mocked module's original. That time must not count as the handler being idle. */
   isLoading(): boolean;
 }
 
@@ -73,7 +73,7 @@ export function findPreload(): Preload | undefined {
   return Reflect.get(globalThis, Symbol.for('outboxify.preload.v1')) as Preload | undefined;
 }
 
-/** A timer or socket keeps its context for ever, so a trace takes only this much after its work has ended. */
+/** A timer or socket keeps its context forever, so a trace takes only this much after its work has ended. */
 const lateLimits = { ms: 5_000, steps: 200 };
 
 /** Reads `OUTBOX_TRACE` again. Each scope calls it once, when it opens. */
@@ -275,7 +275,7 @@ interface TracedStatement {
   readonly text?: string;
 }
 
-/** Records a statement of the application. Returns what marks it as failed, or null if it is not traced. */
+/** Records a statement of the application. Returns a function that marks it as failed, or null if it is not traced. */
 export function noteStatement({ kind, text }: TracedStatement): (() => void) | null {
   const trace = text === undefined ? undefined : currentTrace();
   if (trace === undefined || text === undefined) return null;

@@ -1,3 +1,5 @@
+// Records each captured message in the trace that `outboxify prove` reads. `capture` calls it.
+
 import { allows } from '../message/delivery.js';
 import type { CapturedRoute, Delivery } from '../message/delivery.js';
 import { maskIds, shapeOf } from './trace-text.js';

@@ -23,11 +23,10 @@ import { shareFunctions } from './state/shared-functions.js';
 export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode, TransactionScopeOptions };
 
 /**
- * Runs `work` so that its writes and its `capture`d messages commit together or not at all. A query takes part through
- * `joinPool` or `enlist`. The transaction begins at the first write. Messages are sent after the commit, in order. A scope inside another one joins it.
- *
- * With `quiet`, nothing is rolled back: each message is stored, committed with the write before it, and sent in its place.
- * If `work` is not async, what it throws at once is thrown at once.
+ * Runs `work` in one transaction, so that its writes and its captured messages commit together or not at all. Queries
+ * take part through `joinPool` or `enlist`. The transaction begins at the first write, and messages are sent in order
+ * after the commit. A nested scope joins it. With `quiet: true`, it opens a quiet scope instead, as `dualPublish` does:
+ * nothing is rolled back, and a synchronous error of `work` is thrown synchronously.
  */
 export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>): Promise<T> {
   return openScope(withOrigin(options, withOutbox), work);
@@ -36,9 +35,10 @@ export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>)
 type Work<T> = () => PromiseLike<T>;
 
 /**
- * Runs `work`. Each `capture`d message is stored in the outbox in one transaction with the write before it, and then sent
- * as before. If the process dies or the broker is down, recovery sends it later, and `work` gets no error for the outage.
- * No write is ever rolled back.
+ * Runs a handler. Each message that `work` publishes through `capture` is stored in the same transaction as the write
+ * before it, and is then published directly. If recovery is started, it sends the message after a crash or a broker
+ * outage, and `work` gets no error for the outage unless `withdraw` is set. No write is rolled back. It needs
+ * `joinPool`.
  */
 export function dualPublish<T>(routes: Routes, work: Work<T>): Promise<T>;
 export function dualPublish<T>(routes: Routes, options: HandlerOptions, work: Work<T>): Promise<T>;
@@ -72,9 +72,10 @@ function withOrigin(options: LevelOptions, called: (...args: never[]) => unknown
 }
 
 /**
- * With a joined pool: stores the scope's messages so far, commits and sends them. The next write begins a new transaction, so
- * a call in between, such as a payment, holds no locks. It does nothing outside a scope, and in a quiet one that has joined
- * an inbox or a scope that is not quiet. With `ifQuiet`, it leaves any scope alone that is one transaction.
+ * Commits the scope's writes and messages so far, and sends the messages. Call it before a slow outside call, such as a
+ * payment, so that no locks are held meanwhile. It needs a joined pool. It does nothing outside a scope, or in a quiet
+ * scope that is nested in an inbox or in a scope of one transaction. With `ifQuiet: true`, it commits only a quiet
+ * scope.
  */
 export async function commitSoFar(options?: { readonly ifQuiet: boolean }): Promise<void> {
   const frame = openFrame();
@@ -84,8 +85,9 @@ export async function commitSoFar(options?: { readonly ifQuiet: boolean }): Prom
 }
 
 /**
- * Makes the scope wait for work that its caller does not await: a promise, or each call of a callback, such as that of
- * `forEach`. If that work fails, the scope rolls back. A quiet scope only stays open for it.
+ * Keeps the scope open for work that the handler does not await. Pass a promise, or a callback such as that of
+ * `forEach`, and use the result in its place. If that work fails, a scope of one transaction rolls back; a quiet scope
+ * does not.
  */
 export function waitFor<T>(work: T): T {
   const scope = openFrame()?.scope;

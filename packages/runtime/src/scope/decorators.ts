@@ -1,3 +1,5 @@
+// The method decorators that run a handler in a scope.
+
 import { findOrigin } from '../prove/trace-text.js';
 import { withOutbox } from './api.js';
 import { toScopeOptions } from './state/options.js';
@@ -29,8 +31,8 @@ export function WithOutbox(options: DecoratorOptions): ScopeDecorator {
 }
 
 /**
- * Runs a method's body in `dualPublish`: each `capture`d message commits with the write before it, and is then sent as before.
- * After a crash or an outage, recovery sends it. Keep it below other decorators. `routes` is a function because of import cycles.
+ * Runs a method's body in `dualPublish`. Put it below the method's other decorators. `routes` is a function, so that it
+ * also works in an import cycle.
  */
 export function DualPublish(routes: () => Routes, options: HandlerOptions = {}): ScopeDecorator {
   return createDecorator(DualPublish, () => toScopeOptions('dual-publish', routes(), options));

@@ -1,3 +1,5 @@
+// The explicit form: a handler passes its own transaction to `store`, and needs no scope.
+
 import { expectEvent } from '../brokers/direct-publish.js';
 import { isStorable, maxNameLength, toAggregateId } from '../message/aggregate-id.js';
 import { isUuid } from '../message/integration-event.js';
@@ -9,13 +11,15 @@ import type { OutboxRow } from '../store/shared/types.js';
 import { needsTransaction } from '../store/update-rows.js';
 import { notConfirmed, noteSent } from './sends/mark-sent.js';
 
-/** What the outbox row says about an event, besides the event. */
+/** The message type and the aggregate that `store` saves with an event. */
 export interface OutboxEntry {
   /** Message type: the key of its route in `routes.ts`. */
   readonly type: string;
+  /** The kind of thing that the event is about, such as `order`. */
   readonly aggregateType: string;
+  /** The id of that thing. It is also the default partition or ordering key. */
   readonly aggregateId: string | number;
-  /** At dual-publish, where the event is also sent through `noteSend(client)`: the database in which that send is noted. */
+  /** At `dual-publish`: the database in which `noteSend` records that the direct publish has succeeded. */
   readonly noteSendIn?: Database;
 }
 
@@ -27,7 +31,7 @@ export async function store(transaction: Transaction, event: IntegrationEvent, e
   await storeAll(transaction, [{ event, ...entry }]);
 }
 
-/** Stores many events in their order, by as few statements as their size allows. After an error, roll back. */
+/** Like `store`, for several events. It keeps their order, and uses as few statements as possible. Roll back if it throws. */
 export async function storeAll(
   transaction: Transaction,
   entries: readonly (OutboxEntry & { readonly event: IntegrationEvent })[],
@@ -36,7 +40,7 @@ export async function storeAll(
   if (first === undefined) return;
   if (!transaction || !(await isActive(transaction))) {
     throw new Error(
-      `Cannot store '${first.type}': no transaction is active. Hand over the one that saves the state; after an error in it, roll it back.`,
+      `Cannot store '${first.type}': no transaction is active. Pass the one that saves the state; after an error in it, roll it back.`,
     );
   }
   await insertRows(transaction, entries.map(toRow));
@@ -71,7 +75,7 @@ function toRow({
   };
 }
 
-/** Where no compiler looks, a name can be anything. */
+/** A JavaScript caller can pass any value. */
 function assertName(field: string, value: string | number | bigint | null | undefined): void {
   const refuse = (why: string): TypeError => new TypeError(`Cannot store an event: its ${field} ${why}.`);
   if (value === undefined || value === null || Number.isNaN(value)) throw refuse(`is ${String(value)}`);

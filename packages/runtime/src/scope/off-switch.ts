@@ -1,3 +1,5 @@
+// Reads `OUTBOX_SCOPES`, with which an operator switches scopes off without changing code.
+
 import { processWide } from '../common/process-wide.js';
 import { log } from '../telemetry/logger.js';
 import { addToCounter } from '../telemetry/scope-metrics.js';

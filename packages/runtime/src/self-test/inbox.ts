@@ -1,3 +1,5 @@
+// The self-test's check that the inbox skips duplicates.
+
 import { rejects } from 'assert';
 import { randomUUID } from '../common/random-uuid.js';
 import { withInbox } from '../inbox/with-inbox.js';

@@ -1,3 +1,5 @@
+// The types and assertions that the self-test's suites share.
+
 import { deepStrictEqual } from 'assert';
 import type { Database } from '../store/shared/database.js';
 

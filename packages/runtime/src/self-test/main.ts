@@ -16,7 +16,7 @@ const extension = /\.[jt]s$/.exec(process.argv[1] ?? '')?.[0] ?? '.js';
 /** '../join' and '../relay/check' are entry points, which have the same place in every layout. */
 const importFromHere = (name: string): Promise<unknown> => import(name);
 
-/** The arguments name suites; without any, all are run that the run time has code for and the database has a table for. */
+/** Loads the suites that the arguments name. Without arguments, it loads each suite whose code and table exist. */
 async function findChecks(asked: readonly string[], context: Pick<Context, 'url' | 'database'>): Promise<Checks> {
   const checks = {};
   let whyNone = 'No check was found beside this file.';
@@ -25,7 +25,7 @@ async function findChecks(asked: readonly string[], context: Pick<Context, 'url'
     const file = (suites as Record<string, string | undefined>)[name];
     const suite =
       file === undefined ? null : await find<{ checks: Checks; table: string }>(file + extension, importFromHere);
-    if (suite === null && asked.length > 0) throw new Error(`The run time has no check '${name}'.`);
+    if (suite === null && asked.length > 0) throw new Error(`The runtime has no check '${name}'.`);
     if (suite !== null && (await isMissing(context, suite.table))) {
       whyNone = `The database has no table ${suite.table}. Run the service's migrations on it first.`;
       if (asked.length > 0) throw new Error(whyNone);

@@ -1,3 +1,5 @@
+// Creates, reads and drops the self-test's temporary collections on MongoDB.
+
 import { collectionOf, inTransaction } from '../orms/mongodb/database.js';
 import type { Database, Transaction } from '../orms/mongodb/database.js';
 

@@ -1,3 +1,5 @@
+// The self-test's checks of commit, rollback and the quiet scope, and the sample handler that other suites reuse.
+
 import { rejects } from 'assert';
 import type { Bus } from '../brokers/shared/bus.js';
 import { settings } from '../common/settings.js';

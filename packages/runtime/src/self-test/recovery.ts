@@ -1,3 +1,5 @@
+// The self-test's check that recovery sends an event after a simulated outage.
+
 import { settings } from '../common/settings.js';
 import { recoverWith } from '../dispatch/recovery/recover-with.js';
 import { recoverRoute } from '../dispatch/recovery/routes.js';

@@ -1,3 +1,5 @@
+// The self-test's check that the relay publishes a stored event.
+
 import type { Publisher } from '../brokers/shared/publisher.js';
 import { readRelayOptions } from '../dispatch/relay/read-options.js';
 import { Relay } from '../dispatch/relay/relay.js';

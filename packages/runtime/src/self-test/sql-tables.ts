@@ -1,3 +1,5 @@
+// Creates, reads and drops the self-test's temporary tables on PostgreSQL and MySQL.
+
 import { inspect } from 'util';
 import { run } from '../store/shared/database.js';
 import type { Database, Transaction } from '../store/shared/database.js';

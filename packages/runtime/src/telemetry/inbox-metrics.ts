@@ -1,3 +1,5 @@
+// Counts the duplicates that inboxes skip.
+
 import { processWide } from '../common/process-wide.js';
 import type { Metric, MetricRegistry } from './metric.js';
 import { Registry } from './registry.js';

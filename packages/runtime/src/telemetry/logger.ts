@@ -2,7 +2,9 @@ import { describeError, withoutCredentials } from '../common/error-text.js';
 
 /** Takes the runtime's log lines. The loggers of pino, winston and Nest fit, and so does `console`. */
 export interface Logger {
+  /** Receives warnings, such as the start of a broker outage. */
   warn(message: string): unknown;
+  /** Receives errors, such as a message that could not be stored. */
   error(message: string): unknown;
   /** Takes the relay's routine lines. Without it they go to `log`, as Nest names this method, or else nowhere. */
   info?(message: string): unknown;

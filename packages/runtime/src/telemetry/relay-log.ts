@@ -1,11 +1,14 @@
+// The relay's log, which has one JSON object per line.
+
 import { format } from 'util';
 import { describeError, withoutCredentials } from '../common/error-text.js';
 import { hasLogger, writeLine } from './logger.js';
 
 export type LogFields = Readonly<Record<string, unknown>>;
+/** A function that receives the relay's log entries: a level, an event id and further fields. */
 export type Log = (level: 'info' | 'warn' | 'error', event: string, fields?: LogFields) => void;
 
-/** One JSON object per line, for the service's logger if it has supplied one, or else on standard output. */
+/** The relay's default log. It writes one JSON object per line, to the logger from `setLogger` or else to standard output. */
 export const jsonLog: Log = (level, event, fields = {}) => {
   if (hasLogger()) writeLine(level, toJson({ event: `outbox-relay.${event}`, ...fields }));
   else print(level, event, fields);
@@ -36,7 +39,7 @@ function printAs(level: Parameters<Log>[0]): (...words: unknown[]) => void {
     print(level, 'printed', { text: format(...words.map((word) => (word instanceof Error ? word.stack : word))) });
 }
 
-/** Makes lines of the log of what libraries print by the console: some have no other way to say something. */
+/** Turns console output into JSON log lines, because some libraries log only to the console. */
 export function logConsole(): void {
   const info = printAs('info');
   Object.assign(console, { debug: info, log: info, info, warn: printAs('warn'), error: printAs('error') });

@@ -1,3 +1,5 @@
+// Defines the metrics that the relay and recovery report.
+
 import { processWide } from '../common/process-wide.js';
 import { addDispatchRegistry } from './metric.js';
 import type { Labels, Metric, MetricRegistry } from './metric.js';

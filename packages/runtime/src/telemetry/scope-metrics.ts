@@ -1,3 +1,5 @@
+// Keeps the counters of scopes, and renders them with recovery's metrics for the service's endpoint.
+
 import { processWide } from '../common/process-wide.js';
 import { findDispatchRegistry } from './metric.js';
 import type { Labels, MetricRegistry } from './metric.js';

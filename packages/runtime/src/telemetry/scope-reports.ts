@@ -1,3 +1,5 @@
+// Logs and counts the cases in which a scope could not protect a message: an early commit, or a send without a row.
+
 import { log } from './logger.js';
 import { addToCounter } from './scope-metrics.js';
 

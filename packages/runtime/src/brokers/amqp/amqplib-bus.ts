@@ -16,7 +16,7 @@ import { idForBody, ownId } from '../shared/event-id.js';
 import { snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 
-/** `publish` and `sendToQueue` of a channel of amqplib. */
+/** Captures `publish` and `sendToQueue` of a channel of amqplib. */
 export const amqpBus: Bus = {
   transport: 'amqp',
   isSynchronous: true,

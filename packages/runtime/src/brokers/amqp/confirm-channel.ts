@@ -1,3 +1,5 @@
+// Tracks RabbitMQ's confirmation, return or rejection of each message, for the relay's `AmqpPublisher`.
+
 import type { ConfirmChannel, Message, Options } from 'amqplib';
 import { BrokerFault, DestinationFull, reasonOf } from '../shared/publisher.js';
 
@@ -14,7 +16,7 @@ interface InFlight {
   readonly settle: (error: Error | null) => void;
 }
 
-/** A confirm channel that tells what became of each message. */
+/** A confirm channel that reports the outcome of each message. */
 export class AmqpChannel {
   private readonly inFlight = new Set<InFlight>();
 

@@ -5,7 +5,7 @@ import { idForBody } from '../shared/event-id.js';
 import { isObject } from '../shared/snapshot.js';
 import { readAmqp, splitArguments } from './amqplib-bus.js';
 
-/** `publish` and `sendToQueue` of a ChannelWrapper of amqp-connection-manager. */
+/** Captures `publish` and `sendToQueue` of a ChannelWrapper of amqp-connection-manager. */
 export const channelWrapperBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'amqp',
   clientFields: ['_json', '_messages'],
@@ -23,7 +23,7 @@ export const channelWrapperBus: Bus & { readonly clientFields: readonly string[]
   },
 };
 
-/** What a channel without `json: true` sends. */
+/** Returns the bytes that a channel without `json: true` would send. */
 function toBytes(body: unknown): Buffer {
   if (Buffer.isBuffer(body)) return body;
   if (body === undefined || body === null) throw cannotStore(`its content is ${describe(body)}`);

@@ -5,7 +5,10 @@ import { idForBody } from '../shared/event-id.js';
 import type { Fields } from '../shared/snapshot.js';
 import { readAmqp, splitArguments } from './amqplib-bus.js';
 
-/** `AmqpConnection.publish` of @golevelup/nestjs-rabbitmq. The deferred call gets a Buffer, which the client sends as it is. */
+/**
+ * Captures `AmqpConnection.publish` of `@golevelup/nestjs-rabbitmq`. The body is serialized once, and the client sends
+ * those bytes.
+ */
 export const golevelupBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'amqp',
   clientFields: ['configuration', 'config'],

@@ -1,3 +1,5 @@
+// The relay's publisher for RabbitMQ.
+
 import { URL } from 'url';
 import { connect } from 'amqplib';
 import type { ConfirmChannel, Options } from 'amqplib';
@@ -16,7 +18,10 @@ const broker = 'amqp';
 const connectTimeoutMs = 5_000;
 const heartbeatSeconds = 10;
 
-/** Publishes to RabbitMQ over confirm channels of its own connection; one channel per exchange, because RabbitMQ closes a channel for a fault of one message. */
+/**
+ * Publishes to RabbitMQ on its own connection. It uses one confirm channel for each exchange, because one bad message
+ * can close a channel.
+ */
 export class AmqpPublisher implements Publisher {
   private connection: Promise<Connection> | null = null;
   private channels = new Map<string, Promise<AmqpChannel>>();
@@ -55,7 +60,7 @@ export class AmqpPublisher implements Publisher {
     await channel.publish({ exchange, routingKey, content, options: toCapturedOptions(route, message) });
   }
 
-  /** A connection that stopped answering is left behind, not waited for. */
+  /** Does not wait for the connection to close, because it may have stopped responding. */
   async reset(): Promise<void> {
     const { connection } = this;
     this.connection = null;
@@ -106,7 +111,7 @@ export class AmqpPublisher implements Publisher {
       if (this.connection === opening) this.connection = null;
     };
     opening.then((connection) => {
-      connection.on('error', (): undefined => undefined); // 'close' follows, and the channels say what was in flight
+      connection.on('error', (): undefined => undefined); // 'close' follows, and the channels then reject their unconfirmed messages
       connection.on('close', forget);
     }, forget);
     return opening;

@@ -1,4 +1,4 @@
-// A confirm channel of recovery's own, on the connection of the service.
+// The confirm channel that recovery opens on the service's RabbitMQ connection. `resend` sends through it.
 import { clearTimeout, setTimeout } from 'timers';
 import { propertyOf } from '../../common/reflection.js';
 import { BrokerDown, BrokerFault, DestinationFull, reasonOf } from '../shared/publisher.js';
@@ -35,7 +35,7 @@ interface Returned {
   readonly content: Buffer;
 }
 
-/** The next batch takes the channel if it comes this soon. Opening one costs two round trips. */
+/** The channel stays open this long for the next batch. Opening one costs two round trips. */
 const idleMs = 1_000;
 
 /** The ids of AMQP's methods: the class in the upper half. The answer to each has the next id. */

@@ -1,3 +1,5 @@
+// Lets recovery resend a stored message on the service's RabbitMQ connection.
+
 import { propertyOf } from '../../common/reflection.js';
 import { BrokerDown } from '../shared/publisher.js';
 import type { Resender } from '../shared/resender.js';
@@ -8,8 +10,8 @@ import { ConfirmingChannel } from './recovery-channel.js';
 const channels = new WeakMap<object, ConfirmingChannel>();
 
 /**
- * Sends on the connection of a channel of amqplib, of a ChannelWrapper, or of golevelup's AmqpConnection. It opens a channel
- * of its own, which confirms. RabbitMQ closes a channel that publishes to a missing exchange, and that must not be the service's.
+ * Lets recovery resend on the connection of an amqplib channel, a ChannelWrapper or golevelup's AmqpConnection. It
+ * opens its own confirm channel, so that a rejected message cannot close the service's channel.
  */
 export const amqpResender: Resender = {
   order: 'connection',

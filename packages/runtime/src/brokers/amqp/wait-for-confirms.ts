@@ -17,7 +17,10 @@ type Confirm = (error: unknown, answer: unknown) => void;
 
 const channels = new WeakMap<object, Set<Unconfirmed>>();
 
-/** Makes a send with a callback. If it fails while the code waits for confirms, the code gets the error or the event follows. */
+/**
+ * Publishes with a confirm callback. If the send fails during `waitForConfirms`, either the handler gets the error or
+ * recovery sends the event.
+ */
 export function followConfirm(
   channel: object,
   onSent: OnSent,
@@ -46,7 +49,7 @@ export function followConfirm(
 function watchWaits(channel: ConfirmChannel): Set<Unconfirmed> {
   const sends = new Set<Unconfirmed>();
   channels.set(channel, sends);
-  // Anything else is a test's double.
+  // Anything else is a test double.
   if (!Array.isArray(channel.unconfirmed)) return sends;
   const wait = channel.waitForConfirms;
   channel.waitForConfirms = (...args) => {

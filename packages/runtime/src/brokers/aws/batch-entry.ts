@@ -1,3 +1,5 @@
+// Builds an entry of an SNS or SQS request from an outbox row, for the relay and for recovery.
+
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { MessageKey, TextFields } from '../../message/route-types.js';
 import { idForWindow } from '../shared/deduplication-ids.js';
@@ -12,7 +14,7 @@ export interface AwsEntry {
   readonly MessageDeduplicationId?: string;
 }
 
-/** The id of the event is an attribute; a FIFO topic or queue also knows copies by it. */
+/** Adds the event id as an attribute. A FIFO topic or queue also uses it as the deduplication id. */
 export function toAwsEntry(
   destination: string,
   route: { readonly attributes?: TextFields; readonly key?: MessageKey },
@@ -41,7 +43,7 @@ export function toCapturedAwsEntry(message: CapturedOutboxMessage): Pick<AwsEntr
   };
 }
 
-/** Codes that blame the caller for what another message would meet as well: too many calls, or credentials that do not work. */
+/** Client error codes that are not caused by the message, such as throttling or invalid credentials. */
 export const notOfMessage =
   /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Token|Signature|Expired|UnrecognizedClient|InvalidSecurity|OptInRequired|Internal|Unavailable|Timeout/;
 

@@ -1,3 +1,5 @@
+// Groups the messages of the relay's SNS and SQS publishers into batch requests.
+
 import { Gathering } from '../shared/request-batches.js';
 import type { Answer, Outgoing } from '../shared/request-batches.js';
 import { isFifo } from './batch-entry.js';
@@ -10,7 +12,7 @@ export interface BatchItem<Client, Entry> extends Outgoing, Address<Client> {
   readonly entry: Entry & { readonly Id: string };
 }
 
-/** Returns what gathers the messages for one topic or queue into batches. `request` sends a batch. */
+/** Returns a batcher that groups messages by topic or queue. `request` sends one batch. */
 export function gatherBatches<Client, Entry>(
   request: (address: Address<Client>, entries: Entry[]) => Promise<BatchResponse>,
 ): Gathering<BatchItem<Client, Entry>> {

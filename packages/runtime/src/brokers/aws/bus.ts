@@ -1,3 +1,5 @@
+// The buses for version 3 of the AWS SDK. They turn a call to SQS, SNS or EventBridge into messages to store.
+
 import { createHash } from 'crypto';
 import { contentWithId, idBytes, parseObject, storeContent } from '../shared/body.js';
 import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../shared/bus.js';
@@ -16,7 +18,7 @@ import { snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 import { regionOf } from './client-region.js';
 
-/** `send(new SendMessageCommand(…))`, its batch form, and `sendMessage` and `sendMessageBatch` of the aggregated client. */
+/** Captures `send(new SendMessageCommand(…))`, its batch form, and `sendMessage` and `sendMessageBatch` of the aggregated client. */
 export const sqsBus: Bus = {
   transport: 'sqs',
   read(call, newId) {
@@ -29,7 +31,7 @@ export const sqsBus: Bus = {
   },
 };
 
-/** `send(new PublishCommand(…))`, its batch form, and `publish` and `publishBatch` of the aggregated client. */
+/** Captures `send(new PublishCommand(…))`, its batch form, and `publish` and `publishBatch` of the aggregated client. */
 export const snsBus: Bus = {
   transport: 'sns',
   read(call, newId) {
@@ -39,7 +41,7 @@ export const snsBus: Bus = {
 };
 
 /**
- * `send(new PutEventsCommand(…))`, and `putEvents` of the aggregated client.
+ * Captures `send(new PutEventsCommand(…))`, and `putEvents` of the aggregated client.
  * `EndpointId` is not stored: the relay sends to the bus in the client's region.
  */
 export const eventBridgeBus: Bus = {

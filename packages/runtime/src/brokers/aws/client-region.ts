@@ -1,3 +1,5 @@
+// Finds the region of an AWS client, which the bus stores with each message.
+
 import { inspect } from 'util';
 import { fieldsOf } from '../shared/captured-message.js';
 

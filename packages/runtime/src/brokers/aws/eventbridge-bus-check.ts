@@ -1,3 +1,5 @@
+// Lets the relay's EventBridge publisher check that an event bus exists before it sends to it.
+
 import { performance } from 'perf_hooks';
 import { DescribeEventBusCommand } from '@aws-sdk/client-eventbridge';
 import type { EventBridgeClient } from '@aws-sdk/client-eventbridge';

@@ -1,3 +1,5 @@
+// The relay's publisher for Amazon EventBridge.
+
 import { EventBridgeClient, PutEventsCommand } from '@aws-sdk/client-eventbridge';
 import type { EventBridgeClientConfig, PutEventsRequestEntry } from '@aws-sdk/client-eventbridge';
 import type { CapturedRoute } from '../../message/delivery.js';
@@ -18,7 +20,7 @@ interface Sending extends Outgoing, Address<EventBridgeClient> {
   readonly entry: PutEventsRequestEntry;
 }
 
-/** Puts events on buses of Amazon EventBridge, up to ten by one request. The id of the event is in its detail. */
+/** Puts events on buses of Amazon EventBridge, up to ten in one request. The id of the event is in its detail. */
 export class EventBridgePublisher implements Publisher {
   private readonly clients: RegionalClients<EventBridgeClient>;
   private readonly buses: EventBuses;
@@ -28,7 +30,7 @@ export class EventBridgePublisher implements Publisher {
     send: (items) => this.send(items),
   });
 
-  /** What the service gives to its own client, if anything. A captured row brings its own region. */
+  /** `config` is the configuration of the service's own client, if any. A captured row specifies its own region. */
   constructor(config: EventBridgeClientConfig = {}, log: Log = jsonLog) {
     this.clients = new RegionalClients((regional) => new EventBridgeClient({ maxAttempts: 2, ...config, ...regional }));
     this.buses = new EventBuses(log);
@@ -73,7 +75,7 @@ export class EventBridgePublisher implements Publisher {
     await this.gathering.add({ ...this.clients.addressOf(destination, region), bytes: detail.length + 1_000, entry });
   }
 
-  /** Each request finds a connection that works by itself. */
+  /** There is nothing to reset: the HTTP client reconnects by itself. */
   reset(): Promise<void> {
     return Promise.resolve();
   }

@@ -4,7 +4,7 @@ import { assertMethod, cannotStore, clientOf, fieldsOf } from '../shared/capture
 import type { Fields } from '../shared/snapshot.js';
 import { readProducerSend } from './sqs-producer-bus.js';
 
-/** `SqsService.send` of @ssut/nestjs-sqs. The destination is the URL of the named producer's queue. */
+/** Captures `SqsService.send` of `@ssut/nestjs-sqs`. The destination is the URL of the named producer's queue. */
 export const nestSqsBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'sqs',
   clientFields: ['producers'],

@@ -1,3 +1,5 @@
+// Keeps one AWS client for each region, for the relay's publishers.
+
 export interface Address<Client> {
   readonly client: Client;
   /** The queue, topic or bus. */

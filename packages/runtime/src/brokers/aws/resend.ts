@@ -1,3 +1,5 @@
+// Lets recovery resend a stored message through the service's SQS, SNS or EventBridge client.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { BrokerFault } from '../shared/publisher.js';
@@ -17,10 +19,13 @@ interface Producer {
 
 const maxDelaySeconds = 900;
 
-/** Too many calls, or credentials that the SDK renews. A wrong key is not among them, since it does not mend itself. */
+/** Temporary errors: throttling, or credentials that the SDK renews. A wrong key is not temporary. */
 const passingCodes = /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown|Expired/;
 
-/** Sends through a client of SQS, a Producer of sqs-producer, or the SqsService of @ssut/nestjs-sqs. */
+/**
+ * Lets recovery resend through an SQS client, a Producer of sqs-producer, or the SqsService of `@ssut/nestjs-sqs`. For
+ * a client of version 3 of the SDK, pass `SendMessageCommand`.
+ */
 export function sqsResender(command?: Command): Resender {
   return {
     isOutage,
@@ -54,6 +59,7 @@ export function sqsResender(command?: Command): Resender {
   };
 }
 
+/** Lets recovery resend through an SNS client. With version 3 of the SDK, pass `PublishCommand`. */
 export function snsResender(command?: Command): Resender {
   return {
     isOutage,
@@ -70,6 +76,7 @@ export function snsResender(command?: Command): Resender {
   };
 }
 
+/** Lets recovery resend through an EventBridge client. With version 3 of the SDK, pass `PutEventsCommand`. */
 export function eventBridgeResender(command?: Command): Resender {
   return {
     isOutage,

@@ -1,3 +1,5 @@
+// Interprets AWS responses for the relay's publishers: a message was confirmed, was rejected, or met an outage.
+
 import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Answer } from '../shared/request-batches.js';
 import { notOfMessage } from './batch-entry.js';
@@ -5,12 +7,12 @@ import { notOfMessage } from './batch-entry.js';
 /** What a request to SNS, SQS or EventBridge may hold. */
 export const batchLimits = { count: 10, bytes: 250_000 };
 
-/** A request that takes longer is given up. */
+/** Returns request options with a timeout. */
 export function inTime(): { readonly abortSignal: AbortSignal } {
   return { abortSignal: AbortSignal.timeout(4_500) };
 }
 
-/** Why a request as a whole failed, and whose fault it was. */
+/** Converts the error of a whole request: a plain error if a message caused it, and otherwise a `BrokerFault`. */
 export function toAwsFault(error: unknown): Error {
   const { name, $fault: fault } = error as { name?: string; $fault?: unknown };
   const reason = `${name ?? 'Error'}: ${reasonOf(error)}`;

@@ -1,3 +1,5 @@
+// Adapts the SQS, SNS and EventBridge buses to version 2 of the AWS SDK.
+
 import type { Bus } from '../shared/bus.js';
 import { eventBridgeBus, snsBus, sqsBus } from './bus.js';
 
@@ -15,16 +17,16 @@ function withRequests(bus: Bus): Bus {
       return { ...read, result };
     },
     settle: (request) => (request as Request).promise(),
-    // A call that cannot be read has a promise as its stand-in.
+    // The placeholder of a call that cannot be read is a plain promise.
     forward: (call): Request => ({ promise: () => call.toPromise((sent) => (sent as Partial<Request>).promise?.()) }),
   };
 }
 
-/** `sendMessage(…).promise()` and `sendMessageBatch(…).promise()`. */
+/** Captures `sendMessage(…).promise()` and `sendMessageBatch(…).promise()` of SQS in version 2 of the AWS SDK. */
 export const sqsV2Bus = withRequests(sqsBus);
 
-/** `publish(…).promise()` and `publishBatch(…).promise()`. */
+/** Captures `publish(…).promise()` and `publishBatch(…).promise()` of SNS in version 2 of the AWS SDK. */
 export const snsV2Bus = withRequests(snsBus);
 
-/** `putEvents(…).promise()`. */
+/** Captures `putEvents(…).promise()` of EventBridge in version 2 of the AWS SDK. */
 export const eventBridgeV2Bus = withRequests(eventBridgeBus);

@@ -10,14 +10,14 @@ import { gatherBatches } from './batches.js';
 import { RegionalClients } from './regional-clients.js';
 import { inTime, toAwsFault, toUnconfirmedFault } from './responses.js';
 
-/** Publishes to topics of Amazon SNS, up to ten messages by one request. A FIFO topic takes each event once within five minutes. */
+/** Publishes to topics of Amazon SNS, up to ten messages in one request. A FIFO topic takes each event once within five minutes. */
 export class SnsPublisher implements Publisher {
   private readonly clients: RegionalClients<SNSClient>;
   private readonly gathering = gatherBatches<SNSClient, PublishBatchRequestEntry>(({ client, target }, entries) =>
     client.send(new PublishBatchCommand({ TopicArn: target, PublishBatchRequestEntries: entries }), inTime()),
   );
 
-  /** What the service gives to its own client, if anything. A captured row brings its own region. */
+  /** `config` is the configuration of the service's own client, if any. A captured row specifies its own region. */
   constructor(config: SNSClientConfig = {}) {
     this.clients = new RegionalClients((regional) => new SNSClient({ maxAttempts: 2, ...config, ...regional }));
   }
@@ -61,7 +61,7 @@ export class SnsPublisher implements Publisher {
     if (answer.MessageId === undefined) throw toUnconfirmedFault();
   }
 
-  /** Each request finds a connection that works by itself. */
+  /** There is nothing to reset: the HTTP client reconnects by itself. */
   reset(): Promise<void> {
     return Promise.resolve();
   }

@@ -4,7 +4,7 @@ import { snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 import { hasRoomForIds, inRegionOf, readSqsEntry } from './bus.js';
 
-/** `Producer.send` of sqs-producer, from version 2. It rejects if SQS fails any of its messages. */
+/** Captures `Producer.send` of sqs-producer, from version 2. It rejects if SQS fails any of its messages. */
 export const sqsProducerBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'sqs',
   clientFields: ['queueUrl'],

@@ -13,14 +13,14 @@ import { inTime } from './responses.js';
 /** The limit of SQS. What is left of a delay can exceed it if the service's clock is ahead of the relay's. */
 const maxDelaySeconds = 900;
 
-/** Sends to queues of Amazon SQS, up to ten messages by one request. A FIFO queue takes each event once within five minutes. */
+/** Sends to queues of Amazon SQS, up to ten messages in one request. A FIFO queue takes each event once within five minutes. */
 export class SqsPublisher implements Publisher {
   private readonly clients: RegionalClients<SQSClient>;
   private readonly gathering = gatherBatches<SQSClient, SendMessageBatchRequestEntry>(({ client, target }, entries) =>
     client.send(new SendMessageBatchCommand({ QueueUrl: target, Entries: entries }), inTime()),
   );
 
-  /** What the service gives to its own client, if anything. A captured row brings its own region. */
+  /** `config` is the configuration of the service's own client, if any. A captured row specifies its own region. */
   constructor(config: SQSClientConfig = {}) {
     this.clients = new RegionalClients((regional) => new SQSClient({ maxAttempts: 2, ...config, ...regional }));
   }
@@ -62,7 +62,7 @@ export class SqsPublisher implements Publisher {
     });
   }
 
-  /** Each request finds a connection that works by itself. */
+  /** There is nothing to reset: the HTTP client reconnects by itself. */
   reset(): Promise<void> {
     return Promise.resolve();
   }

@@ -8,7 +8,7 @@ import type { QueueSettings, ReadJob } from './capture-jobs.js';
 /** Bull's name for a job without one. */
 const defaultName = '__default__';
 
-/** `add` and `addBulk` of a Queue of Bull. */
+/** Captures `add` and `addBulk` of a Queue of Bull. */
 export const bullBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'bull',
   clientFields: ['name'],

@@ -1,3 +1,5 @@
+// The relay's publisher for Bull.
+
 import * as bullPackage from 'bull';
 import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
@@ -16,7 +18,7 @@ const Bull = ((bullPackage as { readonly default?: unknown }).default ?? bullPac
   options: bullPackage.QueueOptions,
 ) => Queue;
 
-/** The relay waits and tries again by itself: a lost connection is to fail its commands at once. */
+/** The relay does its own retries, so a command must fail at once if there is no connection. */
 const failFast = { maxRetriesPerRequest: 0, retryStrategy: (): null => null };
 
 /** Adds captured jobs to queues of Bull. While a job is kept, Bull ignores a second one with its id. */
@@ -70,7 +72,7 @@ export class BullPublisher implements Publisher {
   }
 }
 
-/** An event says why there is no connection; later, each job says by itself what became of it. */
+/** Only the 'error' event has the reason for a failed connect. Later errors reach the caller of each command. */
 async function connect(queue: Queue): Promise<void> {
   let fault: unknown = null;
   queue.on('error', (error) => (fault = error));

@@ -6,7 +6,7 @@ import { readJob } from './capture-jobs.js';
 import type { ReadJob } from './capture-jobs.js';
 
 /**
- * `add` and `addBulk` of a Queue of BullMQ.
+ * Captures `add` and `addBulk` of a Queue of BullMQ.
  * In versions without `skipMetasUpdate`, such as 1, the relay resets `streams.events.maxLen` when it opens a queue.
  */
 export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {

@@ -7,7 +7,7 @@ import type { Publisher } from '../shared/publisher.js';
 import { Queues } from './queues.js';
 import { addCapturedJob } from './stored-job.js';
 
-/** Adds jobs to queues of BullMQ. The id of the job is that of the event: as long as the job is kept, a copy of it is none. */
+/** Adds jobs to BullMQ queues. While a job is kept, BullMQ ignores a second one with the same job id. */
 export class BullmqPublisher implements Publisher {
   private readonly queues = new Queues<Queue>({
     make: (name, prefix) => this.make(name, prefix),
@@ -58,7 +58,7 @@ export class BullmqPublisher implements Publisher {
     return this.queues.close();
   }
 
-  /** The relay waits and tries again by itself: a command without a connection is to fail at once. */
+  /** The relay does its own retries, so a command must fail at once if there is no connection. */
   private make(name: string, prefix: string): Queue {
     // BullMQ before 5.14 ignores the option `url`, and connects to the local host.
     const connection = {
@@ -70,7 +70,7 @@ export class BullmqPublisher implements Publisher {
     // Opening a queue would otherwise replace the service's settings of it with the defaults.
     const options = { connection, prefix, skipMetasUpdate: true };
     const queue = new Queue(name, options);
-    queue.on('error', (): undefined => undefined); // each job says by itself what became of it
+    queue.on('error', (): undefined => undefined); // each command rejects with its own error
     return queue;
   }
 }

@@ -1,3 +1,5 @@
+// Turns a job that a handler adds into a message to store. The Bull and BullMQ buses share this code.
+
 import { idBytes, storeValue, toJson, valueWithId } from '../shared/body.js';
 import type { CapturedMessage } from '../shared/bus.js';
 import { dueAfter, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
@@ -28,14 +30,15 @@ export interface ReadJob {
   readonly message: CapturedMessage;
   /** The job for the deferred call. */
   readonly sent: Job;
-  /** Stands in for the client's job. It has the fields that are known before the send, and no methods. */
+  /** The placeholder for the client's job. It has the fields that are known before the send, and no methods. */
   readonly result: Fields;
 }
 
 /**
- * A quiet scope puts the id into the options, and `eventFor` beside it, by which an inbox sees options that were copied from
- * another job. The queue numbers the job itself, unless the caller gets a stand-in, whose id has to be known before the send.
- * A repeatable job gets no id: a `jobId` would make a new schedule of each call, and all its runs would have one `eventId`.
+ * A quiet scope puts the event id into the job's options. It adds `eventFor`, so that an inbox can detect options that
+ * were copied from another job. The queue assigns the job id, unless the caller gets a placeholder, which needs an id
+ * before the send. A repeatable job gets no id: a `jobId` would create a new schedule on each call, and all its runs
+ * would share one `eventId`.
  */
 export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
   const { isQuiet, isAnswered } = sending();

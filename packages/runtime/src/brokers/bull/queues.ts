@@ -1,3 +1,5 @@
+// Opens and caches the queues of the relay's Bull and BullMQ publishers.
+
 import { toRedisFault } from '../redis/errors.js';
 import { Connection } from '../shared/connection.js';
 import type { ClientSteps } from '../shared/connection.js';

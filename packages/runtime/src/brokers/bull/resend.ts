@@ -6,7 +6,7 @@ import { addCapturedJob } from './stored-job.js';
 
 type Queue = Parameters<typeof addCapturedJob>[0];
 
-/** Adds a job to a Queue of BullMQ or Bull. */
+/** Lets recovery add a stored job to the service's BullMQ or Bull queue. */
 export const jobResender: Resender = {
   order: 'connection',
   fits(queue, { delivery: { destination, prefix = '' } }) {

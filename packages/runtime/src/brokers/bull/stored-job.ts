@@ -1,3 +1,6 @@
+// Adds a stored job to a Bull or BullMQ queue, for the relay and for recovery. A late job may get another id, so that
+// the queue does not mistake it for a duplicate.
+
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { idForWindow, logDrop, wasSentByService } from '../shared/deduplication-ids.js';
 import { jobOptionsOf, optionsOf, valueOf } from '../shared/stored-message.js';
@@ -18,7 +21,7 @@ interface JobQueue {
   getDebounceJobId?(id: string): Promise<string | null>;
 }
 
-/** Up to this age a row is no backlog, and the queue decides as it would for the service. */
+/** A row up to this age counts as on time, so its job keeps the caller's ids. */
 const lateAfterMs = 1_000;
 
 /** For each queue, the last addition under each of the caller's ids. The next one has to see its job. */
@@ -27,7 +30,7 @@ const additions = new WeakMap<JobQueue, Map<string, Promise<void>>>();
 /** For each queue, resolves when its client has been given every job so far. */
 const turns = new WeakMap<JobQueue, Promise<unknown>>();
 
-/** Adds the job of a row, so that the caller's own ids drop no job that they would have let through at the time of its publish. */
+/** Adds a row's job. The queue must not drop it as a duplicate if it would have accepted it at the time of the original publish. */
 export async function addCapturedJob(queue: JobQueue, name: string, message: CapturedOutboxMessage): Promise<void> {
   const options = jobOptionsOf(message.delivery);
   const key = options['repeat'] ? undefined : (ownJobId(message) ?? deduplicationOf(options)?.id);
@@ -86,7 +89,7 @@ function deduplicationOf(options: Fields): { option: string; id: string; setting
   return typeof settings['id'] === 'string' ? { option, id: settings['id'], settings } : undefined;
 }
 
-/** A job id is free again when its job is removed. The id of a job that is kept holds for good. */
+/** A job id is free again when its job is removed. The id of a job that is kept holds permanently. */
 async function lateJobId(queue: JobQueue, message: CapturedOutboxMessage): Promise<Fields> {
   const jobId = ownJobId(message);
   if (jobId === undefined) return {};
@@ -116,8 +119,9 @@ async function lateDeduplication(queue: JobQueue, message: CapturedOutboxMessage
 }
 
 /**
- * Whether a job needs another id to get past the one that holds its own. That is so if the holder was added after this job's
- * publish, and might have ended by then had it been on time. Otherwise the queue drops the job, which is logged.
+ * Whether a job needs a new id because an existing job, `holder`, has the same one. It does if the holder was added
+ * after this job's original publish, and might have finished by then without the delay. Otherwise the queue drops the
+ * job, which is logged.
  */
 function mustPass(holder: StoredJob | null | undefined, message: CapturedOutboxMessage, endsWithJob: boolean): boolean {
   if (!holder || JSON.stringify([holder.opts, holder.data]).includes(message.id)) return false;

@@ -1,3 +1,5 @@
+// The generic bus for libraries that have none of their own. It stores a call's arguments, so the call can be repeated.
+
 import { storeValue, valueWithId } from '../shared/body.js';
 import type { Bus } from '../shared/bus.js';
 import { answerCallback, cannotStore, logFailure, toMessage } from '../shared/captured-message.js';
@@ -13,8 +15,9 @@ export interface CallShape {
 }
 
 /**
- * A publish through a package that has no bus of its own here. The row holds the call's arguments, and the relay repeats
- * the call. `name` is the route's destination and ends with the method; `bodyAt` is the position of the message.
+ * Returns a bus for a library that has none of its own. It stores the call's arguments, and recovery or the relay
+ * repeats the call. `name` is the route's destination, and ends with the method's name. `bodyAt` is the index of the
+ * message among the arguments.
  */
 export function callBus(name: string, bodyAt = 0, { idIn, hasCallback, result }: CallShape = {}): Bus {
   return {

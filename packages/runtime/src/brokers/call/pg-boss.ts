@@ -1,3 +1,5 @@
+// Handles pg-boss's throttled and dropped jobs when `CallPublisher` repeats a call.
+
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { idForWindow, logDrop } from '../shared/deduplication-ids.js';
 import type { Fields } from '../shared/stored-message.js';

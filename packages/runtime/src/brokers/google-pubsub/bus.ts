@@ -19,7 +19,7 @@ const maxAttributes = 100;
 /** What a client has until it has found its project in the environment. */
 const unknownProject = '{{projectId}}';
 
-/** `publishMessage`, `publish` and `publishJSON` of a Topic of Google Cloud Pub/Sub. */
+/** Captures `publishMessage`, `publish` and `publishJSON` of a Topic of Google Cloud Pub/Sub. */
 export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
   transport: 'pubsub',
   clientFields: ['name'],

@@ -1,3 +1,5 @@
+// The relay's publisher for Google Cloud Pub/Sub.
+
 import { PubSub, v1 } from '@google-cloud/pubsub';
 import type { ClientConfig } from '@google-cloud/pubsub';
 import type { CapturedRoute } from '../../message/delivery.js';
@@ -20,10 +22,10 @@ interface Sending extends Outgoing {
 
 const limits = { count: 1_000, bytes: 5_000_000 };
 
-/** What gRPC calls an argument, a topic, a permission or a state that does not fit. Everything else is the service's fault. */
+/** The gRPC codes for an invalid argument, topic, permission or state. Any other code counts as an outage. */
 const messageFaults: readonly unknown[] = [3, 5, 7, 9, 11];
 
-/** Publishes to topics of Google Cloud Pub/Sub, the messages of one topic and ordering key by one request. */
+/** Publishes to topics of Google Cloud Pub/Sub, the messages of one topic and ordering key in one request. */
 export class PubsubPublisher implements Publisher {
   private readonly connection = new Connection<v1.PublisherClient>({
     make: () => this.make(),
@@ -37,7 +39,7 @@ export class PubsubPublisher implements Publisher {
 
   private readonly config: ClientConfig;
 
-  /** What the service gives to `new PubSub(…)`, if anything: project and credentials are in the environment. */
+  /** Takes the service's options for `new PubSub(…)`. By default, the project and credentials come from the environment. */
   constructor(config: ClientConfig = {}) {
     this.config = config;
   }

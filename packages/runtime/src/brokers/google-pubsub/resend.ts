@@ -7,7 +7,7 @@ interface Topic {
   resumePublishing(orderingKey: string): void;
 }
 
-/** Publishes to a Topic of Google Cloud Pub/Sub. */
+/** Lets recovery resend through a Google Cloud Pub/Sub topic. */
 export const pubSubResender: Resender = {
   order: 'key',
   fits(topic, { delivery: { destination, project } }) {

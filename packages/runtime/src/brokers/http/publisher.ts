@@ -1,15 +1,17 @@
+// The relay's publisher for webhooks.
+
 import { URL } from 'url';
 import type { OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { BrokerFault, reasonOf, requestTimeoutMs } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 
-/** Too early, too late, too much, or nobody let us in: the same message can pass later. */
+/** Statuses for authentication, timeouts and rate limits. The same message may succeed later. */
 const serverFaults: readonly number[] = [401, 407, 408, 425, 429];
 
 /**
- * Sends each message to a webhook. 2xx confirms it. 5xx, and what says "not now" or "who are you", is the server's fault;
- * any other answer is the message's. A redirect is not followed: the request behind it would be another one.
+ * Sends each message to a webhook. A 2xx status confirms it. 5xx, 401, 407, 408, 425 and 429 count as an outage, and
+ * any other status rejects the message. Redirects are not followed.
  */
 export class HttpPublisher implements Publisher {
   brokerOf(route: Route): string | null {
@@ -26,7 +28,7 @@ export class HttpPublisher implements Publisher {
     throw new Error(reason);
   }
 
-  /** Each request finds a connection that works by itself. */
+  /** There is nothing to reset: the HTTP client reconnects by itself. */
   reset(): Promise<void> {
     return Promise.resolve();
   }

@@ -1,3 +1,5 @@
+// The relay's publisher for Kafka, with Confluent's client.
+
 import { KafkaJS } from '@confluentinc/kafka-javascript';
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
@@ -10,7 +12,7 @@ import type { KafkaMessage } from './stored-message.js';
 
 const codes = KafkaJS.ErrorCodes;
 
-/** What Kafka says about a message or its topic. Everything else that goes wrong is the broker's. */
+/** Kafka's errors that reject a message or its topic. Any other error counts as an outage. */
 const messageFaults: readonly unknown[] = [
   codes.ERR_MSG_SIZE_TOO_LARGE,
   codes.ERR_RECORD_LIST_TOO_LARGE,
@@ -24,7 +26,10 @@ const messageFaults: readonly unknown[] = [
   codes.ERR_TOPIC_AUTHORIZATION_FAILED,
 ];
 
-/** Publishes to Kafka with Confluent's client, which sends together what is under way, and each message once and in order as long as it is connected. */
+/**
+ * Publishes to Kafka with Confluent's client. Its idempotent producer batches messages, and keeps their order while it
+ * stays connected.
+ */
 export class ConfluentPublisher implements Publisher {
   private readonly connection = new Connection<KafkaJS.Producer>({
     make: () => this.make(),
@@ -35,7 +40,7 @@ export class ConfluentPublisher implements Publisher {
   private readonly config: KafkaJS.CommonConstructorConfig;
   private readonly producerConfig: KafkaJS.ProducerConstructorConfig;
 
-  /** What the service gives to `new Kafka(…)`, and the compression and partitioner that it gives to `kafka.producer(…)`. */
+  /** Takes the service's options for `new Kafka(…)`, and its compression and partitioner for `kafka.producer(…)`. */
   constructor(config: KafkaJS.CommonConstructorConfig, producerConfig: KafkaJS.ProducerConstructorConfig = {}) {
     this.config = config;
     this.producerConfig = producerConfig;
@@ -78,7 +83,7 @@ export class ConfluentPublisher implements Publisher {
     return this.connection.close();
   }
 
-  /** The relay waits and tries again by itself: what can't be delivered is to fail soon, and a topic that is missing before that. */
+  /** The relay does its own retries, so timeouts are short. A missing topic must be reported before the message times out. */
   private make(): KafkaJS.Producer {
     const { kafkaJS, ...config } = this.config;
     return new KafkaJS.Kafka({

@@ -1,4 +1,6 @@
-/** What Kafka says about a message or its topic. Everything else that goes wrong is the broker's. */
+// Classifies a kafkajs error as a rejection of the message or as an outage, for the relay and for recovery.
+
+/** Kafka's errors that reject a message or its topic. Any other error counts as an outage. */
 const messageFaults: readonly unknown[] = [
   'MESSAGE_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
@@ -14,7 +16,10 @@ const topicFaults: readonly unknown[] = [
   'TOPIC_AUTHORIZATION_FAILED',
 ];
 
-/** What Kafka has against message or topic; null when that is not what went wrong. kafkajs wraps it, once or several times. */
+/**
+ * Returns Kafka's reason for rejecting the message or its topic, or null for any other error. kafkajs may wrap it
+ * several times.
+ */
 export function refusalIn(error: unknown): { readonly message: string; readonly isOfTopic: boolean } | null {
   if (!(error instanceof Error)) return null;
   const { type, cause } = error as { type?: unknown; cause?: unknown };

@@ -14,7 +14,7 @@ import { snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 
 /**
- * `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.
+ * Captures `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.
  * A send keeps its compression. The relay uses gzip for a codec that is not registered in its process.
  */
 export const kafkaBus: Bus = {

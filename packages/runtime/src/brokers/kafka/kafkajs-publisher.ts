@@ -1,3 +1,5 @@
+// The relay's publisher for Kafka, with kafkajs.
+
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import type { KafkaConfig, PartitionerArgs, Producer, ProducerConfig, ProducerRecord, RecordMetadata } from 'kafkajs';
 import type { CapturedRoute } from '../../message/delivery.js';
@@ -34,7 +36,7 @@ const staleMetadataFaults: readonly unknown[] = [
 ];
 const retryDelaysMs: readonly number[] = [300, 600];
 
-/** Publishes to Kafka with kafkajs: the messages of one topic by one request, confirmed by all replicas that are in sync. */
+/** Publishes to Kafka with kafkajs: the messages of one topic in one request, confirmed by all replicas that are in sync. */
 export class KafkajsPublisher implements Publisher {
   private readonly connection = new Connection<Producer>({
     make: () => this.make(),
@@ -52,7 +54,10 @@ export class KafkajsPublisher implements Publisher {
   private readonly config: KafkaConfig;
   private readonly producerConfig: ProducerConfig;
 
-  /** What the service gives to `new Kafka(…)` and, if anything, to `kafka.producer(…)`: the partitioner decides which partition a key has. */
+  /**
+   * Takes the service's options for `new Kafka(…)` and `kafka.producer(…)`. The same partitioner keeps each key on its
+   * partition.
+   */
   constructor(config: KafkaConfig, producerConfig: ProducerConfig = {}) {
     this.config = config;
     this.producerConfig = producerConfig;
@@ -94,7 +99,10 @@ export class KafkajsPublisher implements Publisher {
     return this.connection.close();
   }
 
-  /** One topic after another: kafkajs asks for all topics that are on their way at once, and a missing one would fail the others. */
+  /**
+   * Sends one topic at a time. kafkajs fetches metadata for all in-flight topics together, so a missing one would fail
+   * the others.
+   */
   private sendInTurn(items: readonly Sending[]): Promise<readonly Answer[]> {
     const turn = this.last.then(() => this.send(items));
     this.last = turn.catch((): undefined => undefined);

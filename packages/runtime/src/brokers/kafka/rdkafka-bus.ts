@@ -16,7 +16,7 @@ import { hashHeader, idForBody, keepsHeader } from '../shared/event-id.js';
 import { snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 
-/** `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
+/** Captures `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
 export const rdkafkaBus: Bus = {
   transport: 'kafka',
   isSynchronous: true,

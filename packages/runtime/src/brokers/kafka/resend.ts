@@ -1,3 +1,5 @@
+// Lets recovery resend stored messages through the service's Kafka producer.
+
 import { toFault } from '../classify-error.js';
 import { watchKafkaRecord } from '../direct-publish.js';
 import { BrokerFault } from '../shared/publisher.js';
@@ -20,7 +22,7 @@ interface Sending extends Outgoing {
 
 const gatherings = new WeakMap<Producer, Gathering<Sending>>();
 
-/** Sends through a producer of kafkajs, or of Confluent's KafkaJS API. Concurrent calls of it keep no order, so a batch is one call. */
+/** Lets recovery resend through a producer of kafkajs or of Confluent's KafkaJS API. It sends in batches, which keeps the order. */
 export const kafkaResender: Resender = {
   order: 'connection',
   async send(given, message) {
@@ -37,8 +39,8 @@ export const kafkaResender: Resender = {
 };
 
 /**
- * One request follows another: kafkajs asks for all topics that are on their way at once, and a missing one would fail the others.
- * Those that wait share an outage, or they would pile up behind the client's retries.
+ * Sends one request at a time. kafkajs fetches metadata for all in-flight topics together, so a missing one would fail
+ * the others. An outage also fails the waiting requests, which would otherwise pile up during the client's retries.
  */
 function createGathering(producer: Producer): Gathering<Sending> {
   let last: Promise<unknown> | null = null;

@@ -1,3 +1,5 @@
+// Builds a Kafka message from an outbox row, for the relay and for recovery.
+
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import { keyOf } from '../shared/message-key.js';
@@ -15,7 +17,7 @@ export interface KafkaMessage {
 /** A broker takes about 1 MB at once, unless configured. */
 export const kafkaLimits = { count: 10_000, bytes: 900_000 };
 
-/** What the legacy publish sent, with the id in the headers. */
+/** What the direct publish sent, with the id in the headers. */
 export function toKafkaMessage(route: Extract<Route, { transport: 'kafka' }>, message: OutboxMessage): KafkaMessage {
   return {
     key: keyOf(route.key, message),

@@ -1,3 +1,5 @@
+// The code that the relay's two NATS publishers share.
+
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';

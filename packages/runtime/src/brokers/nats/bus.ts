@@ -5,7 +5,7 @@ import { idForBody, isCopiedId } from '../shared/event-id.js';
 import { snapshot } from '../shared/snapshot.js';
 import { NatsHeaders } from './capture-headers.js';
 
-/** `publish` of a NATS connection. The server keeps nothing for a subscriber that is absent. */
+/** Captures `publish` of a NATS connection. The server keeps nothing for a subscriber that is absent. */
 export const natsBus: Bus = {
   transport: 'nats',
   isSynchronous: true,
@@ -15,7 +15,10 @@ export const natsBus: Bus = {
   },
 };
 
-/** `publish` of a JetStream client. Within its duplicate window, a stream takes only one of the two copies. */
+/**
+ * Captures `publish` of a JetStream client. Within its duplicate window, the stream drops a second copy from recovery
+ * or the relay.
+ */
 export const jetStreamBus: Bus = {
   transport: 'nats',
   read(call, newId) {

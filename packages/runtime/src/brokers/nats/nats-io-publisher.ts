@@ -5,7 +5,7 @@ import { reasonOf } from '../shared/publisher.js';
 import { BaseNatsPublisher } from './base-publisher.js';
 import { toServerFault } from './responses.js';
 
-/** What the client says when payload, subject or permission is wrong. */
+/** The client's errors for an invalid payload or subject, or a missing permission. */
 const messageFaults = [errors.InvalidArgumentError, errors.InvalidSubjectError, errors.PermissionViolationError];
 
 /** Publishes to streams of NATS JetStream with the packages of `@nats-io`. Within its duplicate window, a stream takes each event once. */
@@ -21,7 +21,7 @@ export class NatsIoPublisher extends BaseNatsPublisher<NatsConnection> {
   }
 }
 
-/** The client wraps what the connection said. A stream answers 400 when the message does not fit it. */
+/** The client wraps the connection's error. A stream replies with 400 if it rejects the message. */
 function toFault(error: unknown, subject: string): Error {
   const { cause } = error as { cause?: unknown };
   if (cause instanceof errors.RequestError && cause.isNoResponders())

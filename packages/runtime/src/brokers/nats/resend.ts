@@ -11,7 +11,7 @@ interface Client {
   flush?(): Promise<void>;
 }
 
-/** Sends through a connection of NATS, or through a JetStream client, which has no `flush`. */
+/** Lets recovery resend through a connection of NATS, or through a JetStream client, which has no `flush`. */
 export const natsResender: Resender = {
   order: 'connection',
   fits: (client, { delivery }) => hasMethod(client, 'flush') !== (optionsOf(delivery)['jetStream'] === true),

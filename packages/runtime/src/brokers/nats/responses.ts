@@ -1,3 +1,5 @@
+// Interprets JetStream's replies and errors for the relay's publishers.
+
 import { BrokerFault, DestinationFull } from '../shared/publisher.js';
 
 /** Throws unless a stream sent the reply. The clients accept any JSON, also from a plain subscriber that answers on the subject. */

@@ -1,3 +1,5 @@
+// Copies a row's stored headers into the headers object of a NATS client.
+
 import type { Fields } from '../shared/stored-message.js';
 
 export interface NatsHeaders {

@@ -1,3 +1,5 @@
+// Builds a NATS message from an outbox row, and publishes it with or without JetStream.
+
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { idForWindow, logDrop, wasSentByService } from '../shared/deduplication-ids.js';
 import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
@@ -29,7 +31,7 @@ export interface StreamConnection {
   request(subject: string): Promise<{ readonly data: Uint8Array }>;
 }
 
-/** What a stream has unless it is configured otherwise. */
+/** JetStream's default duplicate window. */
 const usualWindowMs = 120_000;
 
 /** Publishes to a stream. If that drops a late message for the caller's own id, it is sent again under an id that names its time. */

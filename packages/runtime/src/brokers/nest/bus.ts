@@ -10,9 +10,9 @@ import { isObject, snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 
 /**
- * `emit` of Nest's ClientProxy, on any transport.
- * A quiet scope sends plain data in a record where that has headers. Other plain data has the id only in its body. In the relay, a custom serializer gets parsed JSON, so
- * a Date is a string there, and the hook of `setOnDispatchHook` runs again, outside the request.
+ * Captures `emit` of Nest's ClientProxy, on any transport. A quiet scope puts the event id into a header if the
+ * transport has headers; otherwise plain data carries it in the body. In the relay, a custom serializer receives parsed
+ * JSON, so a Date is a string, and the hook of `setOnDispatchHook` runs again outside the request.
  */
 export const nestBus: Bus = {
   transport: 'nest',

@@ -1,3 +1,6 @@
+// Makes the RabbitMQ, MQTT or Kafka driver inside a Nest client wait for the broker's confirmation. `NestPublisher`
+// calls it.
+
 import { ClientKafka, ClientMqtt, ClientRMQ } from '@nestjs/microservices';
 import type { ClientProxy } from '@nestjs/microservices';
 import { BrokerFault, DestinationFull, reasonOf } from '../shared/publisher.js';

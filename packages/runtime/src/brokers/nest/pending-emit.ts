@@ -1,3 +1,6 @@
+// Links an `emit` of the relay to the driver call that Nest makes for it, so that `NestPublisher` can await the
+// confirmation.
+
 import { AsyncLocalStorage } from 'async_hooks';
 
 /** One message on its way through a Nest client. */

@@ -1,3 +1,5 @@
+// The relay's publisher for Nest's `ClientProxy`.
+
 import { ClientKafka, ClientMqtt, ClientNats, ClientProxy, MqttRecord, MqttRecordBuilder } from '@nestjs/microservices';
 import { lastValueFrom } from 'rxjs';
 import type { CapturedRoute, FindDependency } from '../../message/delivery.js';
@@ -20,7 +22,7 @@ interface Sending extends CapturedEmit {
 
 const connectTimeoutMs = 5_000;
 
-/** How these clients and their drivers word the loss of a connection; the ones with a `code` are told by that. */
+/** The error texts of a lost connection in these clients and their drivers. `connectionCodes` covers errors with a `code`. */
 const connectionWords =
   /connection|connect |channel (?:closed|ended)|channel is (?:closed|closing)|socket|disconnect|client (?:closed|ended)|offline|broker/i;
 const connectionCodes = /^(?:ECONN|EPIPE|ETIMEDOUT|ENOTFOUND|EHOST|ENET|EAI_|CONNECTION|TIMEOUT|DISCONNECT)/;
@@ -113,12 +115,12 @@ export class NestPublisher implements Publisher {
     } catch (error) {
       if (error instanceof MessageRejected || error instanceof DestinationFull) throw error;
       if (isConnectionError(error)) throw new BrokerFault(reasonOf(error));
-      await this.connect(client); // refuses when the connection was lost meanwhile, whatever the error says
+      await this.connect(client); // throws a `BrokerFault` if the connection was lost meanwhile
       throw error;
     }
   }
 
-  /** The clients reconnect by themselves; Kafka's remembers a failed first connection for good, unless it is closed. */
+  /** The clients reconnect by themselves; Kafka's remembers a failed first connection permanently, unless it is closed. */
   async reset(broker: string): Promise<void> {
     const client = this.clients.get(broker);
     if (client instanceof ClientKafka) await client.close();
@@ -171,7 +173,7 @@ function brokerName(token: NestRoute['client']): string {
   return `nest:${typeof token === 'function' ? token.name : String(token)}`;
 }
 
-/** The body that the legacy publish sent. For MQTT it is wrapped in a record that carries the id. */
+/** The body that the direct publish sent. For MQTT it is wrapped in a record that carries the id. */
 function toData(client: ClientProxy, body: unknown, id: string): unknown {
   const serializer = client['serializer'].constructor.name; // one of the project's own may not know Nest's records
   if (client instanceof ClientMqtt && serializer === 'MqttRecordSerializer' && !(body instanceof MqttRecord)) {
@@ -181,7 +183,7 @@ function toData(client: ClientProxy, body: unknown, id: string): unknown {
   return body;
 }
 
-/** Once connected, `connect` answers the connection itself: `unwrap` came with Nest 11. */
+/** On a connected client, `connect` returns the NATS connection. `unwrap` exists only since Nest 11. */
 async function flush(client: ClientNats): Promise<void> {
   const connection = (await client.connect()) as { flush(): Promise<void> };
   await connection.flush();

@@ -11,7 +11,7 @@ interface Client {
   close(): unknown;
 }
 
-/** Emits through a ClientProxy of Nest. */
+/** Lets recovery resend through a ClientProxy of Nest. */
 export const nestResender: Resender = {
   // Only a message for Kafka has a key, and only its producer keeps no order among concurrent calls.
   order: 'key',
@@ -21,7 +21,7 @@ export const nestResender: Resender = {
     try {
       await emit(client as Client, message);
     } catch (error) {
-      // Nest's Kafka client keeps the error of its first connect for good, and the service's requests would get it.
+      // Nest's Kafka client keeps the error of its first connect permanently, and the service's requests would get it.
       if (isFirstUse && (await hasFailedToConnect(client))) await (client as Client).close();
       throw error;
     }

@@ -1,3 +1,5 @@
+// Rebuilds the arguments of Nest's `emit` from an outbox row, for the relay.
+
 import { MqttRecord, NatsRecord, RmqRecord } from '@nestjs/microservices';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { fillHeaders } from '../nats/stored-headers.js';

@@ -1,3 +1,5 @@
+// Parses the Redis URL of a relay's publisher.
+
 import { URL } from 'url';
 import type { RedisServer } from '../../message/delivery.js';
 

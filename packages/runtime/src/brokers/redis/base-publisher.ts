@@ -1,3 +1,5 @@
+// The code that the relay's ioredis and node-redis publishers share.
+
 import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';

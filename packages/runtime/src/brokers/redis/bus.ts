@@ -7,7 +7,7 @@ import { copyBytes, snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 import { serverOf } from './client-server.js';
 
-/** `publish` of ioredis and node-redis. Redis has no headers, so the id is only in a body that is a JSON object. */
+/** Captures `publish` of ioredis and node-redis. Redis has no headers, so the id is only in a body that is a JSON object. */
 export const redisPubSubBus: Bus = {
   transport: 'redis-pubsub',
   read(call, newId) {
@@ -25,7 +25,7 @@ export const redisPubSubBus: Bus = {
 };
 
 /**
- * `xadd` of ioredis and `xAdd` of node-redis. The id is a field of the entry.
+ * Captures `xadd` of ioredis and `xAdd` of node-redis. The id is a field of the entry.
  * An entry with an explicit id can be added only once, so at dual-publish the relay's copy fails.
  */
 export const redisStreamBus: Bus = {

@@ -1,3 +1,5 @@
+// Finds the Redis server that a client is connected to. The buses store it, so that a row is never sent to another one.
+
 import { fieldsOf } from '../shared/captured-message.js';
 import type { Envelope } from '../shared/captured-message.js';
 

@@ -1,4 +1,4 @@
-// What recovery asks of a client of Redis, whether it adds a job or sends a command.
+// Checks a Redis client before recovery adds a job or sends a command through it.
 import { propertyOf } from '../../common/reflection.js';
 import type { CapturedRoute, Delivery } from '../../message/delivery.js';
 import { BrokerDown } from '../shared/publisher.js';

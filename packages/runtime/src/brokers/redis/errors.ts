@@ -1,7 +1,9 @@
+// Classifies a Redis error as a rejection of the message or as an outage, for the relay and for recovery.
+
 import { BrokerDown, BrokerFault } from '../shared/publisher.js';
 import { safeReasonOf } from '../shared/safe-reason.js';
 
-/** What Redis says when a key, a permission or the command itself is wrong. Everything else is the server's. */
+/** Redis's errors for a wrong key type, permission or command. Any other error counts as an outage. */
 const refusal = /^(?:WRONGTYPE|NOPERM|CROSSSLOT|ERR)\b/;
 
 /** Redis takes no write at all. Before version 7, a script says that inside an ERR. */
@@ -11,7 +13,7 @@ const takesNothing =
 /** Redis may refuse one large value for lack of memory, and take small ones. */
 const outOfMemory = /^(?:ERR .*-)?OOM\b/;
 
-/** Whose fault it was. */
+/** Returns a plain error if Redis has rejected the message, and otherwise a `BrokerFault`. */
 export function toRedisFault(error: unknown): Error {
   const reason = safeReasonOf(error);
   if (takesNothing.test(reason)) return new BrokerDown(reason);
@@ -19,7 +21,10 @@ export function toRedisFault(error: unknown): Error {
   return isRefused ? new Error(`Redis refused it: ${reason}`) : new BrokerFault(reason);
 }
 
-/** Sorts an answer of Redis to the service's own client, where a wrong password is no outage. Returns null for any other error. */
+/**
+ * Classifies a Redis error reply to the service's own client. A wrong password is not an outage. Returns null for any
+ * other error.
+ */
 export function toRedisReplyFault(error: unknown): Error | null {
   const reason = safeReasonOf(error);
   if (/^(?:NOAUTH|WRONGPASS) /.test(reason)) return new Error(`Redis refused it: ${reason}`);

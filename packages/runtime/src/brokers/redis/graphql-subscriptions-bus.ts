@@ -4,7 +4,7 @@ import type { Bus } from '../shared/bus.js';
 import { assertMethod, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
 import { serverOf } from './client-server.js';
 
-/** `RedisPubSub.publish` of graphql-redis-subscriptions. */
+/** Captures `RedisPubSub.publish` of graphql-redis-subscriptions. */
 export const graphqlRedisBus: Bus = {
   transport: 'redis-pubsub',
   read(call, newId) {

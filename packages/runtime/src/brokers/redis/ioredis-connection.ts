@@ -1,8 +1,10 @@
+// The relay's own Redis connection, for its publisher and for leader election.
+
 import { Redis } from 'ioredis';
 import type { RedisOptions } from 'ioredis';
 import { Connection } from '../shared/connection.js';
 
-/** The relay waits and tries again by itself: a command without a connection is to fail at once. */
+/** The relay does its own retries, so a command must fail at once if there is no connection. */
 const failFast = {
   lazyConnect: true,
   enableOfflineQueue: false,
@@ -21,7 +23,7 @@ export function ioredisConnection(url: string, options: Omit<RedisOptions, 'repl
   });
 }
 
-/** An event says why there is no connection; later, each command says by itself what became of it. */
+/** Only the 'error' event has the reason for a failed connect. Later errors reach the caller of each command. */
 async function connect(redis: Redis): Promise<void> {
   let fault: unknown = null;
   redis.on('error', (error) => (fault = error));

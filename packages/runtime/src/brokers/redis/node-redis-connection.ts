@@ -1,3 +1,5 @@
+// The relay's own Redis connection, for its publisher and for leader election.
+
 import { createClient } from 'redis';
 import { Connection } from '../shared/connection.js';
 
@@ -13,9 +15,9 @@ export function redisConnection(url: string): Connection<RedisClient> {
   });
 }
 
-/** The relay waits and tries again by itself: a command without a connection is to fail at once. */
+/** The relay does its own retries, so a command must fail at once if there is no connection. */
 function makeClient(url: string): RedisClient {
   const client = createClient({ url, disableOfflineQueue: true, socket: { reconnectStrategy: false } });
-  client.on('error', (): undefined => undefined); // each command says by itself what became of it
+  client.on('error', (): undefined => undefined); // each command rejects with its own error
   return client;
 }

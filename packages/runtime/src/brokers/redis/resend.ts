@@ -9,7 +9,7 @@ interface Redis {
   sendCommand(...args: unknown[]): unknown;
 }
 
-/** Sends through a client of ioredis or node-redis, or a RedisPubSub of graphql-redis-subscriptions. */
+/** Lets recovery resend through a client of ioredis or node-redis, or a RedisPubSub of graphql-redis-subscriptions. */
 export const redisResender: Resender = {
   order: 'connection',
   fits(client, { delivery }) {

@@ -1,3 +1,5 @@
+// Checks that the relay or recovery sends a row to the Redis server that the handler used.
+
 import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
 
 /**

@@ -1,3 +1,5 @@
+// Builds the XADD or PUBLISH command for an outbox row, for the relay and for recovery.
+
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';

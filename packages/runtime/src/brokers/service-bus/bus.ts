@@ -6,7 +6,7 @@ import { snapshot } from '../shared/snapshot.js';
 import type { Fields } from '../shared/snapshot.js';
 
 /**
- * `sendMessages` of a sender of Azure Service Bus, with one message or an array.
+ * Captures `sendMessages` of a sender of Azure Service Bus, with one message or an array.
  * A `ServiceBusMessageBatch` cannot be captured.
  */
 export const serviceBusBus: Bus & { readonly clientFields: readonly string[] } = {

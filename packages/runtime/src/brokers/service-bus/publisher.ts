@@ -1,3 +1,5 @@
+// The relay's publisher for Azure Service Bus.
+
 import { ServiceBusClient } from '@azure/service-bus';
 import type { ServiceBusMessage, ServiceBusSender, TokenCredential } from '@azure/service-bus';
 import type { CapturedRoute } from '../../message/delivery.js';
@@ -29,7 +31,10 @@ const limits = { count: 1_000, bytes: 200_000 };
 const messageFaults: readonly unknown[] = ['MessageSizeExceeded', 'MessagingEntityNotFound'];
 const refusal = /^(?:InvalidOperation|InvalidField|Argument|ArgumentOutOfRange|PreconditionFailed|NotImplemented)Error/;
 
-/** Sends to queues and topics of Azure Service Bus, many messages by one request. Where duplicate detection is on, each event arrives once. */
+/**
+ * Sends to Azure Service Bus queues and topics, in batches. With duplicate detection, a second copy within its window
+ * is dropped.
+ */
 export class ServiceBusPublisher implements Publisher {
   private readonly entities = new Map<string, Connection<Opened>>();
   private readonly entitiesOfBroker = new Map<string, Set<string>>();
@@ -42,13 +47,16 @@ export class ServiceBusPublisher implements Publisher {
   private readonly address: string;
   private readonly credential: TokenCredential | undefined;
 
-  /** A connection string, or a namespace such as `shop.servicebus.windows.net` with a credential of @azure/identity. */
+  /** A connection string, or a namespace such as `shop.servicebus.windows.net` with a credential of `@azure/identity`. */
   constructor(address: string, credential?: TokenCredential) {
     this.address = address;
     this.credential = credential;
   }
 
-  /** Each queue or topic waits by itself: the service does not tell a wrong key from a permission that one of them lacks. */
+  /**
+   * Each queue or topic backs off separately, because Service Bus reports a wrong key and one entity's missing
+   * permission alike.
+   */
   brokerOf(route: Route): string | null {
     return route.transport === 'service-bus' ? `service-bus:${route.entity}` : null;
   }
@@ -131,7 +139,7 @@ export class ServiceBusPublisher implements Publisher {
     return connection;
   }
 
-  /** The relay waits and tries again by itself. */
+  /** Retries are off, because the relay does its own. */
   private make(entity: string): Opened {
     const { address, credential } = this;
     const options = { retryOptions: { maxRetries: 0, timeoutInMs: timeoutMs } };

@@ -6,7 +6,7 @@ interface Sender {
   sendMessages(message: object): Promise<unknown>;
 }
 
-/** Sends through a sender of Azure Service Bus. */
+/** Lets recovery resend through a sender of Azure Service Bus. */
 export const serviceBusResender: Resender = {
   order: 'key',
   fits: (sender, { delivery }) => (sender as Sender).entityPath === delivery.destination,

@@ -1,3 +1,5 @@
+// Helps the buses add the event id to a message body, and encode the body for the `payload` column.
+
 import type { Delivery } from '../../message/delivery.js';
 import { isCopiedId } from './event-id.js';
 import { copyBytes, isObject, isStorable, isStorableNumber, setField, snapshot } from './snapshot.js';
@@ -88,7 +90,7 @@ export function parseObject(text: string): Fields | null {
   return /^\s*\{/.test(text) ? (parse(text) as Fields | null) : null;
 }
 
-/** Chooses the most readable encoding that brings a body through a JSON column whole. */
+/** Chooses the most readable encoding in which a JSON column preserves the body. */
 export function storeContent(content: Content | null): StoredBody {
   if (content === null) return { payload: '{}', encoding: 'none' };
   const text = typeof content === 'string' ? content : textOf(content);

@@ -1,11 +1,13 @@
 // A bus turns a call of a broker's client into the messages that the outbox stores. Each client library has one.
 import type { Delivery } from '../../message/delivery.js';
 
-/** A call of a broker's client. */
+/** Describes a call to a broker client for `captureCall`: the client, the method and the arguments. */
 export interface ClientCall<Args extends readonly unknown[] = readonly unknown[]> {
   /** Needed where the client knows the destination, as a queue of Bull does. */
   readonly client?: unknown;
+  /** The name of the client's method, such as `send`. */
   readonly method: string;
+  /** The arguments, as the handler passes them. */
   readonly args: Args;
   /** For `captureCall`: its callback makes this call through `noteSend(client)`. */
   readonly notesSend?: boolean;
@@ -25,25 +27,30 @@ export interface CapturedCall {
   readonly messages: readonly CapturedMessage[];
   /** The arguments of the send after the commit, with the messages' ids in them. */
   readonly args: readonly unknown[];
-  /** What the caller gets in place of the broker's answer. */
+  /** The placeholder that the caller gets instead of the broker's response. */
   readonly result: unknown;
 }
 
-/** A call of a client that is made after the commit, while the code already holds something for its result. */
+/** A client call that is made after the commit. The handler already has a promise or an observable for its result. */
 export interface LateCall {
   /** The listeners run in the same tick as the call, so that they miss nothing of an observable that has started. */
   listen(onResult: (result: unknown) => void, onError: (error: unknown) => void): void;
   /** `settle` turns what the client has returned into the broker's answer. */
   toPromise(settle: (result: unknown) => unknown): Promise<unknown>;
-  /** To be awaited before the code gets the client's error. True: it must get none, as recovery sends the message. Never rejects. */
+  /**
+   * Await it before passing the client's error on; it may delete the row. Resolves to true if recovery sends the
+   * message, so that the error must be suppressed. Never rejects.
+   */
   withdraw(error?: unknown): Promise<boolean>;
 }
 
-/** Reads the calls of one kind of client. */
+/** An adapter for one client library, which turns its calls into messages to store. Pass it to `capture`. */
 export interface Bus {
+  /** The kind of broker, such as `kafka`. It must match the `transport` of the message's route. */
   readonly transport: string;
   /** For a bus that reads settings from the client: a real client has at least one of these fields. */
   readonly clientFields?: readonly string[];
+  /** Returns the messages of a call without sending them. Throws if they cannot be stored. */
   read(call: ClientCall, newId: () => string): CapturedCall;
   /** Waits for a send whose result is not a promise. */
   settle?(result: unknown): Promise<unknown>;

@@ -1,3 +1,5 @@
+// Helps the buses validate a client's call and build the message to store, including its `delivery` column.
+
 import type { Delivery } from '../../message/delivery.js';
 import { log } from '../../telemetry/logger.js';
 import { textOf } from './body.js';

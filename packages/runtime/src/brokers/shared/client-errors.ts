@@ -1,4 +1,5 @@
-// Sorts the error of any client. Its code and class come before its text, which can quote the user's names.
+// Classifies the error of any broker client as an outage or a rejection. The error's code and class take precedence
+// over its text, which may quote a topic or queue name.
 import { BrokerDown, BrokerFault, reasonOf } from './publisher.js';
 import { safeReasonOf } from './safe-reason.js';
 

@@ -1,3 +1,5 @@
+// Shrinks a large stored JSON body before the relay or recovery sends it.
+
 /** No broker's usual limit is lower. A smaller body stays as the database returns it. */
 const compactFrom = 32_000;
 

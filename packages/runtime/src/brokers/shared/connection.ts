@@ -1,11 +1,13 @@
+// Opens, caches and reopens a connection of the relay to a broker.
+
 import { BrokerFault, reasonOf, within } from './publisher.js';
 
 const connectTimeoutMs = 5_000;
 
-/** How a client comes and goes. */
+/** How to create, connect and close a client. */
 export interface ClientSteps<Client> {
   readonly make: () => Client | Promise<Client>;
-  /** Resolves when the client can be used; without it, it can be at once. */
+  /** Resolves when the client is ready. Leave it out for a client that is ready at once. */
   readonly connect?: (client: Client) => Promise<unknown>;
   readonly end: (client: Client) => unknown;
 }
@@ -20,7 +22,7 @@ export class Connection<Client> {
     this.steps = steps;
   }
 
-  /** Rejects with a `BrokerFault` when there is none to be had. */
+  /** Returns the connected client. Rejects with a `BrokerFault` if it cannot connect. */
   async get(): Promise<Client> {
     const opening = (this.opening ??= this.open());
     try {
@@ -31,7 +33,7 @@ export class Connection<Client> {
     }
   }
 
-  /** One that stopped answering is left behind, not waited for. */
+  /** Does not wait for the connection to close, because it may have stopped responding. */
   drop(): Promise<void> {
     void this.close();
     return Promise.resolve();

@@ -1,3 +1,6 @@
+// Tells the buses whether an id that the caller has set can stay. An id that was copied from another message is
+// replaced, because an inbox would skip the new message as a duplicate.
+
 import { hashBody } from '../../message/body-hash.js';
 
 /** What the running scope knows about ids. A bus may be in a shared library, which cannot import the scope. */
@@ -9,10 +12,10 @@ interface EventIds {
   copies?: number;
 }
 
-/** How the running scope sends. An older run time does not tell. */
+/** How the running scope sends. Older runtimes do not provide this. */
 interface Sending {
   readonly isQuiet: boolean;
-  /** Whether the caller gets the broker's own answer, and not a stand-in. */
+  /** Whether the caller gets the broker's real response instead of a placeholder. */
   readonly isAnswered: boolean;
 }
 
@@ -48,8 +51,8 @@ export function idForBody(id: string | null): string | null {
 }
 
 /**
- * Returns the header `eventHash` of a quiet scope, or null. By it an inbox sees that a subscriber has copied the headers of one
- * message onto another.
+ * Returns the `eventHash` header in a quiet scope, and otherwise null. It lets an inbox detect headers that were copied
+ * from another message.
  */
 export function hashHeader(body: unknown): string | null {
   return sending().isQuiet ? hashBody(body) : null;

@@ -1,7 +1,7 @@
 import type { OutboxMessage } from '../../message/outbox-message.js';
 import type { MessageKey } from '../../message/route-types.js';
 
-/** What the broker keeps this message in order with; null: nothing. */
+/** Returns the partition or ordering key that the relay gives a message, or null if it has none. */
 export function keyOf(key: MessageKey | undefined, message: OutboxMessage): string | null {
   if (key === undefined) return message.aggregateId;
   if (key === null) return null;

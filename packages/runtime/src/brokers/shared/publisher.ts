@@ -1,10 +1,12 @@
+// The interface of the relay's publishers, and the error classes that distinguish an outage from a rejected message.
+
 import type { CapturedRoute, RedisServer } from '../../message/delivery.js';
 import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 
 export type { CapturedOutboxMessage, OutboxMessage };
 
-/** Hands messages to one kind of broker. Add your own to `publishers.ts`. */
+/** The interface through which the relay sends to one kind of broker. Add your own implementation to `publishers.ts`. */
 export interface Publisher {
   /** Set by `onConnection`. */
   readonly connectionName?: string;
@@ -24,14 +26,15 @@ export interface Publisher {
   brokerOfCaptured?(route: CapturedRoute): string | null;
   /** Like `publish`, for such a row. The relay has checked that the route allows the row's destination. */
   publishCaptured?(route: CapturedRoute, message: CapturedOutboxMessage): Promise<void>;
-  /** Called after a fault of that broker: the next publish is to start with a connection that works. */
+  /** Called after a `BrokerFault`, so that the next publish starts with a new connection. */
   reset(broker: string): Promise<void>;
+  /** Closes the publisher's connections when the relay stops. */
   close(): Promise<void>;
 }
 
 /** Reserves a publisher for the files in `routes/` that name this `connection`. It serves no other route. */
 export function onConnection(name: string, publisher: Publisher): Publisher {
-  // Its broker is down or up by itself, so it needs a name of its own.
+  // This connection can fail independently, so it needs its own name in the circuit breaker.
   const prefix = `${name}@`;
   return {
     connectionName: name,
@@ -48,25 +51,28 @@ export function onConnection(name: string, publisher: Publisher): Publisher {
   };
 }
 
-/** The broker is down, not the message: no attempt is counted and the relay waits. */
+/** The error that a publisher throws if the broker seems to be unavailable. The relay waits, and counts no attempt. */
 export class BrokerFault extends Error {}
 
 /**
- * An outage for certain: the client has not handed the message over, or the broker's code says that it takes none. After any other
- * `BrokerFault`, the message may be the cause, so a later one is tried in its place.
+ * A `BrokerFault` that is certainly an outage: the message never left the client, or the broker says that it accepts
+ * none. After any other `BrokerFault`, the message itself may be the cause.
  */
 export class BrokerDown extends BrokerFault {}
 
-/** No further attempt can help, so the row becomes `failed` at once. */
+/** The error that a publisher throws if no retry can help. The row is marked as failed at once. */
 export class Undeliverable extends Error {}
 
-/** The broker works, but this message's queue or stream has no room: no attempt is counted, and only its message type waits. */
+/**
+ * The error that a publisher throws if a queue or stream is full. Only that message type waits, and the relay counts no
+ * attempt.
+ */
 export class DestinationFull extends BrokerFault {}
 
 /** `OUTBOX_PUBLISH_TIMEOUT_MS`, for publishers that have to end their requests themselves. */
 export const requestTimeoutMs = Number(process.env['OUTBOX_PUBLISH_TIMEOUT_MS'] ?? 5_000);
 
-/** Rejects with a `BrokerFault` when the promise takes longer. */
+/** Awaits a promise, and rejects with a `BrokerFault` if it takes longer than `milliseconds`. */
 export function within<T>(milliseconds: number, promise: Promise<T>, what: string): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(
@@ -79,7 +85,10 @@ export function within<T>(milliseconds: number, promise: Promise<T>, what: strin
   });
 }
 
-/** What an error says, whatever was thrown; without the statement that Knex puts before it, and without NUL characters, which PostgreSQL can't keep. */
+/**
+ * Returns the message of any thrown value, cut to 2,000 characters. It removes the SQL that Knex prepends, and NUL
+ * characters, which PostgreSQL cannot store.
+ */
 export function reasonOf(error: unknown): string {
   return textOf(error)
     .replace(/^(?:SELECT|INSERT|UPDATE)\s[^]* - /, '')

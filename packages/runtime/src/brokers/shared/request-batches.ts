@@ -1,6 +1,8 @@
+// Combines single publishes into batch requests, for brokers that accept several messages at once.
+
 import { BrokerFault } from './publisher.js';
 
-/** What became of one message: null when the broker has confirmed it. */
+/** The outcome of one message: null when the broker has confirmed it. */
 export type Answer = Error | null;
 
 /** A message on its way; those of one destination can share a request. */
@@ -14,7 +16,7 @@ export interface GatheringOptions<Item> {
   readonly limits: { readonly count: number; readonly bytes: number };
   /** Whether the requests to a destination follow one another, because it keeps their order. */
   readonly isOrdered: (item: Item) => boolean;
-  /** Sends items of one destination by one request. Gives an answer for each, in their order; throws when the request as a whole failed. */
+  /** Sends items to one destination in one request, and returns their outcomes in order. Throws if the whole request fails. */
   readonly send: (items: readonly Item[]) => Promise<readonly Answer[]>;
 }
 
@@ -23,7 +25,7 @@ interface Waiting<Item> {
   readonly settle: (answer: Answer) => void;
 }
 
-/** Puts together what is published in one turn of the event loop, as the relay does with a batch, and sends it by few requests. */
+/** Collects the messages that are published in one turn of the event loop, and sends them in as few requests as possible. */
 export class Gathering<Item extends Outgoing> {
   private waiting: Waiting<Item>[] = [];
 
@@ -55,14 +57,14 @@ export class Gathering<Item extends Outgoing> {
     let fault: BrokerFault | null = null;
     for (const part of this.inParts(all)) {
       if (fault !== null)
-        settleAll(part, fault); // what is kept in order must not overtake
+        settleAll(part, fault); // later messages must not overtake the failed ones
       else if (part.some(({ item }) => this.options.isOrdered(item))) fault = await this.sendPart(part);
       else void this.sendPart(part);
     }
     return fault;
   }
 
-  /** A request that is refused as a whole can be so for one message: then each is sent by itself. */
+  /** One bad message can fail a whole request. In that case, each message is resent separately. */
   private async sendPart(part: readonly Waiting<Item>[]): Promise<BrokerFault | null> {
     try {
       const answers = await this.options.send(part.map(({ item }) => item));
@@ -81,7 +83,7 @@ export class Gathering<Item extends Outgoing> {
     }
   }
 
-  /** An item that is larger than the limit is alone. */
+  /** Splits items into requests. An item above the size limit gets its own. */
   private inParts(all: readonly Waiting<Item>[]): readonly (readonly Waiting<Item>[])[] {
     const { count, bytes } = this.options.limits;
     const parts: Waiting<Item>[][] = [];

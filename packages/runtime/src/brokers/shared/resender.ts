@@ -1,13 +1,13 @@
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 
-/** Repeats a stored message on one kind of client. */
+/** Resends a stored message through one kind of client, for recovery. Each broker's `resend` file implements it. */
 export interface Resender {
   /** Whether the message was sent through a client like this one. By default, any client of its name will do. */
   fits?(client: unknown, message: CapturedOutboxMessage): boolean | Promise<boolean>;
-  /** If two clients of one name differ in this value, nothing tells which one a message is for. */
+  /** Returns a client's configuration. If two clients with one name differ in it, recovery cannot choose between them. */
   identify?(client: unknown): unknown;
-  /** Tells an outage by the broker's own errors. A lost connection is known without this. */
+  /** Recognizes this broker's own outage errors. A lost connection is recognized without it. */
   isOutage?(error: unknown): boolean;
   /**
    * Which sends may start together. With `connection` all do, because the client keeps their order. With `key`, one for each

@@ -1,12 +1,12 @@
-/** Called when the broker's client has reported that a send succeeded. */
+/** The callback through which a direct publish reports its outcome to the scope. The function itself is called on success. */
 export interface OnSent {
   (): void;
   /** Called in its place if the send has failed, or will not be made. `wasCalled` is false for an error before the client's call. */
   readonly fail?: (error?: unknown, wasCalled?: boolean) => void;
-  /** Is thrown in place of the client's call. */
+  /** If set, this error is thrown and the client is not called. */
   readonly outage?: Error;
-  /** Called in its place if the client's result does not tell. */
+  /** Called instead if the client's result does not show whether the send succeeded. */
   readonly assume?: () => void;
-  /** To be awaited before another call, such as `waitForConfirms`, gives the code the error. True: it must get none. Never rejects. */
+  /** Await it before another call, such as `waitForConfirms`, passes the error on. True means suppress the error. Never rejects. */
   readonly beforeError?: (error: unknown) => Promise<boolean>;
 }

@@ -1,3 +1,5 @@
+// Helps the buses copy a call's arguments, and escape the values that a JSON column would change.
+
 import type { Escaped } from '../../message/delivery.js';
 
 export type Fields = Readonly<Record<string, unknown>>;

@@ -1,3 +1,6 @@
+// Decodes the body, headers and options of an outbox row, for the relay and for recovery. It reverses
+// `captured-message`.
+
 import type { Delivery, Escaped } from '../../message/delivery.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { compactJson } from './compact-json.js';

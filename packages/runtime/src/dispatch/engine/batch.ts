@@ -1,3 +1,6 @@
+// Publishes one batch of claimed rows, and sorts them by outcome: sent, rejected, or stopped by an outage. Both the
+// relay and recovery call it.
+
 import { BrokerFault, DestinationFull, reasonOf, Undeliverable, within } from '../../brokers/shared/publisher.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
@@ -7,7 +10,7 @@ import type { Breaker } from './breaker.js';
 import { destinationOf } from './destinations.js';
 import type { Destination } from './destinations.js';
 
-/** A message that is at fault itself. */
+/** A row that failed because of its message, and not because of an outage. */
 export interface Rejection {
   readonly row: ClaimedRow;
   readonly reason: string;
@@ -15,19 +18,19 @@ export interface Rejection {
   readonly isFinal?: boolean;
 }
 
-/** What became of a batch. A row that is in none of the lists stays as it was. */
+/** The outcome of a batch. A row that is in none of the lists stays as it was. */
 export interface BatchResult {
   readonly sent: readonly ClaimedRow[];
   readonly faulty: readonly Rejection[];
-  /** Rows whose type is not on the whitelist: a newer relay may know it. */
+  /** Rows whose type has no route here. A newer relay may have one. */
   readonly unknown: readonly ClaimedRow[];
   readonly answered: readonly string[];
   readonly down: readonly { readonly broker: string; readonly publisher: Publisher; readonly reason: string }[];
   /** Rows whose queue or stream had no room. They stay as they were. */
   readonly full?: readonly { readonly row: ClaimedRow; readonly reason: string }[];
-  /** Rows of low priority that are closed without a publish. */
+  /** Low-priority rows that are marked as sent without being published. */
   readonly dropped?: readonly ClaimedRow[];
-  /** Rows not tried, because one row tries the broker for all: the broker is suspect, or the row is. */
+  /** How many rows were held back because a single row was sent first, as a probe. */
   readonly heldBack: number;
 }
 
@@ -41,7 +44,7 @@ interface Item {
 type Answer = Item &
   ({ readonly kind: 'sent' } | { readonly kind: 'message' | 'broker' | 'full'; readonly error: unknown });
 
-/** So many faults in a row of a broker that one and the same message tries: then another message tries it, too. */
+/** After this many consecutive broker failures, a second message is tried, in case the first one is the cause. */
 const doubtAfter = 3;
 
 /** What a batch is published with. */
@@ -50,7 +53,7 @@ export interface BatchParts {
   readonly breaker: Breaker;
   /** How long the broker may take to confirm. With `Infinity`, the destination sees to that. */
   readonly timeoutMs: number;
-  /** Messages that were tried before go together: others like them got through. */
+  /** Sends retried messages together instead of one by one, because similar ones have succeeded. */
   readonly trustsRetries?: boolean;
   /** Makes the first row go alone. If it fails, the others are tried only if this returns true for the error. */
   readonly doubts?: ((error: unknown) => boolean) | undefined;
@@ -121,8 +124,8 @@ function findProbes(rows: readonly ClaimedRow[], breaker: Breaker): ReadonlyMap<
 }
 
 /**
- * A message that makes the broker drop the connection, or that its client never answers for, looks like a broker that is
- * down. When another message gets through and this one then fails once more, it was the message.
+ * A message that makes the broker drop the connection, or never gets a response, looks like an outage. If another
+ * message succeeds and this one then fails again, this one counts as rejected.
  */
 async function doubt(
   answer: Answer,

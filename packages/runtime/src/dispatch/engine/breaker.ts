@@ -1,3 +1,5 @@
+// The circuit breaker that makes the relay and recovery back off from a broker or database that is down.
+
 import { systemClock } from '../../common/clock.js';
 import type { Clock } from '../../common/clock.js';
 
@@ -7,8 +9,8 @@ export function toTypeKey(type: string): string {
 }
 
 /**
- * Remembers which brokers are down and until when to leave each alone: 1, 2, 4 … seconds. After that one message is
- * tried, and the rest only when it got through. Its times are those of a clock that nobody sets.
+ * Tracks which brokers are down, and how long to wait before the next attempt. The wait doubles with each failure.
+ * After it, the caller sends one message as a probe, and the rest only if that succeeds.
  */
 export class Breaker {
   private readonly down = new Map<string, { failures: number; until: number }>();
@@ -35,12 +37,12 @@ export class Breaker {
     this.down.delete(broker);
   }
 
-  /** Faults in a row. Above 0 only one message may try it. */
+  /** Returns the number of consecutive failures. Above 0, only one message may be sent as a probe. */
   failures(broker: string): number {
     return this.down.get(broker)?.failures ?? 0;
   }
 
-  /** Milliseconds until the broker may be tried; 0: now. */
+  /** Returns the milliseconds until the next attempt, or 0 if it may be made now. */
   waitFor(broker: string): number {
     return Math.max(0, (this.down.get(broker)?.until ?? 0) - this.clock.now());
   }

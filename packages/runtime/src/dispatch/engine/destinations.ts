@@ -1,3 +1,6 @@
+// Matches each route to a publisher, and checks that a row's route allows its destination. Both the relay and recovery
+// call it.
+
 import { compareServers } from '../../brokers/redis/same-server.js';
 import { compactJson } from '../../brokers/shared/compact-json.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
@@ -27,7 +30,7 @@ export function brokersOf({ broker, captured }: Destination): string[] {
   return captured === undefined ? [broker] : [broker, captured.broker];
 }
 
-/** The whitelist with a publisher for each type. Throws, naming them all, when some route can't be served. */
+/** Returns the destination of each message type. Throws one error that lists all routes without a working publisher. */
 export function findDestinations(
   routes: Readonly<Record<string, Route>>,
   publishers: readonly Publisher[],
@@ -63,7 +66,7 @@ export function findDestinations(
 
 function findDestination(route: Route, publishers: readonly Publisher[]): Destination {
   if (route.transport === 'unresolved')
-    throw new Error(`the route is not resolved (${route.note}); say where the legacy publish sends it.`);
+    throw new Error(`the route is not resolved (${route.note}); say where the direct publish sends it.`);
   for (const publisher of publishers) {
     const broker = publisher.brokerOf(route);
     if (broker === null) continue;
@@ -102,7 +105,7 @@ function findCapturedDestination(route: CapturedRoute, publishers: readonly Publ
   );
 }
 
-/** Returns where a row goes, or undefined if another relay may know its type. Throws if the whitelist forbids the row. */
+/** Returns where a row goes, or undefined if its type has no route here. Throws if its route does not allow the row. */
 export function destinationOf(
   destinations: ReadonlyMap<string, Destination>,
   row: ClaimedRow,
@@ -137,7 +140,7 @@ function assertSameServer(route: CapturedRoute, meant: RedisServer, actual: Redi
   );
 }
 
-/** A row's delivery is needed twice: to check it against the whitelist, and to send it. */
+/** A cache: each row's delivery is needed to check it against the route, and again to send it. */
 const parsed = new WeakMap<OutboxMessage, Delivery>();
 
 function deliveryOf(message: OutboxMessage): Delivery {

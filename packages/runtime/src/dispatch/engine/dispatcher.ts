@@ -1,3 +1,6 @@
+// The loop that the relay and recovery share. It asks a `Source` to send the next batch, reports the result, and pauses
+// when there are no rows or after a failure.
+
 import type { Clock } from '../../common/clock.js';
 import type { RelayMetrics } from '../../telemetry/relay-metrics.js';
 import type { BatchResult, Rejection } from './batch.js';
@@ -8,7 +11,7 @@ import type { RetryPolicy } from './retry.js';
 
 export type Metrics = Pick<RelayMetrics, 'set' | 'add' | 'observeLatency'>;
 
-/** Chooses rows, publishes them, and marks what became of them. */
+/** Chooses rows, publishes them, and stores their outcomes. */
 export interface Source {
   /** Resolves to the next batch's result, to null if there is no row, or to the milliseconds that it wants to wait. */
   next(): Promise<BatchResult | number | null>;
@@ -62,7 +65,7 @@ export class Dispatcher {
     }
   }
 
-  /** Ends the pause, or leaves the next one out. */
+  /** Ends the current pause, or skips the next one. */
   wake(): void {
     this.isWoken = true;
     this.endPause();
@@ -90,7 +93,7 @@ export class Dispatcher {
     return result;
   }
 
-  /** Counts and reports a result, and notes which brokers to leave alone for a while. */
+  /** Counts and reports a result, and records which brokers to leave alone for a while. */
   async learn(result: BatchResult): Promise<void> {
     const { breaker, metrics, options, reporter } = this.parts;
     this.count(result);

@@ -1,6 +1,6 @@
 import type { ClaimedRow, StoredPayload } from '../../store/shared/claimed-row.js';
 
-/** Returns as many of the first rows as fit into `maxBytes`, and at least `least`, each with its payload. */
+/** Limits a claimed batch to `maxBytes`, keeping at least `least` rows, and loads the large payloads that the claim left out. */
 export async function fitRows(
   claimed: readonly ClaimedRow[],
   maxBytes: number,

@@ -1,4 +1,5 @@
-// A broker counts a message's lifetime from its arrival. The sender meant it to count from the publish.
+// Shortens a message's time to live by the time that it has waited in the outbox. A broker counts from arrival, but the
+// sender meant it to count from the original publish.
 import { wasSentByService } from '../../brokers/shared/deduplication-ids.js';
 import { Undeliverable } from '../../brokers/shared/publisher.js';
 import { optionsOf } from '../../brokers/shared/stored-message.js';
@@ -77,14 +78,14 @@ function shorten<Holder>(
   );
 }
 
-/** Returns milliseconds, or null if there is no lifetime. A value that is none is left for the broker to judge. */
+/** Returns milliseconds, or null if there is no lifetime. An invalid value is left for the broker to reject. */
 function readLifetime(holder: unknown, { path, unitMs }: Place): number | null {
   const value = path.reduce(
     (each, name) => (typeof each === 'object' ? (Object(each) as Fields)[name] : undefined),
     holder,
   );
   const text = typeof value === 'string' || typeof value === 'number' ? String(value) : '';
-  // Only RabbitMQ takes 0 for a lifetime. For the others it is none.
+  // Only RabbitMQ treats 0 as a lifetime. For the others it means unlimited.
   if (text === '0' && path[path.length - 1] !== 'expiration') return null;
   if (/^\d+(?:\.\d+)?$/.test(text)) return Number(text) * unitMs;
   const parts = unitMs === 1 ? null : text.match(/[\d.]+(?:ms|[hms])/g);

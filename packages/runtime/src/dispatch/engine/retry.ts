@@ -1,4 +1,4 @@
-// What becomes of a message that has failed.
+// Decides when a rejected message is retried, and when its row is marked as failed.
 import type { UnsentRow } from '../../store/shared/claimed-row.js';
 import type { Rejection } from './batch.js';
 

@@ -1,3 +1,5 @@
+// Adds a row's stored trace context to the headers or attributes of the outgoing message.
+
 import { bytesOf } from '../../brokers/shared/stored-message.js';
 import type { CapturedRoute, Delivery } from '../../message/delivery.js';
 import type { Route } from '../../message/route-types.js';

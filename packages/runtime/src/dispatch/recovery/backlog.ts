@@ -1,4 +1,5 @@
-// The backlog of a destination, as a handler sees it: the rows whose send failed in an outage, and those that were stored behind them.
+// Lets a scope add a message to its destination's backlog, and ask whether one exists. A backlog has the rows whose
+// direct publish failed in an outage, and the rows that were queued after them to keep the order.
 import { isOutageOfSend } from '../../brokers/classify-error.js';
 import type { Delivery } from '../../message/delivery.js';
 import type { Backlog } from '../../scope/sends/recovery-link.js';
@@ -20,7 +21,7 @@ export interface BacklogParts {
   markUnsent?(handle: Handle, rows: readonly UnsentRow[]): Promise<void>;
 }
 
-/** Whether an event of this type follows if its send fails. */
+/** Whether recovery sends an event of this type if its direct publish fails. */
 export function isRecovered(type: string, { host }: RecoveryLoop): boolean {
   const route = host.routes.get(type);
   return route !== undefined && canSend(route);
@@ -71,7 +72,7 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
   };
 }
 
-/** It has only ASCII, so that a connection's character set cannot change it. */
+/** Returns the `last_error` text that names a backlog. It is ASCII, so that a connection's character set cannot change it. */
 function toNote(transport: string, { destination, server }: Partial<Delivery>): string {
   const place = server === undefined ? '' : ` ${server.address ?? ''}/${server.database}`;
   const name = `'${destination ?? ''}' on ${transport}${place}`;

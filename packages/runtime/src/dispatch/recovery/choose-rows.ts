@@ -1,12 +1,12 @@
-// Chooses the rows that go next, from those that a search has listed.
+// Chooses which of a backlog's rows a lane sends next, keeping the order of each key.
 import type { ListedRow } from '../../store/shared/recovery-store.js';
 import type { Settings } from './options.js';
 
-/** A row whose claims have ended this often without an outcome may be what ends the process, so it goes alone. */
+/** A row that was claimed this often without an outcome may be crashing the process, so it is sent alone. */
 const aloneAfterAttempts = 2;
-/** Once other messages pass, a row that has no answer holds back those of its key for this long. */
+/** Once other messages succeed, an unanswered row blocks later rows with the same key for this long. */
 const keyWaitMs = 4_000;
-/** While nothing passes, that takes longer than the retries of a client in an outage, which would otherwise cost the key its order. */
+/** The same while no message succeeds. It must outlast a client's retries in an outage, or the key would lose its order. */
 const silentKeyWaitMs = 30_000;
 
 export function isDue({ availableMs }: ListedRow, { selection }: Settings): boolean {
@@ -40,7 +40,7 @@ export class StuckRows {
     return rows.filter(({ id }) => now < (this.stuck.get(id)?.until ?? Infinity));
   }
 
-  /** Notes that the broker has taken a message. */
+  /** Records that the broker has taken a message. */
   onPassed(now: number): void {
     this.stuck.forEach((row, id) =>
       this.stuck.set(id, { ...row, until: Math.min(row.until, row.hasKey ? now + keyWaitMs : now) }),
@@ -48,7 +48,7 @@ export class StuckRows {
   }
 }
 
-/** Returns the rows that may be sent, in their order. While a process is sending, that is none, so that only one does. */
+/** Returns the rows that may be sent, in order. Returns none while a process is sending, so that only one sends at a time. */
 export function findFreeRows(rows: readonly ListedRow[], settings: Settings): readonly ListedRow[] {
   if (rows.some((row) => isBeingSent(row, settings))) return [];
   const stuckKeys = new Set(rows.filter((row) => !isDue(row, settings)).map(({ aggregateId }) => aggregateId));

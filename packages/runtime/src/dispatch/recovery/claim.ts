@@ -1,4 +1,4 @@
-// The rows of one batch, from their claim until their outcome is stored.
+// Claims the rows of one recovery batch, so that no other process sends them, and then stores the outcome of each.
 import type { ClaimedRow, UnsentRow } from '../../store/shared/claimed-row.js';
 import type { ListedRow, RecoveredRow, RecoveryStore } from '../../store/shared/recovery-store.js';
 import { readNote, writeNote } from '../../store/shared/row-notes.js';
@@ -82,7 +82,7 @@ export class Claims {
     }
   }
 
-  /** It is repeated until it succeeds, since the events would otherwise be sent again. */
+  /** Retries until it succeeds, because the events would otherwise be sent again. */
   private async mark(ids: readonly string[]): Promise<void> {
     const { store, settings, heartbeat } = this.parts;
     const note = settings.isRelay ? null : writeNote({ kind: 'recovered' });
@@ -109,7 +109,7 @@ export function toWaiting({ id, attempts, lastError }: RecoveredRow, settings: S
   const { selection, graceMs, tickMs } = settings;
   const hasNoClient = fault instanceof NoClient;
   const isInBacklog = readNote(lastError)?.kind === 'backlog';
-  // An attempt without a client is none, and must not make other processes hold their messages back.
+  // An attempt without a client does not count, and must not make other processes hold their messages back.
   const backlogDueInMs = hasNoClient ? -graceMs : 0;
   const otherDueInMs = fault === undefined ? 0 : hasNoClient ? graceMs : tickMs;
   return {

@@ -21,7 +21,7 @@ const connectMs = 2_500;
 /** Until then, further attempts wait for the same connect. */
 const abandonMs = 30_000;
 
-/** A client for as long as batch follows batch. */
+/** A client that is borrowed from the service for consecutive batches. */
 interface Loan {
   readonly client: Promise<unknown>;
   readonly openedAt: number;
@@ -93,8 +93,8 @@ export class ClientPublisher implements Publisher {
       } catch (error) {
         const own = 'client' in way ? toFault(resender, error, names) : (error as Error);
         if (!(own instanceof BrokerFault) || own instanceof DestinationFull) throw own;
-        // The newest client of a name may be one that its request has closed, so the next is tried. If any failure may be the
-        // message's own, that one counts: the message may have cut the connection of the others.
+        // The newest client with this name may have been closed by its request, so the next one is tried. Keep an error
+        // that the message may have caused, because the message may also have broken the other clients' connection.
         if (fault === null || fault instanceof BrokerDown) fault = own;
       }
     }

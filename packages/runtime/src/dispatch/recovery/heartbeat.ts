@@ -1,4 +1,5 @@
-// Keeps the rows that this process is sending from becoming due.
+// Regularly renews the rows that this process is still sending, so that recovery in another process does not send them
+// too.
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import type { Host } from './host.js';
 import type { Settings } from './options.js';
@@ -39,7 +40,7 @@ export class Heartbeat {
     }
   }
 
-  /** The claim of a silent row stays stale, so that later rows may pass it. */
+  /** An unanswered row gets a shorter extension, so that it counts as stuck and later rows may overtake it. */
   async extend(store: RecoveryStore, ids: readonly string[], settings: Settings): Promise<void> {
     const { selection, holdMs, freshClaimMs } = settings;
     for (const isSilent of [true, false]) {

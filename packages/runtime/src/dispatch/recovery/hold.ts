@@ -1,4 +1,5 @@
-// Decides whether a handler sends by itself, or stores its message behind a backlog.
+// Decides what a handler does while its destination has a backlog: publish directly, wait briefly for the backlog to
+// drain, or append its message to it. Each lane reports its progress to one `Hold`.
 import type { Clock } from '../../common/clock.js';
 import type { ListedRow } from '../../store/shared/recovery-store.js';
 
@@ -9,7 +10,7 @@ export const shortCount = 50;
 const shortMs = 1_000;
 /** For this long after a row has left the backlog, the broker is taken to work. */
 const movingMs = 1_500;
-/** A backlog that nobody has worked on for this long holds nothing back. */
+/** If no process has worked on a backlog for this long, handlers publish directly again. */
 export const stallMs = 8_000;
 
 /** What one search has found. */
@@ -26,7 +27,7 @@ export interface Look {
 
 interface Waiter {
   readonly askedAt: number;
-  /** The rows that it waits for. One that joins later is of a concurrent request, and would keep the backlog from ending. */
+  /** The rows that the handler waits for. Later rows belong to concurrent requests; waiting for them too might never end. */
   earlier: ReadonlySet<string> | null;
   answer(isBehind: boolean): void;
 }
@@ -40,7 +41,7 @@ export class Hold {
   private ageMs = 0;
   private movedAt: number;
   private waitedInVainAt = -Infinity;
-  /** The backlog at the start of a stretch in which the broker has worked. */
+  /** The backlog's size at the start of a period in which the broker has worked. It shows whether the backlog grows. */
   private sample: {
     readonly at: number;
     readonly count: number;
@@ -62,13 +63,13 @@ export class Hold {
     return this.waiters.size > 0;
   }
 
-  /** Returns true if a message has to go behind the backlog without waiting: in the outage, and behind a long backlog. */
+  /** Returns true if a message must be appended to the backlog without waiting: during an outage, or if the backlog is long. */
   isBlocked(): boolean {
     const isKnown = this.lookedAt === null || this.clock.now() - this.lookedAt < stallMs;
     return isKnown && this.isHolding && !this.isEnding();
   }
 
-  /** Resolves to false once a search has found no earlier row, and to true if the message has to go behind the backlog. */
+  /** Resolves to false once a search has found no earlier row, and to true if the message must be appended to the backlog. */
   wait(waitMs: number): Promise<boolean> {
     if (this.isOutrun) return Promise.resolve(false);
     const askedAt = this.clock.now();
@@ -79,7 +80,7 @@ export class Hold {
         resolve(isBehind);
       };
       const waiter: Waiter = { askedAt, earlier: null, answer };
-      // A database that cannot tell holds nothing back.
+      // Without a recent search result, the handler publishes directly.
       const isLate = (): boolean => this.isHolding && this.clock.now() - (this.lookedAt ?? askedAt) < stallMs;
       const cancel = this.clock.after(
         waitMs,
@@ -124,13 +125,13 @@ export class Hold {
     this.sample = null;
   }
 
-  /** A handler's send has failed, and its row is the first that this process knows of, or joins the others. */
+  /** Called when a direct publish has failed, and its row has started or joined the backlog. */
   onFailedSend(): void {
     this.onOutage();
     this.isHolding = !this.isOutrun;
   }
 
-  /** Takes the number of rows, and returns true at the moment when the backlog stops holding because it grows. */
+  /** Takes the backlog's size. Returns true once, when it stops holding new messages back because it does not drain. */
   onCount(count: number): boolean {
     const now = this.clock.now();
     const { sample } = this;

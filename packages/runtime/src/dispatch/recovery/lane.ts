@@ -1,4 +1,5 @@
-// A lane is recovery's source of rows for the relay's loop: one backlog in its order, or the other rows of one type.
+// Finds, claims and sends the rows of one lane: either a destination's backlog, in order, or the other due rows of one
+// message type. `loop` starts a lane when it finds such rows.
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
 import type { ListedRow, RecoveryStore } from '../../store/shared/recovery-store.js';
 import type { BatchResult } from '../engine/batch.js';
@@ -39,7 +40,7 @@ const maxListed = 10_000;
 const lateJoinMs = 60_000;
 /** Other processes may still add to a backlog that has ended here, so handlers go on asking for this long. */
 const lingerMs = 5_000;
-/** Between two searches while another process sends, and while handlers wait for that. */
+/** The pause between searches while another process sends. `urgentMs` applies while handlers are waiting. */
 const watchMs = 100;
 const urgentMs = 20;
 /** A process that is sending a long backlog keeps it for this long between two batches. */
@@ -60,7 +61,7 @@ export class Lane implements Source {
   private readonly sender: RowSender;
   private readonly stuck: StuckRows;
   private readonly witnesses = new Witnesses();
-  /** It starts at one row after each failure, and grows while batches pass. */
+  /** The batch size. It drops to one row after each failure, and grows while batches succeed. */
   private limit = 1;
   /** When the oldest row that may be here was stored. */
   private from: number;
@@ -74,7 +75,7 @@ export class Lane implements Source {
   private onceTypes: readonly string[] | null = null;
 
   private readonly owner: LaneOwner;
-  /** The note of the backlog, or the type. */
+  /** The backlog's `last_error` text, or the message type. */
   readonly name: string;
   readonly isBacklog: boolean;
 
@@ -164,7 +165,7 @@ export class Lane implements Source {
     this.dispatcher.wake();
   }
 
-  /** Resolves to true if a handler's message has to go behind this backlog. */
+  /** Resolves to true if a handler's message must be appended to this backlog. */
   isAhead(waitMs: number): Promise<boolean> {
     if (this.hold.isBlocked()) {
       if (!this.owner.host.hasOtherWork()) this.dispatcher.wake();
@@ -207,7 +208,7 @@ export class Lane implements Source {
     const { host, settings } = this.owner;
     if (this.hold.hasWaiters) return urgentMs;
     if (this.emptySince !== null) return host.hasOtherWork() ? null : lingerMs;
-    // A script may rely on its pool to close idle connections. Its first attempts come soon all the same.
+    // A script may rely on its pool to close idle connections. Its first attempts come soon anyway.
     if (!host.hasOtherWork() && this.breaker.failures(this.name) > 4) return sparsePollMs;
     return waitMs > 0 ? waitMs : host.isOn() ? watchMs : Math.min(1_000, settings.tickMs);
   }
@@ -303,7 +304,7 @@ export class Lane implements Source {
     this.limit = result.down.length > 0 ? 1 : this.findNextLimit(rows, result);
   }
 
-  /** What did not fit the last batch, or its time, need not be claimed. */
+  /** Grows the batch size only if the whole last batch was processed in time. */
   private findNextLimit(rows: readonly ClaimedRow[], { sent, faulty }: BatchResult): number {
     const route = this.owner.host.routes.get(rows[0]?.type ?? '');
     const most = route !== undefined && findOrder(route) === 'connection' ? batchSize : unorderedBatchSize;

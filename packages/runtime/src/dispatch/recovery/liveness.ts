@@ -29,7 +29,7 @@ export function hasConnection(): boolean {
 
 /**
  * Whether something besides the database keeps this process running: a server, or a connection to something else. A script
- * without one may rely on its pool to close idle connections, and frequent polls would keep those open for ever.
+ * without one may rely on its pool to close idle connections, and frequent polls would keep those open forever.
  */
 export function hasOtherWork(): boolean {
   const ports = new Set(findSockets().map(({ remotePort }) => remotePort));
@@ -37,7 +37,7 @@ export function hasOtherWork(): boolean {
 }
 
 /**
- * Runs a query, and notes the ports to which nothing was written meanwhile. The only connection that a process shows may
+ * Runs a query, and records the ports to which nothing was written meanwhile. The only connection that a process shows may
  * be its broker's: Prisma's engine hides those to the database, and a Unix socket has no port.
  */
 export async function learnPorts<T>(query: () => Promise<T>): Promise<T> {

@@ -17,7 +17,7 @@ import { keepUp } from './upkeep.js';
 const upkeepMs = 600_000;
 /** A database or an ORM may log each failed query. */
 const maxBackOffTicks = 6;
-/** Of the time, so much may go to polls. One reads every pending row. */
+/** The share of time that polls may take. Each poll reads every pending row. */
 const pollShare = 0.05;
 /** A type may have a backlog for each of many destinations. Beyond this many, they take turns. */
 const maxRunningLanes = 32;
@@ -41,7 +41,7 @@ export class RecoveryLoop implements LaneOwner {
   private polledAt = -Infinity;
   private pollMs = 0;
   private upkeepAt = 0;
-  /** After an outage of the database, the other processes first have to hold their rows again. */
+  /** After a database outage, claims wait until this time, so that other processes can renew their rows first. */
   private claimsFrom = 0;
 
   readonly host: Host;
@@ -175,7 +175,7 @@ export class RecoveryLoop implements LaneOwner {
   }
 
   /**
-   * Resolves to true if a message has to go behind a backlog. Returns null, and so costs nothing, if this process knows of none.
+   * Resolves to true if a message must be appended to a backlog. Returns null, and so costs nothing, if this process knows of none.
    * Only its first message waits for a poll: it may have been started in an outage.
    */
   isAhead(backlog: string): Promise<boolean> | null {

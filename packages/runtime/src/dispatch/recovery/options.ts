@@ -1,3 +1,5 @@
+// Recovery's options, and the settings that it derives from them and from environment variables.
+
 import type { Selection } from '../../store/shared/recovery-store.js';
 import { log } from '../../telemetry/logger.js';
 import { readCutOver } from '../engine/cut-over.js';
@@ -6,11 +8,15 @@ import type { RetryPolicy } from '../engine/retry.js';
 /** What a service passes to `startRecovery`. */
 export interface RecoveryOptions {
   /**
-   * Who sends every row, which needs an inbox in each subscriber. With `none`, a successful send closes its row. With
-   * `inside`, this service sends them. With `process`, a separate relay does.
+   * Where the relay runs. With `none`, there is no relay, and a successful direct publish marks its row as sent. With
+   * `inside`, this service sends every row. With `process`, a separate relay does. A relay needs an inbox in each
+   * subscriber.
    */
   readonly relay: 'none' | 'inside' | 'process';
-  /** The outbox has rows from before recovery. The relay inside then waits until `OUTBOX_CUT_OVER_AT` is set. */
+  /**
+   * Set it if the outbox has rows from before recovery was added. With `relay: 'inside'`, the relay then waits until
+   * `OUTBOX_CUT_OVER_AT` is set.
+   */
   readonly needsCutOver?: boolean;
 }
 

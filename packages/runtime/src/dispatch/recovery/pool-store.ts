@@ -1,4 +1,4 @@
-// Recovery's store on a pool of the service.
+// Runs recovery's queries on a connection from the service's joined pool.
 import type { Pool } from '../../scope/connection/pool.js';
 import { runAlone, runUrgently } from '../../scope/connection/separate-connection.js';
 import * as rows from '../../store/recovery-rows.js';

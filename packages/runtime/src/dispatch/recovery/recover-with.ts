@@ -1,7 +1,15 @@
-/** Takes a client of the service, and sends the waiting messages that belong to it. It never rejects. */
+// The registry of the broker clients that the service lends to recovery.
+
+/**
+ * The `send` function that an `OpenClient` receives. Call it with your client. It resolves when recovery has finished
+ * with the client, and never rejects.
+ */
 export type UseClient = (client: unknown) => Promise<void>;
 
-/** Gets a client ready, passes it to `send`, and closes what it has opened. */
+/**
+ * The callback of `recoverWith`. It gets or connects a client, awaits `send(client)`, and then closes anything that it
+ * has opened.
+ */
 export type OpenClient = (send: UseClient) => unknown;
 
 /** One for the process: a shared library has a copy of this file. */
@@ -24,7 +32,7 @@ export function findClients(name: string): readonly OpenClient[] {
   return [...(clients.get(name) ?? [])].reverse();
 }
 
-/** False if `send` is its only call, so that it passes on a client which is there already. */
+/** Guesses from its source whether `open` creates a client. If `send` is its only call, it passes an existing one. */
 export function makesClient(open: OpenClient): boolean {
   return (String(open).match(/[\w$)\]]\(/g) ?? []).length !== 1;
 }

@@ -14,7 +14,7 @@ const otherDestinations = 'further destinations';
 /** An error may differ for each message. The reminder has the latest. */
 const maxReasons = 5;
 
-/** A time in which the rows of one lane wait. */
+/** A period during which the rows of one lane wait. */
 interface Episode {
   readonly beganAt: number;
   noticedAt: number;
@@ -48,13 +48,13 @@ export class Reports {
     this.host.log.warn(`${describe(name)} ${state}: ${reason}`);
   }
 
-  /** Notes that rows of a lane are leaving, so that a reminder does not repeat the error of an outage that is over. */
+  /** Records that rows of a lane are leaving, so that a reminder does not repeat the error of an outage that is over. */
   moving(lane: string): void {
     const episode = this.episodes.get(lane);
     if (episode !== undefined) episode.reason = 'they are being sent';
   }
 
-  /** Logs that a backlog no longer keeps new messages behind it. */
+  /** Logs that new messages now overtake a backlog. */
   outrun(lane: string, count: number): void {
     const state = `${count} wait, and they come faster than they are sent`;
     this.host.log.warn(`new ${describe(lane)} now overtake the backlog: ${state}.`);

@@ -1,3 +1,5 @@
+// The registry of the routes that recovery may send, each with the client or publisher to use.
+
 import { reasonOf } from '../../brokers/shared/publisher.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
 import type { Resender } from '../../brokers/shared/resender.js';
@@ -6,7 +8,10 @@ import type { CapturedRoute } from '../../message/delivery.js';
 import { warnOnce } from './options.js';
 import { findClients, makesClient } from './recover-with.js';
 
-/** How recovery reaches the broker of a route. */
+/**
+ * How recovery reaches a route's broker: `{ client, resender }` uses a client from `recoverWith`, and `{ publisher }`
+ * creates one of the relay's publishers.
+ */
 export type Way =
   /** Through the service's own client, which `recoverWith` offers under this name. */
   | { readonly client: string; readonly resender: Resender }
@@ -21,7 +26,7 @@ export interface RecoveredRoute {
 /** By message type. */
 export const recoveredRoutes = processWide('recoveredRoutes', new Map<string, RecoveredRoute>());
 
-/** Lets recovery send the rows of a route. It touches no others. */
+/** Registers a route with recovery, which sends only the rows of registered routes. */
 export function recoverRoute(route: CapturedRoute, way: Way): void {
   recoveredRoutes.set(route.type, { route, way });
 }

@@ -31,14 +31,14 @@ import type { RecoveredRoute } from './routes.js';
 const answerMs = 3_000;
 /** A batch that goes key by key begins no further round after this time. */
 const roundsMs = 1_000;
-/** Once a message is shown to fail like an outage while the broker works, such failures count against their messages for this long. */
+/** Once a message has caused an outage-like error while the broker works, such errors count as rejections for this long. */
 const provenMs = 3_000;
 
 class NoAnswer extends BrokerDown {}
 
 export interface Batch {
   readonly rows: readonly ClaimedRow[];
-  /** The first row goes alone, and the others only to tell whose fault its failure is. */
+  /** If true, the first row is sent alone. If it fails, the others are sent to see whether the broker is down. */
   readonly hasWitness: boolean;
   readonly claims: Claims;
   readonly settings: Settings;
@@ -90,7 +90,7 @@ export class RowSender {
     return result;
   }
 
-  /** Notes that the broker works, although a message has failed as if it did not. */
+  /** Records that the broker works, although a message has failed as if it did not. */
   trustBroker(): void {
     this.provenAt = this.host.clock.now();
   }
@@ -139,7 +139,7 @@ export class RowSender {
   private async deliver(row: ClaimedRow, batch: Batch, send: () => Promise<void>): Promise<void> {
     try {
       assertSendable(row, batch.settings);
-      // A second send would only queue up behind the first.
+      // A second send would only wait for the first.
       if (this.unanswered.has(row.id)) throw new NoAnswer('its client has not answered');
       const sending = send().then(() => {
         this.sentCount += 1;
@@ -193,13 +193,16 @@ export function isDoubtful(error: unknown): boolean {
   return error instanceof BrokerFault && !(error instanceof BrokerDown) && !(error instanceof DestinationFull);
 }
 
-/** In an outage for certain, only another key may fare better, as on another partition. A silent client may yet send the first row. */
+/**
+ * Whether to send the witness. In a certain outage, only another key may succeed, for example on another partition. A
+ * client that has not answered may still send the first row.
+ */
 function mayTest([first, witness, ...further]: readonly ClaimedRow[], error: unknown): boolean {
   if (first === undefined || witness === undefined || error instanceof NoAnswer) return false;
   return isDoubtful(error) || (further.length === 0 && hasKey(first) && first.aggregateId !== witness.aggregateId);
 }
 
-/** Returns a `BrokerFault` if the row keeps its place, and another error if it counts an attempt and steps aside. */
+/** Returns a `BrokerFault` if the row keeps its place. Any other error counts an attempt, and lets later rows overtake it. */
 function judge(row: ClaimedRow, error: unknown, worksForOthers: boolean): unknown {
   if (error instanceof DestinationFull) {
     // Each attempt at an exchange reaches its other queues again.
@@ -226,7 +229,7 @@ function assertSendable(row: ClaimedRow, settings: Settings): void {
   throw new Undeliverable(`it is older than ${hours} hours. If it is still wanted, run 'outboxify ops retry'`);
 }
 
-/** The new note takes the row out of its backlog. */
+/** Schedules the retry of a rejected row. Its new `last_error` removes it from its backlog. */
 function toSteppedAside(rejection: Rejection, settings: Settings): UnsentRow {
   const { row, reason } = rejection;
   const note = writeNote({ kind: 'failure', reason, isUnconfirmed: isUnconfirmed(readNote(row.lastError)) });

@@ -1,4 +1,4 @@
-// A process that is told to stop writes the notes of its sends first.
+// On SIGTERM or SIGINT, marks finished sends as sent before the process exits, so that recovery does not repeat them.
 import { performance } from 'perf_hooks';
 import { setImmediate, setTimeout } from 'timers';
 import { processWide } from '../../common/process-wide.js';
@@ -27,7 +27,7 @@ export function watchSignals(): void {
   }
 }
 
-/** Without a listener, a signal ends even a process that is in a long computation. So ours stays only while a note is to come. */
+/** Without a listener, a signal ends even a process in a long computation. So ours stays only while rows remain to be marked. */
 function leaveWhenIdle(signal: Signal, listener: () => void): void {
   const leave = (since: number): void => {
     if (isStopping() || process.listenerCount(signal) > 1) return;

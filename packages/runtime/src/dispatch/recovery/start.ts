@@ -1,3 +1,6 @@
+// Recovery's entry point. It starts the polling loop, and registers the hooks through which scopes hand over failed
+// sends.
+
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { isTestRun } from '../../common/test-doubles.js';
@@ -19,12 +22,13 @@ const started = processWide<{ loop: RecoveryLoop | null }>('recoveryLoop', { loo
 
 /** Recovery serves all requests, so it must not run in the context of one. */
 const noRequest = new AsyncResource('OutboxRecovery');
-// It stays usable, and Jest no longer takes it for an open handle.
+// The resource stays usable, and Jest no longer reports it as an open handle.
 noRequest.emitDestroy();
 
 /**
- * Sends, in the background, the stored messages whose send was never confirmed. It does not run in tests, or with
- * `OUTBOX_RECOVERY=off`. Returns a function that runs it once in any case, and resolves to the number of messages sent.
+ * Starts recovery, which resends stored messages whose direct publish was never confirmed. It runs in the background,
+ * except in tests or with `OUTBOX_RECOVERY=off`. Returns a function that runs it once, even then, and resolves to the
+ * number of messages sent.
  */
 export function startRecovery(options: RecoveryOptions): () => Promise<number> {
   const loop = started.loop ?? startLoop(options);
@@ -57,7 +61,10 @@ function startLoop(options: RecoveryOptions): RecoveryLoop {
   return loop;
 }
 
-/** A script that succeeds tells its caller that all is done. A server, or a process that was told to stop, has others to take over. */
+/**
+ * Reports a script that exits successfully with unsent messages. A server, or a process that was told to stop, is
+ * exempt, because another instance takes over.
+ */
 function watchExit(loop: RecoveryLoop): void {
   let endsByItself = false;
   process.once('beforeExit', (): void => void (endsByItself = true));

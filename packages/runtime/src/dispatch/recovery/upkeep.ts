@@ -1,4 +1,4 @@
-// Keeps the table small.
+// Recovery's periodic clean-up of the outbox table.
 import type { RecoveryStore } from '../../store/shared/recovery-store.js';
 import type { Host } from './host.js';
 import type { Settings } from './options.js';
@@ -6,7 +6,10 @@ import type { Settings } from './options.js';
 /** Each batch commits by itself, so that no lock is held for long. */
 const batchSize = 2_000;
 
-/** Marks the rows as sent that were only noted, and purges old ones, batch after batch. Rejects if the database does. */
+/**
+ * Marks pending rows as sent if `last_error` shows that they were, and purges old rows, in batches. Rejects on a
+ * database error.
+ */
 export async function keepUp(
   host: Host,
   openStore: () => RecoveryStore | null,
@@ -18,7 +21,7 @@ export async function keepUp(
     for (let store = openStore(); store !== null && !host.isStopping(); store = openStore()) {
       const startedAt = host.clock.now();
       if ((await work(store)) < batchSize) return;
-      // The service keeps half of the connection's time.
+      // Pause for as long as the batch took, to leave the connection to the service.
       await new Promise<void>((resolve) => host.clock.after(host.clock.now() - startedAt, resolve, isRef));
     }
   };

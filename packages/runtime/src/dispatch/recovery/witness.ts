@@ -1,11 +1,12 @@
-// If the first row of a backlog fails like an outage, a later row tells whose fault that is: it is the witness.
+// When the first row of a backlog keeps failing, either the broker is down or that message is bad. This file chooses a
+// later row, the witness, which the lane sends to find out.
 import { BrokerDown } from '../../brokers/shared/publisher.js';
 import type { ListedRow } from '../../store/shared/recovery-store.js';
 import { hasKey } from './choose-rows.js';
 import { shortCount } from './hold.js';
 import { isDoubtful } from './send-rows.js';
 
-/** The time between two witnesses. Each may overtake, if the broker returns in that instant. */
+/** The minimum time between two witnesses. Each may overtake earlier rows if the broker recovers just then. */
 const witnessMs = 3_000;
 
 export class Witnesses {

@@ -1,8 +1,10 @@
+// An optional part of the relay: it drops a share of the low-priority messages that have waited too long.
+
 import { createHash } from 'crypto';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
 import type { RelayOptions } from './options.js';
 
-/** Whether a row is left out of the sample. The lag is its own wait, so one row that is stuck drops no others. The id decides, so all relays agree. */
+/** Whether to drop a row. Only its own age counts, so one stuck row drops no others. The id decides, so all relays agree. */
 export function isDropped(
   { id, type, attempts, occurredAt }: ClaimedRow,
   { lowPriorityTypes = [], lowPriorityLagMs = Infinity, lowPriorityRate = 1 }: RelayOptions,
@@ -20,4 +22,5 @@ export function assertLowPriorityTypes({ lowPriorityTypes = [] }: RelayOptions, 
     );
 }
 
+/** The optional part for `OUTBOX_LOW_PRIORITY_TYPES`. It drops a share of those messages once they have waited too long. */
 export const lowPriority = { isDropped, assertTypes: assertLowPriorityTypes };

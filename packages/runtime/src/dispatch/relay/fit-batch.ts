@@ -3,7 +3,7 @@ import type { ClaimedRow } from '../../store/shared/claimed-row.js';
 import type { Transaction } from '../../store/shared/database.js';
 import { fitRows } from '../engine/fit-batch.js';
 
-/** A whole batch is in memory, and has to be confirmed in time. */
+/** The size limit of a relay's batch, which must fit in memory and be confirmed within the timeout. */
 const maxBatchBytes = 16_000_000;
 
 /** Returns as many of the first rows as fit one batch, and at least one, each with its payload. */

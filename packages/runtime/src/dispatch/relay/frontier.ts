@@ -1,17 +1,17 @@
+// Remembers how far the relay has read the outbox, so that most polls can skip the start of the index.
+
 import { performance } from 'perf_hooks';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
 
-/** How much earlier than the last batch a transaction may have stored what it commits only now. */
+/** Polls start this much before the last batch, to find rows whose transactions committed late. */
 const marginMs = 1_000;
-/** Of the time, so much may go to looks from the start. */
+/** The share of time that polls from the start of the index may take. */
 const wholeShare = 0.05;
 
 /**
- * From when on the relay looks for rows.
- *
- * While a report or a dump keeps a snapshot open, an index keeps all that has been pending since, and a look from the start passes
- * every entry of it. So a look begins where the last batch was. Now and then one begins at the start, for what was committed late or is
- * tried again: the longer that takes, the less often.
+ * The time from which the relay polls for rows. While a report or a dump keeps a snapshot open, the index keeps an
+ * entry for every row that has been pending since, and a full poll must pass them all. So most polls start at the last
+ * batch. An occasional full poll finds late commits and retries; the slower it is, the less often it runs.
  */
 export class Frontier {
   private reachedAt = 0;
@@ -21,18 +21,18 @@ export class Frontier {
 
   private readonly start: Date;
 
-  /** Nothing from before `start` is looked for. */
+  /** Rows from before `start` are never read. */
   constructor(start: Date) {
     this.start = start;
   }
 
-  /** Begins a look; until its end, `from` says where. */
+  /** Begins a poll. Until `end`, `from` returns its starting time. */
   begin(): void {
     this.beganAt = performance.now();
     this.isWhole = this.beganAt >= this.wholeAt;
   }
 
-  /** Makes the next look begin at the start, because the rows of the last one were given back. */
+  /** Makes the next poll a full one, because the rows of the last one were released unsent. */
   rewind(): void {
     this.wholeAt = 0;
   }
@@ -41,7 +41,7 @@ export class Frontier {
     return this.isWhole ? this.start : new Date(Math.max(this.start.getTime(), this.reachedAt));
   }
 
-  /** What was found, oldest first. Behind a full batch there may be more, also where the look began at the start. */
+  /** Takes the rows found, oldest first. More may follow a full batch, so the next poll continues there. */
   end(rows: readonly ClaimedRow[], isFull: boolean): void {
     const now = performance.now();
     if (this.isWhole) this.wholeAt = now + (now - this.beganAt) / wholeShare;

@@ -1,3 +1,5 @@
+// An optional part of the relay: it claims rows so that each aggregate's messages are published in order.
+
 import { performance } from 'perf_hooks';
 import { claimRowsInOrder, readOrder } from '../../store/relay-rows.js';
 import type { ClaimLimits, RowInOrder } from '../../store/shared/claimed-row.js';
@@ -10,8 +12,8 @@ export type HeldUp = Map<string, number>;
 const lookAgainMs = 100;
 
 /**
- * Locks the next rows that may be published: those before which no earlier one of their aggregate waits for anything. An
- * aggregate that is held up is left out of the next looks for a moment, so that it does not keep the others from being found.
+ * Locks and returns the rows that have no blocked predecessor in their aggregate. The next claims briefly skip a
+ * blocked aggregate, so that its rows do not crowd out the others.
  */
 export async function claimInOrder(
   transaction: Transaction,
@@ -33,10 +35,10 @@ export async function claimInOrder(
     const stopped = new Map<string, number>();
     const ready: RowInOrder[] = [];
     for (const { id, aggregate } of places) {
-      const row = rows.get(id); // none: it is failed, or another relay has it
+      const row = rows.get(id); // undefined if it has failed, or if another relay has claimed it
       if (row === undefined || row.waitMs > 0 || limits.exceptTypes.includes(row.type))
         stopped.set(aggregate, now + lookAgainMs);
-      else if (limits.isFirstTry && row.attempts > 0 && !stopped.has(aggregate)) stopped.set(aggregate, now); // its turn is the next one
+      else if (limits.isFirstTry && row.attempts > 0 && !stopped.has(aggregate)) stopped.set(aggregate, now); // the next batch may retry it
       const until = stopped.get(aggregate);
       if (row !== undefined && until !== undefined) heldUp.set(aggregate, until);
       else if (row !== undefined) ready.push(row);
@@ -47,4 +49,8 @@ export async function claimInOrder(
 
 export { headsOf, publishInOrder };
 
+/**
+ * The optional part for `OUTBOX_ORDER=aggregate`. It publishes each aggregate's messages in the order in which they
+ * were stored.
+ */
 export const ordering = { claim: claimInOrder, headsOf, publish: publishInOrder };

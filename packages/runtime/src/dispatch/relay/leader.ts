@@ -1,13 +1,13 @@
-/** Tells which of several relays works, where the outbox itself does not. */
+/** Leader election: decides which of several relays publishes. The implementations are in `leaders/`. */
 export interface Leader {
-  /** Whether this relay leads, as of now, and for as long as it publishes a batch. False, too, while that can't be told. */
+  /** Whether this relay is the leader, now and for the duration of one batch. Returns false if that is unknown. */
   isMine(): Promise<boolean>;
   /** Lets another relay lead at once. */
   end(): Promise<void>;
 }
 
 export interface LeadTimes {
-  /** After so long a relay that died is replaced. */
+  /** A leader that has died is replaced after this time. */
   readonly leaseMs: number;
   /** The longest that a batch may take. */
   readonly batchMs: number;

@@ -8,8 +8,8 @@ import { jsonLog } from '../../telemetry/relay-log.js';
 const retryMs = 5_000;
 
 /**
- * Calls `wake` when a service stores something, as the change stream of the collection tells. It is a hint: the relay looks by
- * itself, too, also while this connection is lost. Answers how to end it.
+ * On MongoDB: calls `wake` when the outbox's change stream reports an insert. The relay still polls, so a lost
+ * connection only delays messages. Returns a function that stops watching.
  */
 export function watchOutbox(
   open: (url: string) => Promise<OpenDatabase<Database>>,

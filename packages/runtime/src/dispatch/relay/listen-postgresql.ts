@@ -1,3 +1,5 @@
+// An optional part of the relay: it uses PostgreSQL's LISTEN to wake the relay when a row is stored.
+
 import { reasonOf } from '../../brokers/shared/publisher.js';
 import { jsonLog } from '../../telemetry/relay-log.js';
 
@@ -13,8 +15,8 @@ const channel = 'outbox';
 const retryMs = 5_000;
 
 /**
- * Calls `wake` when a service on PostgreSQL says that it has stored something (`OUTBOX_NOTIFY=on` there). It is a hint: the
- * relay looks by itself, too, also while this connection is lost. Answers how to end it.
+ * On PostgreSQL: calls `wake` when a service with `OUTBOX_NOTIFY=on` stores a row. The relay still polls, so a lost
+ * connection only delays messages. Returns a function that stops listening.
  */
 export function listen(url: string, wake: () => void): () => Promise<void> {
   let client: Client | null = null;
@@ -40,7 +42,7 @@ export function listen(url: string, wake: () => void): () => Promise<void> {
 }
 
 async function connect(url: string, wake: () => void, lost: (reason: unknown) => void): Promise<Client> {
-  const driver: string = 'pg'; // what the service's own library stands on; its types may not be there
+  const driver: string = 'pg'; // a variable, because the service may not have pg's types
   const loaded = (await import(driver)) as {
     readonly default?: { readonly Client: PgClient };
     readonly Client?: PgClient;

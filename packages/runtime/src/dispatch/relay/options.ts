@@ -1,10 +1,16 @@
+// The types of the relay's settings and optional parts. `read-options` reads the settings from the environment.
+
 import type { ClaimedRow, ClaimLimits, RowInOrder } from '../../store/shared/claimed-row.js';
 import type { Database, Transaction } from '../../store/shared/database.js';
 import type { BatchResult } from '../engine/batch.js';
 import type { Leader, LeadTimes } from './leader.js';
 
-/** The code behind the settings that are off by default. */
+/**
+ * The relay's optional features: ordering, leader election, wake-ups and low-priority types. A setting that needs a
+ * missing part stops the relay.
+ */
 export interface OptionalParts {
+  /** Needed for `OUTBOX_ORDER=aggregate`. */
   readonly ordering?: {
     claim(
       transaction: Transaction,
@@ -21,7 +27,9 @@ export interface OptionalParts {
   readonly needsCutOver?: boolean;
   /** By the value of `OUTBOX_LEADER`. */
   readonly leaders?: readonly (readonly [string, (url: string, times: LeadTimes, database: Database) => Leading])[];
+  /** Needed for `OUTBOX_LISTEN_URL`. */
   readonly listen?: (url: string, wake: () => void) => () => Promise<void>;
+  /** Needed for `OUTBOX_LOW_PRIORITY_TYPES`. */
   readonly lowPriority?: {
     isDropped(row: ClaimedRow, options: RelayOptions): boolean;
     assertTypes(options: RelayOptions, routed: readonly string[]): void;
@@ -41,7 +49,7 @@ export function partsOf({ parts }: Pick<RelayOptions, 'parts'>): OptionalParts {
 export interface RelayOptions {
   /**
    * `OUTBOX_CUT_OVER_AT`, an ISO time: the instant from which the relay delivers. Rows stored before it were delivered by
-   * the legacy publish, to subscribers that may not have had their inbox yet; they are never published.
+   * the direct publish, to subscribers that may not have had their inbox yet; they are never published.
    */
   readonly cutOverAt: Date;
   /** `OUTBOX_BATCH_SIZE`: rows taken at once; fewer, if together they exceed 16 MB. */
@@ -73,27 +81,32 @@ export interface RelayOptions {
   readonly leader: string;
   /** `OUTBOX_LEADER_URL`: the address of that server. */
   readonly leaderUrl: string;
-  /** `OUTBOX_IDLE_MIN_MS` and `OUTBOX_IDLE_MAX_MS`: pause between two looks at an empty outbox, doubled from one to the other. */
+  /** `OUTBOX_IDLE_MIN_MS`: the first pause after a poll finds no row. It doubles up to `idleMaxMs`. */
   readonly idleMinMs: number;
+  /** `OUTBOX_IDLE_MAX_MS`: the longest pause between two polls of an empty outbox. */
   readonly idleMaxMs: number;
   /**
-   * `OUTBOX_LISTEN_URL`: where the relay's own process listens on PostgreSQL for services with `OUTBOX_NOTIFY=on`, and looks
-   * at once when they store something. It must lead to the database itself, not through PgBouncer. On MongoDB it follows the
-   * change stream of the outbox, whatever the services have set. Empty: it just looks.
+   * `OUTBOX_LISTEN_URL`: the database on which the relay listens for new rows. On PostgreSQL it must bypass PgBouncer,
+   * and the services need `OUTBOX_NOTIFY=on`. On MongoDB the relay follows the outbox's change stream. If it is empty,
+   * the relay only polls.
    */
   readonly listenUrl: string;
-  /** `OUTBOX_MAX_ATTEMPTS`: after so many failures of its own a message is `failed`: with the defaults, after an hour. */
+  /**
+   * `OUTBOX_MAX_ATTEMPTS`: a message is marked as failed after this many rejections. With the defaults, that takes
+   * about an hour.
+   */
   readonly maxAttempts: number;
   /** `OUTBOX_RETRY_DELAY_MS`: pause after a message's first failure; each further one is four times as long, at most a quarter of an hour. */
   readonly retryDelayMs: number;
-  /** `OUTBOX_BROKER_WAIT_MS` and `OUTBOX_BROKER_WAIT_MAX_MS`: pause while a broker is down, doubled from one to the other. */
+  /** `OUTBOX_BROKER_WAIT_MS`: the first pause while a broker is down. It doubles up to `brokerWaitMaxMs`. */
   readonly brokerWaitMs: number;
+  /** `OUTBOX_BROKER_WAIT_MAX_MS`: the longest pause while a broker is down. */
   readonly brokerWaitMaxMs: number;
   /** `OUTBOX_TIME_LIMIT_MS`: stop cleanly after this time, for a supervisor to start afresh. 0: no limit. */
   readonly timeLimitMs: number;
   /** `OUTBOX_STOP_TIMEOUT_MS`: how long a stop waits for what is in flight. */
   readonly stopTimeoutMs: number;
-  /** `OUTBOX_MONITORING_PORT`: where the own process answers `/metrics` and `/healthz`. 0: nowhere. */
+  /** `OUTBOX_MONITORING_PORT`: the port of `/metrics` and `/healthz`. 0 turns them off. */
   readonly monitoringPort: number;
   /** `OUTBOX_LOW_PRIORITY_TYPES`: message types, separated by commas, of which a relay that is behind publishes only a sample. The rest is lost. */
   readonly lowPriorityTypes?: readonly string[];

@@ -1,3 +1,5 @@
+// Lets the relay claim the next batch while it is still publishing the current one.
+
 /** What a batch knows of the batches before and after it. */
 export interface Handover {
   /** Resolves when the broker has answered the batch before. If it is false, this batch must not be published. */

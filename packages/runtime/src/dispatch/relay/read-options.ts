@@ -4,7 +4,7 @@ import type { OptionalParts, RelayOptions } from './options.js';
 
 export type { RelayOptions };
 
-/** Reads the settings; throws with every fault there is. */
+/** Reads the relay's settings from environment variables. Throws one error that lists every invalid setting. */
 export function readRelayOptions(
   env: Readonly<Record<string, string | undefined>> = process.env,
   parts?: OptionalParts,

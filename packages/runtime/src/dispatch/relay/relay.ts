@@ -1,3 +1,5 @@
+// The relay. It runs the dispatcher on the batches from `row-source`, and reports logs and metrics.
+
 import { performance } from 'perf_hooks';
 import { reasonOf } from '../../brokers/shared/publisher.js';
 import type { Publisher } from '../../brokers/shared/publisher.js';
@@ -22,15 +24,21 @@ import { Overlap } from './overlap.js';
 import { Turns } from './row-source.js';
 import type { Turn } from './row-source.js';
 
+/** The argument of the `Relay` constructor. */
 export interface RelayParts {
+  /** The database that has the outbox table. */
   readonly database: Database;
-  /** The whitelist: message type to route. */
+  /** The routes of the explicit form, by message type. */
   readonly routes: Readonly<Record<string, Route>>;
-  /** The whitelist for rows that carry their own delivery. */
+  /** The routes of captured messages. */
   readonly capturedRoutes?: readonly CapturedRoute[];
+  /** Each route uses the first publisher that serves it. */
   readonly publishers: readonly Publisher[];
+  /** The result of `readRelayOptions`. */
   readonly options: RelayOptions;
+  /** Receives the relay's counters and gauges. */
   readonly metrics: RelayMetrics;
+  /** Receives the relay's log entries. The usual value is `jsonLog`. */
   readonly log: Log;
 }
 
@@ -39,11 +47,9 @@ const sampleEveryMs = 10_000;
 const unroutedSeconds = 30;
 
 /**
- * Publishes the rows of the outbox whose type it has a route for, each at least once. It leaves all others alone.
- *
- * One cycle takes a batch of rows, publishes them, and marks those that the broker confirmed. Any number of relays may run:
- * each passes over the rows that another has taken. Rows are published in the order in which they were stored; with several
- * relays, and after a retry, nothing promises that order, unless it is asked for (`OUTBOX_ORDER`).
+ * Publishes each outbox row whose type it has a route for, at least once. It claims a batch, publishes it, and marks
+ * the confirmed rows as sent. Several relays can run at once. Rows go oldest first, but only `OUTBOX_ORDER` keeps an
+ * aggregate's order across retries and relays.
  */
 export class Relay {
   private readonly destinations: ReadonlyMap<string, Destination>;
@@ -58,7 +64,7 @@ export class Relay {
   private stopping = false;
   private lastSampleAt = -Infinity;
   private hasSampled = false;
-  private lastSignOfLife = performance.now(); // a clock that nobody sets
+  private lastSignOfLife = performance.now(); // monotonic
 
   private readonly parts: RelayParts;
 
@@ -98,12 +104,12 @@ export class Relay {
     await this.running;
   }
 
-  /** A hint that something was stored: the relay looks at once, or once more. It finds it without the hint, too. */
+  /** Makes the relay poll now, because a row was stored. Without this call, the next regular poll finds the row. */
   wake(): void {
     this.dispatcher.wake();
   }
 
-  /** False when the loop stands still. A broker or database that is down does not make it so. */
+  /** Returns false if the loop has stalled. An outage of the broker or the database does not count. */
   isAlive(): boolean {
     const { publishTimeoutMs, brokerWaitMaxMs } = this.parts.options;
     return performance.now() - this.lastSignOfLife < 3 * publishTimeoutMs + 2 * brokerWaitMaxMs + 10_000;
@@ -146,13 +152,16 @@ export class Relay {
     const { log } = this.parts;
     if (dropped.length > 0)
       log('warn', 'messages-dropped', { count: dropped.length, types: [...new Set(dropped.map(({ type }) => type))] });
-    // A database that compares without case can give a row of another type.
+    // A case-insensitive database can return a row of another type.
     for (const { type } of unknown) {
       this.mistakenTypes.add(type);
       this.reportUnknown(type);
     }
     if (late > 0)
-      log('warn', 'lease-over', { count: late, meaning: 'sent after its time: another relay sends it, too' });
+      log('warn', 'lease-over', {
+        count: late,
+        meaning: 'sent after the lease had expired, so another relay may send it too',
+      });
   }
 
   private async sample(): Promise<void> {
@@ -172,7 +181,8 @@ export class Relay {
       if (!this.hasSampled && sample.beforeCutOver > 0) {
         log('warn', 'rows-before-cut-over', {
           count: sample.beforeCutOver,
-          meaning: 'the relay leaves them alone; run the cut-over again, which closes them or hands them over',
+          meaning:
+            'the relay leaves them alone; run the cut-over again, which marks them as sent or hands them to the relay',
         });
       }
       this.hasSampled = true;

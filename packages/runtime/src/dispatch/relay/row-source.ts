@@ -1,3 +1,5 @@
+// Claims a batch of rows for the relay, publishes it, and stores the outcome of each row.
+
 import {
   canLock,
   claimRows,
@@ -20,36 +22,34 @@ import { partsOf } from './options.js';
 import type { Leading, OptionalParts, RelayOptions } from './options.js';
 import type { Handover } from './overlap.js';
 
-/** So many refused messages a relay remembers. */
+/** The maximum number of rejected messages that a relay remembers. */
 const mostRefused = 100_000;
 
-/** What became of one batch. */
+/** The outcome of one batch. */
 export interface Turn extends BatchResult {
   /** Messages that were sent after their lease was over: another relay sends them, too. */
   readonly late: number;
 }
 
 /**
- * Takes rows, publishes them, and marks what became of them.
- *
- * As a rule that is one transaction, which locks the rows. A message that ends the process would then be tried for ever:
- * the count of its attempts is rolled back. So what was tried before is leased instead, which counts the attempt first, and
- * is tried alone; and so are the first batches after a start, since one of their rows may have ended the last relay. When a
- * relay ends with it, it waits as long as after any other failure. What this relay has seen fail without harm to itself goes
- * together again, as soon as one such message gets through.
+ * Processes one batch at a time, normally in one transaction that locks the rows. If a message crashed the process,
+ * that transaction would roll back its attempt count, and it would be retried forever. So a retried row is leased
+ * instead, which commits the attempt first, and is sent alone. The first batches after a start are leased too, because
+ * one of their rows may have crashed the previous relay. Rows that were rejected without a crash are batched again once
+ * one of them succeeds.
  */
 export class Turns {
   private batchesInDoubt = 10;
-  /** Every other batch leaves out what was tried before, so that it does not keep new messages waiting. */
+  /** Every other batch skips retries, so that they do not delay new messages. */
   private isFirstTry = false;
   private wasEmpty = false;
-  /** Messages that the broker refused, and this relay outlived. */
+  /** Messages that the broker rejected, and that did not crash this relay. */
   private readonly refused = new Set<string>();
-  /** How many of them go together: twice as many each time, while all get through. */
+  /** How many of those are retried in one batch. It doubles while all succeed. */
   private together = 1;
   private readonly parts: OptionalParts;
   private readonly leader: Leading | null;
-  /** Halved when a broker does not confirm a batch in time, as all that was not confirmed is sent again; then it grows slowly. */
+  /** Halved after a broker failure, because every unconfirmed message is sent again. It then grows slowly. */
   private batchSize: number;
   private readonly heldUp = new Map<string, number>();
   private readonly types: readonly string[];
@@ -104,7 +104,7 @@ export class Turns {
     await this.leader?.end();
   }
 
-  /** Publishes what it locks, or leases it. */
+  /** Claims rows. It either publishes them under their locks, or returns leases for the caller to publish. */
   private async take(
     transaction: Transaction,
     exceptTypes: readonly string[],
@@ -130,7 +130,7 @@ export class Turns {
     const doubtful = refused === null ? findTriedBefore(this.headsOf(rows)) : null;
     this.isFirstTry = refused !== null || doubtful !== null;
     if (rows.length === 0) return isFirstTry ? nothing : null;
-    if (leader !== null && !(await leader.isMine())) return null; // it stood still while it took the rows
+    if (leader !== null && !(await leader.isMine())) return null; // the leadership expired during the claim
     if (doubtful !== null) return { leases: await this.leaseDoubtful(transaction, doubtful) };
     if (!canLock || hold === 'lease' || refused !== null || this.batchesInDoubt > 0) {
       if (refused === null) this.batchesInDoubt -= 1;
@@ -184,7 +184,7 @@ export class Turns {
     if (this.refused.size < mostRefused) for (const { row } of faulty) this.refused.add(row.id);
   }
 
-  /** Refused messages that go together; null: none do. */
+  /** Returns the rejected rows to retry in one batch, or null if there are too few. */
   private refusedIn(rows: readonly ClaimedRow[]): readonly ClaimedRow[] | null {
     const found = this.together === 1 ? [] : this.headsOf(rows).filter(({ id }) => this.refused.has(id));
     return found.length > 2 ? found.slice(0, Math.max(3, this.together)) : null;
@@ -195,7 +195,7 @@ export class Turns {
     return this.parts.ordering !== undefined && areInOrder(rows) ? this.parts.ordering.headsOf(rows) : rows;
   }
 
-  /** Answers how many rows had another owner by then. */
+  /** Stores each row's outcome. Returns how many sent rows had lost their lease by then. */
   private async settle(transaction: Transaction, result: BatchResult, lease: Lease | null): Promise<number> {
     const until = lease?.until ?? null;
     const leased = new Set(lease?.rows.map(({ id }) => id));
@@ -241,8 +241,8 @@ const nothing: Turn = { sent: [], faulty: [], unknown: [], answered: [], down: [
 type Doubtful = readonly [ClaimedRow, ...ClaimedRow[]];
 
 /**
- * A message that was tried before, with another one that can tell whether the broker is at fault. The one with the fewest
- * attempts comes first: those that were just there when a relay ended are out of the way before the one that ended it.
+ * Returns a row to retry, and a second row that shows whether the broker works. The row with the fewest attempts goes
+ * first, so rows that merely shared a batch with a crash are sent before the one that caused it.
  */
 function findTriedBefore(candidates: readonly ClaimedRow[]): Doubtful | null {
   const [first] = candidates.filter(({ attempts }) => attempts > 0).sort((one, other) => one.attempts - other.attempts);

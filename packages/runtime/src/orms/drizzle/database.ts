@@ -1,27 +1,32 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import { sql } from 'drizzle-orm';
 import type { SQL } from 'drizzle-orm';
 import type { Result } from '../../store/shared/types.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export interface Database extends Pick<Transaction, 'execute'> {
+  /** Opens a transaction. */
   transaction<T>(
     work: (transaction: Transaction) => Promise<T>,
     config?: { isolationLevel?: 'read committed' },
   ): Promise<T>;
 }
 
-/** The handle of a transaction, as the code that saves the state has it, whatever its schema. */
+/** The handle of an open transaction, for any schema. */
 export interface Transaction {
+  /** Runs one statement. */
   execute(query: SQL): PromiseLike<unknown>;
+  /** Only a transaction has this method, which is how `isActive` recognizes one. */
   rollback(): never;
 }
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve('rollback' in transaction);
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Pick<Transaction, 'execute'>,
   statement: string,
@@ -36,7 +41,7 @@ export async function run<Row>(
   return toResult<Row>(await transaction.execute(sql.join(chunks)));
 }
 
-/** node-postgres answers an object, Postgres.js the rows, mysql2 a pair of rows or header, and fields. */
+/** node-postgres returns an object, Postgres.js returns the rows, and mysql2 returns `[rows or header, fields]`. */
 function toResult<Row>(raw: unknown): Result<Row> {
   const answer: unknown =
     Array.isArray(raw) && raw.length === 2 && (Array.isArray(raw[1]) || raw[1] === undefined) ? raw[0] : raw;
@@ -52,7 +57,7 @@ function toResult<Row>(raw: unknown): Result<Row> {
   };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   return database.transaction(work, { isolationLevel: 'read committed' });
 }

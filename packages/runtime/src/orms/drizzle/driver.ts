@@ -1,3 +1,6 @@
+// Tells `enlist` and `withInbox` how to begin a transaction with this library, and how to run a recorded query in it.
+// `scope/orm-transaction/driver-types` describes each method.
+
 import { EventEmitter } from 'events';
 import { sql } from 'drizzle-orm';
 import { hasMethod, propertyOf } from '../../common/reflection.js';

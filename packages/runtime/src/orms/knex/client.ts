@@ -1,3 +1,6 @@
+// Patches Knex's pool, so that a query inside a scope gets the scope's connection. `joinPool` calls it for Knex and
+// MikroORM.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { ignore, isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
 import { enableAsyncHooks } from '../../scope/join/bluebird.js';
@@ -74,7 +77,7 @@ function findBluebird(knex: unknown, target: KnexClient): PromiseConstructor | u
   return propertyOf(destroy.call({}), 'constructor') as PromiseConstructor;
 }
 
-/** Knex keeps the time of `.timeout()` itself, so the driver never sees that option. */
+/** Knex implements `.timeout()` itself, so the driver never sees that option. */
 function watchTimeouts(target: KnexClient): void {
   const own = Object.prototype.hasOwnProperty.call(target, 'query') ? target.query : null;
   target.query = function (connection, query) {

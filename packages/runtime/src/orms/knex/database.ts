@@ -1,18 +1,20 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import type { Knex } from 'knex';
 import type { Result } from '../../store/shared/types.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Knex;
 
-/** The handle of a transaction, as the code that saves the state has it. */
+/** The database library's handle for an open transaction, such as an entity manager, a connection or a session. */
 export type Transaction = Knex.Transaction;
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(transaction.isTransaction === true && !transaction.isCompleted());
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Transaction | Database,
   statement: string,
@@ -27,7 +29,7 @@ export async function run<Row>(
   return toResult<Row>(raw);
 }
 
-/** PostgreSQL answers an object; MySQL a pair of rows or header, and fields; SQLite the rows. */
+/** PostgreSQL returns an object, MySQL returns `[rows or header, fields]`, and SQLite returns the rows. */
 function toResult<Row>(raw: unknown): Result<Row> {
   const answer: unknown =
     (Array.isArray(raw) && Array.isArray(raw[1])) || (Array.isArray(raw) && raw.length === 2 && raw[1] === undefined)
@@ -42,7 +44,7 @@ function toResult<Row>(raw: unknown): Result<Row> {
   return { rows, affected: rowCount ?? affectedRows ?? 0 };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   return database.transaction(work, { isolationLevel: 'read committed' });
 }

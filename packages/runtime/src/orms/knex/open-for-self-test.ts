@@ -1,3 +1,5 @@
+// Opens the database for `self-test/main`, which runs without the application.
+
 import * as knexPackage from 'knex';
 import { find } from '../../common/optional-imports.js';
 import type { Join, Opened } from '../shared/open-database.js';

@@ -1,9 +1,12 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import { CompiledQuery } from 'kysely';
 import type { Transaction as KyselyTransaction } from 'kysely';
 import type { Result } from '../../store/shared/types.js';
 
-/** What the service reaches its database by: a Kysely, whatever its tables. */
+/** The service's Kysely instance, for any schema. */
 export interface Database extends Pick<Transaction, 'executeQuery'> {
+  /** Opens a transaction. */
   transaction(): {
     setIsolationLevel(level: 'read committed'): {
       execute<T>(work: (transaction: Transaction) => Promise<T>): Promise<T>;
@@ -11,15 +14,15 @@ export interface Database extends Pick<Transaction, 'executeQuery'> {
   };
 }
 
-/** The handle of a transaction, as the code that saves the state has it, whatever its tables. */
+/** The handle of an open transaction, for any schema. */
 export type Transaction = Pick<KyselyTransaction<unknown>, 'isTransaction' | 'executeQuery'>;
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(transaction.isTransaction);
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Pick<Transaction, 'executeQuery'>,
   statement: string,
@@ -29,7 +32,7 @@ export async function run<Row>(
   return { rows, affected: Number(numAffectedRows ?? 0) };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   return database.transaction().setIsolationLevel('read committed').execute(work);
 }

@@ -1,3 +1,5 @@
+// Opens the database for `self-test/main`, which runs without the application.
+
 import { Kysely, MysqlDialect, PostgresDialect } from 'kysely';
 import type { Dialect } from 'kysely';
 import { find, load } from '../../common/optional-imports.js';

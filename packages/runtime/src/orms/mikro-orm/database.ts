@@ -1,19 +1,21 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import { IsolationLevel } from '@mikro-orm/core';
 import type { EntityManager } from '@mikro-orm/core';
 import type { Result } from '../../store/shared/types.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = EntityManager;
 
-/** The entity manager of a transaction, as the code that saves the state has it. */
+/** The entity manager of an open transaction. */
 export type Transaction = EntityManager;
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(transaction.isInTransaction());
 }
 
-/** Runs one statement in the transaction, or by itself on the database, without a flush. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement without a flush. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Transaction,
   statement: string,
@@ -34,7 +36,7 @@ export async function run<Row>(
   return { rows, affected: affectedRows };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   return database.fork().transactional(work, { isolationLevel: IsolationLevel.READ_COMMITTED });
 }

@@ -1,3 +1,6 @@
+// Tells `enlist` and `withInbox` how to begin a transaction with this library, and how to run a recorded query in it.
+// `scope/orm-transaction/driver-types` describes each method.
+
 import type { EntityManager, IsolationLevel } from '@mikro-orm/core';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { lastStep, replay, unsupported } from '../../scope/orm-transaction/driver-types.js';

@@ -1,3 +1,5 @@
+// `joinPool` for MikroORM. It joins the Knex pool that MikroORM uses.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
@@ -19,7 +21,7 @@ interface UnitOfWork {
   getExtraUpdates(): ReadonlySet<unknown>;
 }
 
-/** Makes every query of MikroORM 5 or 6 part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
+/** Makes every query of MikroORM 5 or 6 part of the scope that it runs in. Returns its argument. */
 export function joinPool<MikroOrm>(orm: MikroOrm): MikroOrm {
   const manager = propertyOf(orm, 'em');
   const connection = hasMethod(manager, 'getConnection')

@@ -1,3 +1,6 @@
+// Patches the MongoDB driver's collection methods, so that a command inside a scope runs in the scope's session.
+// `joinPool` calls it for the driver, Mongoose and TypeORM.
+
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
@@ -63,7 +66,7 @@ const reads = /^(?:find|findOne|count|countDocuments|distinct|aggregate)$/;
 /** In place of a name, for a bulk of the client or of a builder. */
 const anyCollection = '$any';
 
-/** A transaction has its own concerns. */
+/** Options that clear a command's read and write concerns, because a transaction has its own. */
 const inTransaction: object = { readConcern: undefined, writeConcern: undefined };
 
 const { tests, pools, sessions, outers } = processWide('mongodb', {

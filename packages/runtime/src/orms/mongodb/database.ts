@@ -1,16 +1,19 @@
+// Gives the runtime its collections and sessions through this library. Callers reach it through
+// `store/shared/database`.
+
 import type { ClientSession, Collection, Document, MongoClient } from 'mongodb';
 import { settings } from '../../common/settings.js';
 import { findOlderClient } from './versions.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = MongoClient;
 
-/** The session in whose transaction the code saves the state. */
+/** A session with an open transaction. */
 export type Transaction = ClientSession;
 
 const clients = new WeakMap<Transaction, Database>();
 
-/** Whether what is done with this session can still be rolled back: one without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(transaction.inTransaction());
 }
@@ -24,7 +27,10 @@ export function collectionOf<Fields extends Document>(transaction: Transaction, 
   return client.db(settings.database || undefined).collection<Fields>(name);
 }
 
-/** What the relay works in. Each of its statements is whole by itself: a transaction would keep other relays waiting when this one dies in it. */
+/**
+ * Runs `work` in a session, without a transaction. Each of the relay's commands is atomic, and the transaction of a
+ * relay that died would block the others.
+ */
 export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   // Before version 6, the driver's `withSession` drops the result.
   const session = database.startSession();

@@ -4,7 +4,7 @@ import { clientOf, joinClients } from './client.js';
 import { isVersion3 } from './versions.js';
 
 /**
- * Makes every query of a MongoClient, or of a TypeORM DataSource, part of the `withOutbox` or `withInbox` that it runs in.
+ * Makes every query of a MongoClient, or of a TypeORM DataSource, part of the scope that it runs in.
  * Returns its argument.
  */
 export function joinPool<Client>(client: Client): Client {

@@ -1,3 +1,5 @@
+// Opens the database for `self-test/main`, which runs without the application.
+
 import { MongoClient } from 'mongodb';
 import type { Join, Opened } from '../shared/open-database.js';
 import type { Database } from './database.js';

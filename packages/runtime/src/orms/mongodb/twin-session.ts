@@ -1,3 +1,6 @@
+// Runs a MongoDB transaction that a handler starts in a quiet scope on a second session, the twin. The scope can then
+// delay the commit until the next message is stored. `client` calls it.
+
 import { processWide } from '../../common/process-wide.js';
 import { propertyOf } from '../../common/reflection.js';
 import type { OuterTransaction } from '../../scope/connection/outer-transaction.js';
@@ -24,7 +27,7 @@ const { starters, twins } = processWide('mongodbTwins', {
 /** The collections that the open transaction of each quiet scope has written. */
 export const written = processWide('mongodbWritten', new WeakMap<PoolScope, ReadonlySet<string>>());
 
-/** Notes which sessions a quiet scope starts. Their transactions are its own, and not a caller's. */
+/** Records which sessions a quiet scope starts. Their transactions are its own, and not a caller's. */
 export function watchSessions(clientPrototype: object): void {
   const start = propertyOf(clientPrototype, 'startSession') as (...args: unknown[]) => object;
   Reflect.set(clientPrototype, 'startSession', function (this: object, ...args: unknown[]): object {
@@ -66,7 +69,7 @@ function follow(session: Transaction): void {
 }
 
 /**
- * A second session that runs a transaction of the code's own. The code ends or reuses its session right after the commit,
+ * A second session that runs a transaction opened by the handler. The code ends or reuses its session right after the commit,
  * whereas the twin can keep the transaction open for a message that follows.
  */
 export class Twin {

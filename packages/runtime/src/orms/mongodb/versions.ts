@@ -1,3 +1,5 @@
+// Supports version 3 of the MongoDB driver, which Mongoose 5 also uses.
+
 import { processWide } from '../../common/process-wide.js';
 import { propertyOf } from '../../common/reflection.js';
 
@@ -19,7 +21,10 @@ export function isVersion3(clientClass: unknown): boolean {
   return propertyOf(propertyOf(clientClass, 'prototype'), 'isConnected') !== undefined;
 }
 
-/** By default, version 3 stops reconnecting after half a minute. Later versions reject these options. */
+/**
+ * Returns the connection options for a `MongoClient` class. Version 3 of the driver needs them to keep reconnecting,
+ * and later versions get none.
+ */
 export function optionsFor(clientClass: unknown): object {
   return isVersion3(clientClass) ? { useNewUrlParser: true, useUnifiedTopology: true } : {};
 }

@@ -1,14 +1,17 @@
+// Gives the runtime its collections and sessions through this library. Callers reach it through
+// `store/shared/database`.
+
 import mongoose from 'mongoose';
 import type { ClientSession, Connection, mongo } from 'mongoose';
 import { topologyOf } from '../mongodb/versions.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Connection;
 
-/** The session in whose transaction the code saves the state. */
+/** A session with an open transaction. */
 export type Transaction = ClientSession;
 
-/** Whether what is done with this session can still be rolled back: one without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(transaction.inTransaction());
 }
@@ -23,11 +26,14 @@ export function collectionOf<Fields extends mongo.Document>(
   const isOfSession = (own: unknown): boolean =>
     client === undefined ? topologyOf(own) === topologyOf(transaction) : own === client;
   const connection = mongoose.connections.find((one) => isOfSession(one.getClient()));
-  if (connection?.db === undefined) throw new Error('this session is of no connection of Mongoose');
+  if (connection?.db === undefined) throw new Error('this session does not belong to a Mongoose connection');
   return connection.db.collection<Fields>(name);
 }
 
-/** What the relay works in. Each of its statements is whole by itself: a transaction would keep other relays waiting when this one dies in it. */
+/**
+ * Runs `work` in a session, without a transaction. Each of the relay's commands is atomic, and the transaction of a
+ * relay that died would block the others.
+ */
 export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   // Before version 6, the driver's `withSession` drops the result.
   const session = database.getClient().startSession();

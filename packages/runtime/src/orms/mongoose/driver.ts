@@ -1,3 +1,6 @@
+// Tells `enlist` and `withInbox` how to begin a transaction with this library, and how to run a recorded query in it.
+// `scope/orm-transaction/driver-types` describes each method.
+
 import type { ClientSession, Connection } from 'mongoose';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { allArguments, lastStep, replay, unsupported, withOptions } from '../../scope/orm-transaction/driver-types.js';

@@ -3,7 +3,7 @@ import { isJoinable, requireMember } from '../../scope/connection/pool.js';
 import { joinClients } from '../mongodb/client.js';
 
 /**
- * Makes every query on a connection of Mongoose part of the `withOutbox` or `withInbox` that it runs in. For Mongoose itself
+ * Makes every query on a connection of Mongoose part of the scope that it runs in. For Mongoose itself
  * that is its default connection. Returns its argument.
  */
 export function joinPool<Connection>(given: Connection): Connection {

@@ -1,3 +1,5 @@
+// Opens the database for `self-test/main`, which runs without the application.
+
 import mongoose from 'mongoose';
 import { optionsFor } from '../mongodb/versions.js';
 import type { Join, Opened } from '../shared/open-database.js';

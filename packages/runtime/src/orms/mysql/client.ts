@@ -1,3 +1,5 @@
+// Patches a mysql2 or mysql pool for `joinPool`, so that a query inside a scope runs on the scope's connection.
+
 import { EventEmitter } from 'events';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { inTrace } from '../../prove/trace.js';

@@ -1,16 +1,18 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import type { Connection, Pool, ResultSetHeader } from 'mysql2/promise';
 import type { Result } from '../../store/shared/types.js';
 import { withPromises } from './promises.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Pool;
 
-/** The connection on which the code that saves the state has begun its transaction. */
+/** A connection with an open transaction. */
 export type Transaction = Connection;
 
 const statusInTransaction = 1; // SERVER_STATUS_IN_TRANS of the protocol
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export async function isActive(transaction: Transaction): Promise<boolean> {
   const [{ serverStatus }] = await withPromises(transaction).query<ResultSetHeader & { readonly serverStatus: number }>(
     'DO 0',
@@ -18,7 +20,7 @@ export async function isActive(transaction: Transaction): Promise<boolean> {
   return (serverStatus & statusInTransaction) !== 0;
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Transaction | Database,
   statement: string,
@@ -30,7 +32,7 @@ export async function run<Row>(
     : { rows: [], affected: answer.affectedRows };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   const connection = await withPromises(database).getConnection();
   let isUsable = true;

@@ -1,3 +1,5 @@
+// Opens the database for `self-test/main` with the older `mysql` driver.
+
 import { createPool } from 'mysql';
 import type { Join, Opened } from '../shared/open-database.js';
 import type { Database } from './database.js';

@@ -1,3 +1,5 @@
+// Gives the callback-only `mysql` driver the promise API that the runtime uses.
+
 type Callback = (error: unknown, ...results: unknown[]) => void;
 type Methods = Record<string, ((...args: unknown[]) => unknown) | undefined>;
 

@@ -1,3 +1,5 @@
+// Patches a pg pool for `joinPool`, so that a query inside a scope runs on the scope's connection.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';

@@ -1,24 +1,26 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import type { ClientBase, Pool } from 'pg';
 import type { Result } from '../../store/shared/types.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = Pool;
 
-/** The client on which the code that saves the state has begun its transaction. */
+/** A connection with an open transaction. */
 export type Transaction = ClientBase;
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export async function isActive(transaction: Transaction): Promise<boolean> {
   const { getTransactionStatus } = transaction as { readonly getTransactionStatus?: () => string | null };
   if (getTransactionStatus !== undefined) return getTransactionStatus.call(transaction) === 'T';
-  // Older clients do not tell, but the server does: it has savepoints in transactions only.
+  // Older clients do not report it, but SAVEPOINT succeeds only inside a transaction.
   return transaction.query('SAVEPOINT outbox').then(
     () => true,
     () => false,
   );
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Transaction | Database,
   statement: string,
@@ -28,7 +30,7 @@ export async function run<Row>(
   return { rows: rows as Row[], affected: rowCount ?? 0 };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export async function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   const client = await database.connect();
   let fault: Error | undefined;
@@ -38,7 +40,7 @@ export async function inTransaction<T>(database: Database, work: (transaction: T
     await client.query('COMMIT');
     return result;
   } catch (error) {
-    // A connection that can't even roll back is of no use to anybody.
+    // Discard a connection that cannot roll back.
     await client.query('ROLLBACK').catch((reason: unknown) => {
       fault = reason instanceof Error ? reason : new Error(String(reason));
     });

@@ -1,3 +1,5 @@
+// Wraps the `sql` object of Postgres.js for `joinPool`, so that a query inside a scope runs on the scope's connection.
+
 import { readFile } from 'fs';
 import { processWide } from '../../common/process-wide.js';
 import { hasMethod, propertyOf } from '../../common/reflection.js';

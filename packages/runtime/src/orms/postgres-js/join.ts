@@ -5,7 +5,7 @@ import { joinDriverPool } from '../sql-client.js';
 import { isPostgresJs, joinPostgresJs } from './client.js';
 
 /**
- * Makes every query on the `sql` of Postgres.js, or on a Pool of pg, part of the `withOutbox` or `withInbox` that it runs in.
+ * Makes every query on the `sql` of Postgres.js, or on a Pool of pg, part of the scope that it runs in.
  * It also takes the database object of Drizzle. Use the result: a tagged template joins only through that.
  */
 export function joinPool<Pool>(pool: Pool): Pool {

@@ -1,10 +1,12 @@
+// Describes and checks the private members of a Prisma client that `join` uses, and classifies Prisma's requests.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { isJoinable, requireMember } from '../../scope/connection/pool.js';
 import type { Statement } from '../../scope/connection/pool.js';
 import { hasCode } from '../../store/shared/database-errors.js';
 
-/** What a request names its transaction by. Only an interactive one is made here. */
+/** Identifies the transaction of a request. The runtime creates only interactive ones (`itx`). */
 export interface Descriptor {
   readonly kind: 'itx' | 'batch';
   readonly id: string | number;

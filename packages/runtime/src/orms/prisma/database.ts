@@ -1,28 +1,33 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import type { Result } from '../../store/shared/types.js';
 
 /** The handle of a transaction, as `$transaction(async (tx) => …)` gives it. Prisma makes its types for each project: this is what they have in common. */
 export interface Transaction {
+  /** Runs a statement, and returns its rows. */
   $queryRawUnsafe<T = unknown>(statement: string, ...values: unknown[]): PromiseLike<T>;
+  /** Runs a statement, and returns the number of changed rows. */
   $executeRawUnsafe(statement: string, ...values: unknown[]): PromiseLike<number>;
 }
 
-/** What the service reaches its database by: its `PrismaClient`. */
+/** The service's `PrismaClient`. */
 export interface Database extends Transaction {
+  /** Runs `work` in an interactive transaction. */
   $transaction<T>(
     work: (transaction: Transaction) => Promise<T>,
     options?: { readonly isolationLevel?: 'ReadCommitted'; readonly timeout?: number },
   ): Promise<T>;
 }
 
-/** Longer than anything that is done in a transaction of its own: after this time Prisma rolls it back. */
+/** Prisma rolls a transaction back after this time, so it must exceed the longest work of `inTransaction`. */
 const longestMs = 120_000;
 
-/** Whether what is done with this handle can still be rolled back: the client itself commits each statement, and it alone can connect. */
+/** Whether the handle is a transaction. Only the client itself has `$connect`. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve((transaction as { readonly $connect?: unknown }).$connect === undefined);
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Transaction,
   statement: string,
@@ -34,7 +39,7 @@ export async function run<Row>(
   return { rows, affected: rows.length };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/** Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects. */
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   // Accelerate rejects a timeout above its own limit, so there the client's setting applies.
   const { _engineConfig: config } = database as { readonly _engineConfig?: { readonly accelerateUrl?: string } };

@@ -1,3 +1,5 @@
+// `joinPool` for Prisma. It intercepts the client's requests, and runs those inside a scope in the scope's transaction.
+
 import { processWide } from '../../common/process-wide.js';
 import { currentTrace, traceStatement } from '../../prove/trace.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
@@ -19,7 +21,7 @@ import { joinReplicas } from './replicas.js';
 const databases = processWide<object[]>('prismaDatabases', []);
 
 /**
- * Makes every query of a Prisma client, and of its extensions, part of the `withOutbox` or `withInbox` that it runs in.
+ * Makes every query of a Prisma client, and of its extensions, part of the scope that it runs in.
  * Returns its argument. The pool below the client cannot be joined: Prisma batches the queries of different requests.
  */
 export function joinPool<Client>(client: Client): Client {
@@ -58,7 +60,7 @@ class PrismaPool implements Pool<PrismaConnection> {
   readonly isInterchangeable = true;
   private readonly send: Internals['_requestHandler']['request'];
   private readonly control: Internals['_engine']['transaction'];
-  /** The descriptors of the generated code's own statements. */
+  /** The descriptors of the runtime's own statements. */
   private readonly own = new WeakSet<Descriptor>();
   /** By the id of a transaction: those that were opened in a scope, and real ones that a scope has met. */
   private readonly leases = new Map<unknown, Loan<PrismaConnection>>();

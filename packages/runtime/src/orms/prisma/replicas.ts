@@ -1,3 +1,5 @@
+// Keeps a scope's reads away from Prisma's read replicas, which cannot see its uncommitted write. `join` calls it.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { joined } from '../../scope/connection/pool.js';
 import { isWriting } from '../../scope/join/current-scope.js';
@@ -7,7 +9,7 @@ interface Operation {
   query(args: unknown): unknown;
 }
 
-/** What @prisma/extension-read-replicas adds to a client. */
+/** What `@prisma/extension-read-replicas` adds to a client. */
 interface ReplicaExtension {
   readonly client: Record<'$primary' | '$replica', (this: unknown) => unknown>;
   readonly query: { $allOperations: (operation: Operation) => unknown };

@@ -1,3 +1,6 @@
+// `joinPool` for Sequelize. It patches the connection manager, so that a query inside a scope gets the scope's
+// connection.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { currentTrace, inTrace } from '../../prove/trace.js';
 import type { Trace } from '../../prove/trace.js';
@@ -41,7 +44,7 @@ const ownCheckout = { useMaster: true };
 const tracedCheckouts = new WeakMap<object, Trace>();
 const dialects = { postgresql: /^postgres$/, mysql: /^(?:mysql|mariadb)$/ };
 
-/** Makes every query of a Sequelize object part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
+/** Makes every query of a Sequelize object part of the scope that it runs in. Returns its argument. */
 export function joinPool<Sequelize>(sequelize: Sequelize): Sequelize {
   const options = propertyOf(sequelize, 'options');
   const dialect = propertyOf(options, 'dialect');

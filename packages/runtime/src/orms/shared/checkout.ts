@@ -1,10 +1,13 @@
+// Helps `joinPool` replace the method that checks a connection out of a pool, without bypassing the application's
+// overrides.
+
 import { processWide } from '../../common/process-wide.js';
 import { propertyOf } from '../../common/reflection.js';
 import { log } from '../../telemetry/logger.js';
 
 type Method = (...args: unknown[]) => unknown;
 
-/** By the method of a library's class: the pools that have their own in its place. */
+/** For each patched method of a library's class: the replacement that each pool has. */
 const replacements = processWide('replacements', new WeakMap<Method, WeakMap<object, Method>>());
 
 /**

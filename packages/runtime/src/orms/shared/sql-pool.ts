@@ -1,3 +1,6 @@
+// The part of `joinPool` that the SQL drivers share. Inside a scope, `SqlPool` hands out proxies of the scope's
+// connection. `Watch` tracks the transactions on all other connections, because a scope may write in one of them.
+
 import { currentTrace, inTrace, traceStatement } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { OuterTransaction } from '../../scope/connection/outer-transaction.js';
@@ -20,18 +23,18 @@ export type Route<Raw> = <T>(statement: Statement, send: Send<Raw, T>) => Promis
 /** What differs between the drivers. */
 export interface Client<Raw extends object> {
   readonly dialect: 'postgresql' | 'mysql';
-  /** Runs a statement of the generated code. `command` is PostgreSQL's answer to it. `isPatient` lifts the client's timeout. */
+  /** Runs a statement of the runtime. `command` is PostgreSQL's answer to it. `isPatient` lifts the client's timeout. */
   query(
     raw: Raw,
     statement: string,
     values: readonly unknown[],
     isPatient?: boolean,
   ): Promise<{ rows: unknown[]; affected: number; command?: string }>;
-  /** Returns what sends several statements in one round trip, through `plain`. That resolves to the last answer. */
+  /** Returns a function that sends several statements through `plain` in one round trip, and resolves to the last response. */
   batchOf?(raw: Raw, plain: Raw): ((statements: readonly Batched[]) => Promise<string>) | null;
-  /** Has `watch` see the statements of a real connection. Returns the way past it. */
+  /** Passes a real connection's statements through `watch`. Returns a connection that bypasses it. */
   watch(raw: Raw, watch: Watch<Raw>): Raw;
-  /** Returns what a borrower gets. */
+  /** Returns the proxy connection that a borrower gets. */
   standIn(raw: Raw, route: Route<Raw>, lease: Loan<SqlConnection<Raw>>): Raw;
 }
 
@@ -43,13 +46,13 @@ export interface Source<Raw> {
   findExtra?(): Source<Raw> | null;
   readonly hasHiddenHooks?: boolean;
   readonly hidesFailedCommits?: boolean;
-  /** Runs the application's listeners for a stand-in, as the pool does for a real connection. */
+  /** Runs the application's pool listeners for a proxy connection, as the pool does for a real one. */
   emit?(event: 'acquire' | 'release', standIn: Raw): void;
 }
 
 const leases = new WeakMap<object, { release(isBroken: boolean): void }>();
 
-/** Gives a stand-in back. Returns false for a real connection. */
+/** Releases a proxy connection. Returns false for a real one. */
 export function releaseStandIn(connection: object, isBroken: boolean): boolean {
   const lease = leases.get(connection);
   lease?.release(isBroken);
@@ -58,7 +61,7 @@ export function releaseStandIn(connection: object, isBroken: boolean): boolean {
 
 const timed = new WeakSet<object>();
 
-/** Notes that a library above the driver may stop waiting for the statements of a stand-in. */
+/** Records that a library above the driver may time out the statements of a proxy connection. */
 export function noteTimeout(standIn: object): void {
   timed.add(standIn);
 }
@@ -89,7 +92,7 @@ export class SqlPool<Raw extends object> implements Pool<SqlConnection<Raw>> {
     activate();
   }
 
-  /** Returns a stand-in for the connection of the caller's scope, or null if the caller has to get a real one. */
+  /** Returns a proxy of the connection of the caller's scope, or null if the caller needs a real connection. */
   borrow(): Promise<Raw> | null {
     let standIn: Raw | undefined;
     const borrowed = currentScope()?.borrow(this, () => standIn && this.source.emit?.('release', standIn)) ?? null;

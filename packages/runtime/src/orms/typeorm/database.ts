@@ -1,18 +1,20 @@
+// Runs the runtime's own SQL and transactions through this library. Callers reach it through `store/shared/database`.
+
 import type { DataSource, EntityManager } from 'typeorm';
 import type { Result } from '../../store/shared/types.js';
 
-/** What the service reaches its database by. */
+/** The object through which the service reaches its database: a pool, client or data source, depending on the library. */
 export type Database = DataSource;
 
-/** The handle of a transaction, as the code that saves the state has it. */
+/** The database library's handle for an open transaction, such as an entity manager, a connection or a session. */
 export type Transaction = EntityManager;
 
-/** Whether what is done with this handle can still be rolled back: a handle without a transaction commits each statement. */
+/** Whether the handle has an open transaction. Without one, each statement would commit by itself. */
 export function isActive(transaction: Transaction): Promise<boolean> {
   return Promise.resolve(transaction.queryRunner?.isTransactionActive === true);
 }
 
-/** Runs one statement in the transaction, or by itself on the database. `Row` is what the statement gives back: its author knows. */
+/** Runs one statement, in a transaction or directly on the database. `Row` is the unchecked type of the result rows. */
 export async function run<Row>(
   transaction: Transaction | Database,
   statement: string,
@@ -40,7 +42,10 @@ function toResult<Row>(answer: unknown): Result<Row> {
     : { rows: answer as Row[], affected: answer.length };
 }
 
-/** A transaction of its own: commits when `work` resolves, rolls back when it rejects. */
+/**
+ * Runs `work` in a new READ COMMITTED transaction, which commits if `work` resolves and rolls back if it rejects.
+ * The variants for MongoDB only open a session, without a transaction.
+ */
 export function inTransaction<T>(database: Database, work: (transaction: Transaction) => Promise<T>): Promise<T> {
   return database.transaction('READ COMMITTED', work);
 }

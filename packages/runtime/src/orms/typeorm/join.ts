@@ -1,3 +1,5 @@
+// `joinPool` for TypeORM. It joins the pool of the database driver that TypeORM uses.
+
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
 import { activate } from '../../scope/join/activate.js';
@@ -14,7 +16,10 @@ interface Driver {
 
 const types = { postgresql: /^(?:postgres|cockroachdb)$/, mysql: /^(?:mysql|mariadb)$/ };
 
-/** Makes every query of a TypeORM DataSource part of the `withOutbox` or `withInbox` that it runs in. Returns its argument. */
+/**
+ * Makes every query inside a scope use that scope's transaction. Call it once at start-up with your pool, client or
+ * data source, and use the value that it returns.
+ */
 export function joinPool<DataSource>(dataSource: DataSource): DataSource {
   const type = propertyOf(propertyOf(dataSource, 'options'), 'type');
   if (!isJoinable(typeof type === 'string' && types[client.dialect].test(type), 'a DataSource')) return dataSource;

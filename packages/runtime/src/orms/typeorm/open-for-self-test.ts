@@ -1,3 +1,5 @@
+// Opens the database for `self-test/main`, which runs without the application.
+
 import type { Database } from '../../store/shared/database.js';
 import type { Join, Opened } from '../shared/open-database.js';
 import { connect, createDataSource, disconnect } from './versions.js';

@@ -1,3 +1,5 @@
+// On MySQL, skips the transaction that TypeORM opens for a single-row `save` in a quiet scope. `join` calls it.
+
 import { propertyOf } from '../../common/reflection.js';
 import { joined } from '../../scope/connection/pool.js';
 import { openFrame } from '../../scope/state/frames.js';

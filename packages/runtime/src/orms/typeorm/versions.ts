@@ -1,3 +1,5 @@
+// Creates, connects and closes a data source in the same way for TypeORM 0.2 and later versions.
+
 import * as typeorm from 'typeorm';
 import type { Database } from '../../store/shared/database.js';
 
@@ -11,15 +13,18 @@ interface Lifecycle {
   close?(): Promise<unknown>;
 }
 
+/** Creates a TypeORM data source, or a connection in TypeORM 0.2. */
 export function createDataSource(options: object): Database {
   const create: unknown = Reflect.get(typeorm, 'DataSource') ?? Reflect.get(typeorm, 'Connection');
   return new (create as new (options: object) => Database)(options);
 }
 
+/** Connects a TypeORM data source, unless it is connected already. */
 export async function connect(source: Lifecycle): Promise<void> {
   if (!isConnected(source)) await (source.initialize?.() ?? source.connect?.());
 }
 
+/** Closes a TypeORM data source, if it is connected. */
 export async function disconnect(source: Lifecycle): Promise<void> {
   if (isConnected(source)) await (source.destroy?.() ?? source.close?.());
 }

@@ -1,13 +1,13 @@
 import type { DataSource } from 'typeorm';
 import { SqlNames } from '../../store/shared/sql-names.js';
 
-/** What TypeORM tells of a statement, from 0.3.18 on. Older ones tell nothing, and the relay finds by itself what was stored. */
+/** TypeORM's query event, from 0.3.18 on. Older versions have none, so the relay finds new rows only by polling. */
 interface Told {
   readonly query: string;
   readonly queryRunner: object;
 }
 
-/** Calls `wake` after each commit of this process that stored something in the outbox. */
+/** With TypeORM: calls `wake` after each commit in this process that has stored an outbox row. */
 export function wakeOnCommit(dataSource: DataSource, wake: () => void): void {
   const storing = new WeakSet<object>();
   const insert = `INSERT INTO ${bare(new SqlNames('"').outbox)} `;

@@ -1,3 +1,6 @@
+// Intercepts a handler's call to its broker client, turns it into outbox rows, and delays the send until they are
+// committed. For a quiet scope, it passes the call to `quiet-publish`.
+
 import { types } from 'util';
 import { expectCall, reportsResult, watchResult, watchSend } from '../../brokers/direct-publish.js';
 import type { Bus, ClientCall } from '../../brokers/shared/bus.js';
@@ -26,9 +29,9 @@ import type { Call, ReadRows, Send } from './read-rows.js';
 export type { Bus, ClientCall };
 
 /**
- * Inside `withOutbox`, stores the message of one call and sends it after the commit:
- * `await capture(kafkaBus, producer).send(record)`. Outside a scope it returns the client.
- * Directly in `withInbox` it only waits with the send until the commit.
+ * Wraps a broker client for one call: `await capture(kafkaBus, producer).send(record)`. Inside a scope, the message is
+ * stored, and at `dual-publish` it is sent after the commit. Outside a scope, the client is called as usual. Directly
+ * inside `withInbox`, the send waits for the commit but is not stored.
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
@@ -68,7 +71,10 @@ function unconnected<Client>(frame: Frame, bus: Bus): Client {
   return new Proxy({}, { get }) as Client;
 }
 
-/** Like `capture`, for a send that needs more than one call, such as opening a channel first. All of `send` is deferred. */
+/**
+ * Like `capture`, for a publish that takes several steps, such as opening a channel first. `call` describes the message
+ * to store, and the whole `send` callback runs after the commit.
+ */
 export function captureCall<Args extends unknown[] | [], Result>(
   bus: Bus,
   call: ClientCall<Args>,
@@ -76,9 +82,9 @@ export function captureCall<Args extends unknown[] | [], Result>(
 ): Result {
   const frame = frameFor(bus);
   if (frame === null) return publish(null, bus, call, (args) => send(...(args as Args))) as Result;
-  // The guard of a publisher that is not async has to throw in its place.
+  // If the client is missing, the callback's own check must throw synchronously, as it would without a scope.
   if (call.isGuarded === true && !call.client && !storesWithoutClient(frame, bus)) return send(...call.args);
-  // The callback for a function of a package is nothing but its call, so it has that call's result.
+  // With `callBus`, the callback only makes the library call, so its result is the result of the send.
   const isPlain = bus.transport === 'call';
   const given = isPlain ? { ...call, notesSend: true } : call;
   let hasRun = false;
@@ -94,9 +100,9 @@ export function captureCall<Args extends unknown[] | [], Result>(
 }
 
 /**
- * Sets the mode for the sends of one call, and their routes if given, where the scope cannot tell them from others to their destination.
- * With 'recovered', the error of a send that recovery takes over passes through the publisher's own code, and stops here.
- * With 'withdrawn', a quiet scope treats the sends as under `withdraw`, whatever it does with its others.
+ * Runs `call` with its own `SendMode`, and its own routes if you pass any. With `'recovered'`, an outage error reaches
+ * the code inside `call`, so that it can reconnect, but not the caller. With `'withdrawn'`, a quiet scope deletes the
+ * row of a failed send, as with the option `withdraw`.
  */
 export function sendAs<T>(
   send: SendMode | 'recovered' | 'withdrawn',
@@ -294,7 +300,7 @@ function withOwnIds(bus: Bus, call: Call): readonly unknown[] {
   }
 }
 
-/** Defers a send as it is written. The bus is asked only for what the caller gets in place of the broker's answer. */
+/** Delays a send without storing it. The bus only provides the placeholder that the caller gets. */
 function postpone(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const callback = call.args[call.args.length - 1];
   const { options } = frame;

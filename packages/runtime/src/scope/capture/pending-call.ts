@@ -1,3 +1,5 @@
+// Passes the result of a delayed client call to the handler, which already has a promise or an observable for it.
+
 import type { LateCall } from '../../brokers/shared/bus.js';
 
 type Listener = (value: unknown) => void;
@@ -5,7 +7,7 @@ type Listener = (value: unknown) => void;
 /** Holds the listeners of a call until it is made. */
 export class PendingCall implements LateCall {
   withdraw: LateCall['withdraw'] = () => Promise.resolve(false);
-  /** What the code gets for a send that recovery has taken over. */
+  /** The placeholder that the handler gets if recovery takes the send over. */
   standIn: unknown;
   private outcome: ((onResult: Listener, onError: Listener) => void) | null = null;
   private readonly listeners: [Listener, Listener][] = [];

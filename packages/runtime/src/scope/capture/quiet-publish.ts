@@ -1,4 +1,5 @@
-// A publish in a quiet scope: it is stored, committed, and then made in its place.
+// Handles a captured publish in a quiet scope: the message is stored and committed, and then the client is called. The
+// handler gets the client's result, or a placeholder if it cannot wait for the send.
 import { AsyncResource } from 'async_hooks';
 import { reportsResult } from '../../brokers/direct-publish.js';
 import type { Bus } from '../../brokers/shared/bus.js';
@@ -36,7 +37,7 @@ interface Prepared extends ReadRows {
   /** The arguments for a client that answers the code itself. */
   readonly liveArgs: readonly unknown[];
   readonly callback: Callback | null;
-  /** Gives the callback the stand-in for the broker's answer. */
+  /** Calls the handler's callback with the placeholder. */
   answerCallback(): void;
 }
 
@@ -199,7 +200,7 @@ function reportLater(stored: Promise<OnSent | undefined>): OnSent {
   });
 }
 
-/** Makes a call whose rows are not stored yet. Its note and its withdrawal wait for them. */
+/** Calls the client before the rows are stored. Marking or deleting them waits until they are. */
 function runNow(message: Unsent, run: QuietMessage['run']): QuietMessage {
   type Hooks = Parameters<QuietMessage['run']>;
   let give: ((hooks: Hooks) => void) | undefined;

@@ -36,7 +36,7 @@ export function newId(): string {
   return `${eventId.slice(0, 19)}b0c5-e1${eventId.slice(26)}`;
 }
 
-/** A message that no route allows is stored all the same. The relay then marks it as failed, and it can be retried. */
+/** A message that no route allows is stored anyway. The relay then marks it as failed, and it can be retried. */
 function routeOf(routes: readonly CapturedRoute[], { destination, name }: Delivery): CapturedRoute | undefined {
   const allowing = routes.filter((route) => allows(route, destination));
   // A type has a suffix if its event's name has another route.

@@ -1,3 +1,6 @@
+// Classifies the application's SQL as a read, a write, transaction control, or a statement that cannot share the
+// scope's transaction. The joined pools call it for each statement in a scope.
+
 import { maskIds } from '../../prove/trace-text.js';
 import { currentTrace } from '../../prove/trace.js';
 import { findMysqlSettings, findPostgresSettings } from './parse-settings.js';

@@ -1,3 +1,5 @@
+// Finds out, and caches, whether a MySQL server accepts writes at READ COMMITTED.
+
 import { performance } from 'perf_hooks';
 import { hasCode } from '../../store/shared/database-errors.js';
 import { limits } from './pool.js';

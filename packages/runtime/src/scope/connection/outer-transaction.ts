@@ -1,3 +1,6 @@
+// Tracks a transaction that the application has opened, so that a scope can store messages in it and send them after
+// its commit.
+
 import { clearTimeout, setTimeout } from 'timers';
 import { checkRows, dropsSend } from '../../prove/crash-pass.js';
 import { findTracedRow, isTracing } from '../../prove/trace.js';
@@ -8,13 +11,13 @@ import { limits } from './pool.js';
 import type { Pool, Statement } from './pool.js';
 import { SavepointLog } from './savepoint-log.js';
 
-/** What a scope leaves with a transaction that is not its own. */
+/** The callbacks that a scope registers on a transaction of the application. */
 export interface Follower {
   beforeCommit?(): Promise<void>;
   /** Never rejects. */
   afterCommit?(): Promise<void>;
   afterRollBack?(): void;
-  /** Called if the code seems to end the transaction neither way. It may still do so. */
+  /** Called if the application seems to have left the transaction open. It may still commit or roll back. */
   whenLeftOpen?(): void;
 }
 
@@ -59,7 +62,7 @@ export class OuterTransaction {
     this.timer = null;
   }
 
-  /** Notes in the trace that messages have their rows here. A crash pass reads those at once, since a test may never commit. */
+  /** Records in the trace that messages have their rows here. A crash pass reads those at once, since a test may never commit. */
   async traceRows(messages: readonly Deferred[]): Promise<void> {
     if (!isTracing()) return;
     const mark = (isUncommitted: boolean): void => {

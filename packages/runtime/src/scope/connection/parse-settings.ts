@@ -1,3 +1,5 @@
+// Finds the session settings that a SQL statement changes, for `classify-statement`.
+
 import type { Statement } from './pool.js';
 
 type Changes = NonNullable<Statement['changes']>;

@@ -13,7 +13,7 @@ export interface PoolScope {
   borrow<Real extends Connection>(pool: Pool<Real>, beforeRelease?: () => void): Borrowed<Real> | null;
   /** Prepares for a statement on a real connection, which may have a transaction of its own. */
   meet(statement: Statement, pool: Pool, outer: OuterTransaction | null): Promise<void>;
-  /** Prepares for a call that no lease stands behind and that cannot be part of the transaction. */
+  /** Prepares for a call that has no lease and cannot be part of the transaction. It may commit early. */
   stepAside(reason: EarlyReason): Promise<void>;
   /** Called after a savepoint of an outer transaction. */
   markMessages(outer: OuterTransaction): void;
@@ -24,9 +24,9 @@ export interface Borrowed<Real> {
   readonly shared: { connect(): Promise<Real> };
 }
 
-/** What a borrower has in place of a connection. */
+/** One checkout from a joined pool. The lease classes of both kinds of scope implement it. */
 export interface Loan<Real> {
-  /** Null if it has got a connection of its own, which knows. */
+  /** Null if the borrower has moved to a real connection. Ask that connection instead. */
   readonly isInTransaction: boolean | null;
   /** Runs a statement after the borrower's earlier ones. */
   run<T>(statement: Statement, send: Send<Real, T>): Promise<T | Answer>;

@@ -1,3 +1,6 @@
+// The interfaces through which scopes use any joined pool, with the scopes' limits and the checks of `joinPool`. The
+// folders in `orms/` implement them.
+
 import { processWide } from '../../common/process-wide.js';
 import { propertyOf } from '../../common/reflection.js';
 import type { Handle } from '../../store/run.js';
@@ -27,7 +30,7 @@ export interface Connection {
   /** Rejects unless the database has committed. If it `isPatient`, the client's timeout does not apply. */
   commit(isPatient?: boolean): Promise<unknown>;
   rollBack(): Promise<unknown>;
-  /** Returns what runs statements and commits in one round trip, or null if the client cannot do that now. */
+  /** Returns a function that runs statements and commits in one round trip, or null if the client cannot do that now. */
   findBatchCommit?(): ((statements: readonly Batched[]) => Promise<unknown>) | null;
   release(isBroken: boolean): void;
   /** Returns true, and follows it from now on, if an earlier borrower has left a transaction open, as tests do that roll back. */
@@ -108,12 +111,12 @@ export class Answer {
   }
 }
 
-/** An answer may come from another copy of the run time, so `instanceof` would not do. */
+/** An answer may come from another copy of the runtime, so `instanceof` would not do. */
 export function isAnswer(result: unknown): result is Answer {
   return propertyOf(result, 'isOutboxAnswer') === true;
 }
 
-/** The pools, clients and prototypes that any copy of the run time has joined. */
+/** The pools, clients and prototypes that any copy of the runtime has joined. */
 export const joined = processWide('joined', new WeakSet<object>());
 
 /** Times are in milliseconds. */
@@ -137,7 +140,7 @@ export const limits = {
 };
 
 export function ignore(): void {
-  // The caller has the error that matters.
+  // Intentionally empty: the error is reported elsewhere, or does not matter.
 }
 
 /** Returns the pool below the database object of Drizzle or pg-promise, or else its argument. */

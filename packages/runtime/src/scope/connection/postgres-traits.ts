@@ -1,3 +1,5 @@
+// Reads and caches the PostgreSQL settings that decide how a quiet scope can delay a commit.
+
 import { performance } from 'perf_hooks';
 import { limits } from './pool.js';
 import type { Connection, Pool } from './pool.js';

@@ -1,4 +1,4 @@
-/** What has happened in a transaction, and the savepoints between, to tell what a rollback undoes. */
+/** Logs a transaction's events and savepoints, so that a scope can tell which events a rollback undoes. */
 export class SavepointLog<Entry> {
   readonly entries: Entry[] = [];
   private readonly savepoints: { readonly name: string; readonly length: number }[] = [];

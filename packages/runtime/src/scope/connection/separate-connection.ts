@@ -1,4 +1,5 @@
-// Statements of the outbox that run on a connection of their own.
+// Tracks the joined pools, and runs the runtime's own statements on a connection outside any scope, for example to mark
+// rows as sent.
 import { clearTimeout, setTimeout } from 'timers';
 import { processWide } from '../../common/process-wide.js';
 import { isTestRun } from '../../common/test-doubles.js';
@@ -16,7 +17,7 @@ const known = processWide<{ joined: Pool | null; used: Pool | null }>('pools', {
 /** Oldest first. A process that makes pools again and again without closing them must not keep them all. */
 const open = processWide('openPools', new Set<Pool>());
 const maxOpen = 8;
-/** For clients that are made later than their join. Each notes its pool if there is one by now. */
+/** Callbacks for clients that connect after `joinPool`. Each registers its pool if that exists by now. */
 export const lateJoins = processWide<(() => void)[]>('lateJoins', []);
 
 export function notePool(pool: Pool, state: 'joined' | 'used' | 'closed'): void {
@@ -36,7 +37,8 @@ export function findProcessPool(): Pool | null {
 }
 
 export function notesIn(pool: Pool, isQuiet = false): (ids: readonly string[]) => void {
-  // A note that waits may follow the close of its pool. Prisma and MongoDB would connect again, and Jest fails on a late warning.
+  // A delayed update may run after the pool has closed. Prisma and MongoDB would reconnect, and Jest fails on a late
+  // warning.
   const mayGather = isQuiet && !isTestRun && pool.dialect !== 'mongodb' && pool.isInterchangeable !== true;
   const alone = (work: Work, isOneStatement?: boolean): Promise<void> => runAlone(pool, work, isOneStatement);
   return Object.assign((ids: readonly string[]) => noteSent(pool, ids, alone, mayGather), { runAlone: alone });

@@ -1,3 +1,5 @@
+// Keeps session settings, such as a role or a search path, separate for the borrowers that share a scope's connection.
+
 import { performance } from 'perf_hooks';
 import { propertyOf } from '../../common/reflection.js';
 import type { Runner } from '../../store/run.js';
@@ -72,7 +74,7 @@ export class Session {
     }
   }
 
-  /** What a borrower set last stays on the connection. What it set for its own queries leaves with it. */
+  /** If the borrower's last statement changed a setting, its settings become the defaults. Otherwise they are discarded. */
   release(borrower: BorrowerSettings): void {
     if (this.holder === borrower) this.holder = null;
     this.reserved.forEach((owner, name) => owner === borrower && this.reserved.delete(name));

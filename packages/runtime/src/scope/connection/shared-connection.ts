@@ -1,3 +1,6 @@
+// The one real connection that a scope's queries share, with its transaction and savepoints. Both kinds of scope use
+// it.
+
 import { propertyOf } from '../../common/reflection.js';
 import { traceTransaction } from '../../prove/trace.js';
 import type { Handle } from '../../store/run.js';
@@ -22,7 +25,7 @@ export interface OpenTransaction {
 /** The one real connection of a scope, and its transaction. Its methods are called one at a time. */
 export class SharedConnection<Real extends Connection> {
   hasBegun = false;
-  /** Whether the transaction holds a write that the legacy code would have committed by now. */
+  /** Whether the transaction holds a write that the original code would have committed by now. */
   hasWrites = false;
   isReadCommitted: boolean;
   isBroken = false;
@@ -143,7 +146,7 @@ export class SharedConnection<Real extends Connection> {
     return this.hasWrites && this.lastMessage === this.lastBeforeWrite;
   }
 
-  /** Runs a statement that the legacy code would commit by itself. */
+  /** Runs a statement that the original code would commit by itself. */
   async run<T>(statement: Statement, send: Send<Real, T>, hasSavepoint: boolean): Promise<T> {
     const connection = await this.connect();
     if (!this.hasBegun && statement.kind === 'read') return send(connection);
@@ -194,7 +197,7 @@ export class SharedConnection<Real extends Connection> {
     return this.control([`ROLLBACK TO SAVEPOINT ${savepoint}`, `RELEASE SAVEPOINT ${savepoint}`]).catch(() => false);
   }
 
-  /** Does what a COMMIT of the legacy code did here: it checks deferred constraints, but leaves them deferred. */
+  /** Does what a COMMIT of the original code did here: it checks deferred constraints, but leaves them deferred. */
   async keep(savepoint: string | null, hasWritten: boolean): Promise<void> {
     const check = ['SAVEPOINT outbox_check', 'SET CONSTRAINTS ALL IMMEDIATE', 'ROLLBACK TO SAVEPOINT outbox_check'];
     if (hasWritten && this.pool.dialect === 'postgresql')

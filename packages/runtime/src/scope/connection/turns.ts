@@ -1,3 +1,5 @@
+// A queue that runs one task at a time on a scope's shared connection.
+
 import { performance } from 'perf_hooks';
 import { clearTimeout, setTimeout } from 'timers';
 import { outside } from '../state/frames.js';

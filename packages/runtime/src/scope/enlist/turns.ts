@@ -4,7 +4,7 @@ import { frames, openFrame, runIn } from '../state/frames.js';
 import { fail, track } from '../state/scope.js';
 import type { Frame, Queue } from '../state/scope.js';
 
-/** Runs a write of the generated code between the queries of the current scope. If it fails, the scope cannot commit. */
+/** Runs a write of the runtime between the queries of the current scope. If it fails, the scope cannot commit. */
 export function inOwnTurn<T>(write: (transaction: ScopeTransaction) => Promise<T>): Promise<T> {
   const origin = openFrame();
   if (origin === null) return Promise.reject(new Error('The scope has ended.'));

@@ -1,3 +1,6 @@
+// Registers the code that scopes and inboxes need once a pool is joined. Every variant of `joinPool` ends up calling
+// it.
+
 import { performance } from 'perf_hooks';
 import { setImmediate, setTimeout } from 'timers';
 import { isCopyAtOnce, repeat } from '../../store/shared/database-errors.js';

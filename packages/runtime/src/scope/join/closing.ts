@@ -1,4 +1,4 @@
-// A clean shutdown closes the pool. The notes of sends have to be written before that, or recovery would repeat those sends.
+// Delays the closing of a joined pool until finished sends are marked as sent. Otherwise recovery would repeat them.
 import { setTimeout } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isTestRun } from '../../common/test-doubles.js';
@@ -24,7 +24,7 @@ export function settleBefore(target: object, method: string, pool: Pool): void {
   });
 }
 
-/** A test's double may never answer. */
+/** A test double may never answer. */
 function isSettled(): boolean {
   return !hasNotes() && (isTestRun || heldRows.size === 0);
 }

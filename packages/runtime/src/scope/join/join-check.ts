@@ -1,4 +1,5 @@
-// A join relies on private members of a library, which any version may change. So it is tried before the first scope writes.
+// Checks once, before the first scope writes, that a query on the joined pool really reaches its scope. `joinPool`
+// relies on private members of a library, which any version may change.
 import { AsyncLocalStorage, AsyncResource } from 'async_hooks';
 import { setImmediate } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
@@ -24,7 +25,7 @@ const contextLost = 'a promise has lost the async context, as those of Bluebird 
 
 /** The trial must not take part in the transaction or the trace of the request that happens to be first. */
 const noRequest = new AsyncResource('OutboxSelfTest');
-// It stays usable, and Jest no longer takes it for an open handle.
+// The resource stays usable, and Jest no longer reports it as an open handle.
 noRequest.emitDestroy();
 
 /** Has the first scope try the join with this query. Not in tests, whose mocks would answer it, nor under `prove`. */
@@ -61,7 +62,7 @@ function report(fault: string | null): void {
   if (fault === null) return;
   markJoinBroken();
   log.error(
-    `THE JOIN DOES NOT WORK, so no handler is protected: ${fault}. Handlers at dual-publish now run as legacy code, and a crash can lose their events. Inboxes and handlers at outbox-only are not atomic. Go back to the earlier version of the library, or run 'outboxify update --write' with the latest outboxify.`,
+    `THE JOIN DOES NOT WORK, so no handler is protected: ${fault}. Handlers at dual-publish now run without the outbox, and a crash can lose their events. Inboxes and handlers at outbox-only are not atomic. Go back to the earlier version of the library, or run 'outboxify update --write' with the latest outboxify.`,
   );
 }
 

@@ -1,3 +1,6 @@
+// Handles one pool checkout in a scope of one transaction. It runs the borrower's statements on the scope's connection,
+// and moves the borrower to a real connection when they cannot share that.
+
 import { performance } from 'perf_hooks';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import { Answer, ignore, limits } from '../connection/pool.js';
@@ -24,12 +27,12 @@ export interface Lender {
 
 const leaves = Symbol('the borrower goes on with a connection of its own');
 
-/** What a borrower has in place of a connection. When it cannot share the scope's any longer, it gets a real one. */
+/** One borrower's use of the scope's connection, from checkout to release. */
 export class Lease<Real extends Connection> {
   private readonly borrowedAt = performance.now();
   private own: Promise<Real> | null = null;
   private nested: NestedTransaction<Real> | null = null;
-  /** BEGIN and its like, which are answered at once. A connection of its own has to get them after all. */
+  /** BEGIN and SET TRANSACTION, which were acknowledged but not sent. They are replayed if the borrower gets a real connection. */
   private held: Send<Real, unknown>[] = [];
   private last: Promise<unknown> = Promise.resolve();
   private running = 0;
@@ -57,7 +60,7 @@ export class Lease<Real extends Connection> {
     return this.hasMissedHooks || (this.shared.session.holder ?? this.settings) !== this.settings;
   }
 
-  /** Null if its own connection knows. */
+  /** Null if the borrower has moved to a real connection. */
   get isInTransaction(): boolean | null {
     return this.own === null ? this.nested !== null : null;
   }
@@ -183,7 +186,7 @@ export class Lease<Real extends Connection> {
     this.mustCommit ||= reason === 'setting';
     if (reason !== 'statement') return nested.run({ kind: 'read' }, send);
     if (pool.dialect !== 'mysql') return nested.run({ kind: 'write' }, send);
-    // Before such a statement MySQL commits the legacy code's transaction, too.
+    // Before such a statement MySQL commits the original code's transaction, too.
     await this.end('commit', hasSavepoints);
     return this.leave(reason);
   }

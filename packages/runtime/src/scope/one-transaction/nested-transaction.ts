@@ -1,3 +1,5 @@
+// Emulates, with a savepoint, a transaction that the handler opens inside a scope of one transaction. `lease` calls it.
+
 import { performance } from 'perf_hooks';
 import { limits } from '../connection/pool.js';
 import type { Connection, Send, Statement } from '../connection/pool.js';
@@ -163,7 +165,7 @@ export class NestedTransaction<Real extends Connection> implements OpenTransacti
     this.checkCaught(hasSavepoints);
   }
 
-  /** Beside parallel work, a message may be that of another write. Then it is kept, as the legacy code would send it. */
+  /** Beside parallel work, a message may be that of another write. Then it is kept, as the original code would send it. */
   private forget(entries: readonly Entry[]): void {
     const { scope, hasWrites } = this.shared;
     if (entries.includes('foreign')) fail(scope, new Error(undoesOthers));

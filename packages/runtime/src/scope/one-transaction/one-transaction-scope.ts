@@ -99,7 +99,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
   private onIdle(): void {
     const { shared, scope, turns } = this;
     if (!turns.isFree || shared?.hasWrites !== true || shared.open.length > 0) return;
-    // A scope that has failed holds its locks for nothing.
+    // A scope that has failed can never commit, so release its locks.
     turns.take(() => (scope.failure === null ? this.commitEarly('idle') : shared.rollBack())).catch(ignore);
   }
 
@@ -119,7 +119,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
     this.leases.delete(heir);
   }
 
-  /** Prepares for a call that no lease stands behind and that cannot be part of the transaction. */
+  /** Prepares for a call that has no lease and cannot be part of the transaction. It may commit early. */
   stepAside(reason: EarlyReason): Promise<void> {
     return this.turns.take(
       () => this.letGo(reason, null),
@@ -165,7 +165,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
     outer.follow({ beforeCommit: () => this.commitEarly('connection') });
   }
 
-  /** Stores the messages so far, commits, and lets the rest of the work run as the legacy code did. */
+  /** Stores the messages so far, commits, and lets the rest of the work run as the original code did. */
   private async commitEarly(reason: EarlyReason, heir: { inherit(): void } | null = null): Promise<void> {
     const { scope, shared } = this;
     if (this.isOver) return;
@@ -230,7 +230,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
     );
   }
 
-  /** An early commit has taken the inbox's records out, so that a failure of the rest brings the message back. */
+  /** Writes the inbox records at the end. An early commit removed them, so that a later failure would allow a redelivery. */
   private async finishLate(): Promise<void> {
     await this.sending;
     if (this.rival?.isOpen !== true)
@@ -238,7 +238,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
         if (!delivery.hasFailed) await outside(() => delivery.recordAgain());
   }
 
-  /** Stores the messages and ends the transaction. Returns what sends them. */
+  /** Stores the messages and ends the transaction. Returns a function that sends them. */
   private async end(isEarly: boolean, heir: { inherit(): void } | null): Promise<() => Promise<void>> {
     const { scope, shared, outer } = this;
     if (scope.failure !== null) throw scope.failure.error;
@@ -262,7 +262,10 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
     return () => sendAll(scope, deferred, pool === undefined ? null : notesIn(pool));
   }
 
-  /** Nobody is left to get the error of a send, which follows the other transaction's commit. */
+  /**
+   * Stores the messages in the outer transaction, and sends them after its commit. Errors are logged, because the
+   * handler has returned.
+   */
   private async leaveWith(outer: OuterTransaction, deferred: readonly Deferred[]): Promise<void> {
     await storeAll(outer.handle, deferred);
     await outer.traceRows(deferred);
@@ -297,7 +300,7 @@ export class OneTransactionScope implements Joined, Lender, PoolScope {
   }
 }
 
-/** Takes records out of a transaction that commits only a part of their work. */
+/** Deletes inbox records from a transaction that commits only part of the subscriber's work. */
 async function forget(handle: Handle, deliveries: readonly RecordedDelivery[]): Promise<void> {
   for (const delivery of deliveries.filter(({ isHeld }) => isHeld)) {
     await forgetDelivery(handle, delivery.id, delivery.consumer);

@@ -68,7 +68,10 @@ async function settle({ pending }: Scope): Promise<void> {
   while (pending.size > 0) await Promise.allSettled(Array.from(pending));
 }
 
-/** Commits after an error of the work, which is the one that its caller has to get. A deadlock is the transaction's own fault. */
+/**
+ * Commits for the option `keep`, except after a deadlock. A commit error is only logged, because the caller must get
+ * the work's error.
+ */
 async function keepWork(scope: Scope, cause: unknown): Promise<void> {
   if (scope.failure === null && !isConflict(cause))
     await commitScope(scope).catch((error: unknown) =>

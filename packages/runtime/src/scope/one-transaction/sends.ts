@@ -25,7 +25,8 @@ export async function sendAll(scope: Scope, deferred: readonly Deferred[], noteS
   else if (deferred.some(({ rows }) => rows.length > 0)) announceStore();
   const isRelayed = ({ rows, frame }: Deferred): boolean =>
     isStored && rows.length > 0 && frame.options.stage === 'outbox-only';
-  // A subscriber's error brings the message back. That repairs nothing once the delivery is recorded, or the event stored.
+  // A subscriber's error causes a redelivery, which cannot help once the inbox record or the event is committed. So
+  // only log it.
   const isSettled = ({ rows, mode }: Deferred): boolean =>
     mode === 'awaited' &&
     isStored &&

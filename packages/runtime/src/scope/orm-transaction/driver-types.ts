@@ -1,3 +1,6 @@
+// The interface that each ORM's `driver` implements, and functions to inspect and replay the queries that `enlist`
+// records.
+
 import { propertyOf } from '../../common/reflection.js';
 import type { Transaction as OwnTransaction } from '../../store/shared/database.js';
 

@@ -1,3 +1,5 @@
+// A scope's transaction when no pool is joined. It is opened through the ORM, for `enlist` and `withInbox`.
+
 import { propertyOf } from '../../common/reflection.js';
 import type { Transaction } from '../../store/shared/database.js';
 import { log } from '../../telemetry/logger.js';
@@ -82,7 +84,7 @@ export class ScopeTransaction {
     });
   }
 
-  /** After the commit: notes on its rows that their messages are sent, without waiting. */
+  /** Records the successful direct publish on these rows, in the background. */
   noteSent(ids: readonly string[]): void {
     const owner = this.begun?.owner;
     if (owner !== undefined) noteSent(owner, ids, (work) => driver.transaction(owner, work));

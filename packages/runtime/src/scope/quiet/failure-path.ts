@@ -1,4 +1,5 @@
-// Tells whether a call was made in a `catch` or `finally`. Nothing else shows that a message announces a failure, and not a write.
+// Reads the caller's source to see whether a publish is inside a `catch` or `finally`. A quiet scope assumes that such
+// a message reports a failure, and does not announce the last write.
 import { readFileSync } from 'fs';
 import { URL } from 'url';
 

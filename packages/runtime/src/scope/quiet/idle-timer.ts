@@ -4,8 +4,9 @@ import { limits } from '../connection/pool.js';
 import { outside } from '../state/frames.js';
 
 /**
- * Tells when a work waits for something other than its database. It counts timers of 1 ms instead of reading the clock: each
- * takes a turn of the event loop, so a work that has only yielded gets its turns, however busy the process is.
+ * Detects that a handler is waiting for something other than its database, so that the quiet scope can commit. It
+ * counts 1 ms timers instead of reading the clock. Each takes a turn of the event loop, so a busy process does not make
+ * a handler look idle.
  */
 export class Backstop {
   private timer: ReturnType<typeof setTimeout> | null = null;

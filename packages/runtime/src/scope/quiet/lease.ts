@@ -1,3 +1,6 @@
+// Handles one pool checkout in a quiet scope. It runs the borrower's statements on the scope's connection, and moves
+// the borrower to a real connection when they cannot share that.
+
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
 import type { Loan, PoolScope } from '../connection/pool-scope.js';
 import { Answer, ignore } from '../connection/pool.js';
@@ -11,7 +14,7 @@ import type { QuietTransaction } from './transaction.js';
 
 /** What a lease needs of its quiet scope. */
 export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'meet'> {
-  /** The transaction of the code's own that has the shared connection. */
+  /** The transaction opened by the handler that has the shared connection. */
   own: OwnTransaction<Real> | null;
   readonly isOpen: boolean;
   inTurn<T>(work: () => Promise<T>): Promise<T>;
@@ -32,7 +35,7 @@ export interface QuietLender<Real extends Connection> extends Pick<PoolScope, 'm
 
 const leaves = Symbol('the borrower goes on with a connection of its own');
 
-/** What a borrower in a quiet scope has in place of a connection. When it cannot share the scope's, it gets a real one. */
+/** One borrower's use of the scope's connection, from checkout to release. */
 export class QuietLease<Real extends Connection> implements Loan<Real> {
   private apart: Promise<Real> | null = null;
   /** On MySQL, SET TRANSACTION precedes its BEGIN. */

@@ -4,7 +4,10 @@ import { hasMethod } from '../../common/reflection.js';
 import { log } from '../../telemetry/logger.js';
 import type { Frame, ScopeWithLevels } from '../state/scope.js';
 
-/** Runs one level. An error of its commit or of a deferred send precedes the work's own, which the legacy code would not have reached. */
+/**
+ * Runs one level. An error of its commit or of a deferred send replaces the work's error, because the original code
+ * would have thrown it first.
+ */
 export async function runLevel<T>({ scope, options, parent }: Frame, work: () => Promise<T>): Promise<T> {
   const { quiet, pending } = scope as ScopeWithLevels;
   quiet.running.push(options.idleMs);

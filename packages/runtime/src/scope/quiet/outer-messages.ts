@@ -30,7 +30,10 @@ export class QuietOuter {
     return this.current !== null && this.isOwn.get(this.current) === true;
   }
 
-  /** A BEGIN has no transaction yet, so the next new one is taken for it. */
+  /**
+   * Tracks which transactions the handler has begun. A BEGIN has no transaction object yet, so it is matched with the
+   * next new one.
+   */
   note({ kind }: Statement, outer: OuterTransaction | null, isWrite: boolean): void {
     if (kind === 'begin') this.begun += 1;
     if (isWrite) this.written = outer;

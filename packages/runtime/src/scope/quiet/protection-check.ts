@@ -1,4 +1,4 @@
-// Checks what a quiet scope states: that each message is stored before its last write has committed.
+// Reports a message that a quiet scope stored only after its write had committed, unless the handler declares that gap.
 import { captureStack, listSitesInScope } from '../../prove/trace-text.js';
 import { findLastSite, findTracedRow, isTracing } from '../../prove/trace.js';
 import { reportUnprotected } from '../../telemetry/scope-reports.js';
@@ -9,7 +9,7 @@ import { nameOf } from '../state/scope.js';
 import type { Frame, QuietMessage, Scope } from '../state/scope.js';
 import { isInFailurePath } from './failure-path.js';
 
-/** What has committed a write. */
+/** Why and where a write was committed. */
 export interface Commit {
   readonly reason: EarlyReason;
   /** Empty unless the scope is traced. */
@@ -31,7 +31,7 @@ export class ProtectionCheck {
     this.scope = scope;
   }
 
-  /** The commit that has parted the last write from a message that is stored now. */
+  /** The commit that separates the last write from a message that is stored now, if there is one. */
   get lastCommit(): Commit | null {
     return this.commit?.outer?.hasCommitted === false ? null : this.commit;
   }
@@ -81,7 +81,7 @@ export class ProtectionCheck {
     return stack === undefined ? [] : listSitesInScope(stack);
   }
 
-  /** The claim is that of the innermost level around both the write and the publish. */
+  /** Reads the option `protection` of the innermost level that contains both the write and the publish. */
   private isStatedProtected({ frame, rows: [row] }: QuietMessage): boolean {
     if (row === undefined) return false;
     const [levels, aroundWrite] = [listLevels(frame), listLevels(this.writer)];

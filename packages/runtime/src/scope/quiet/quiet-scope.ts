@@ -1,3 +1,7 @@
+// The scope of `dualPublish` and `storeOnly`. It delays the commit of the handler's last write, so that the next
+// message can be stored in the same transaction. Joined pools pass it the statements, and `capture` passes it the
+// messages.
+
 import { setImmediate } from 'timers';
 import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
 import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
@@ -153,7 +157,10 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (!this.hasBegun && this.own === null && this.leases.size === 0) this.transaction?.shared.release();
   }
 
-  /** The code has given its connection back with a transaction open. That goes to the pool, as it always did. */
+  /**
+   * The handler has released its connection with a transaction open. It returns to the pool like that, as it would
+   * without a scope.
+   */
   private abandon(own: OwnTransaction<Connection>): void {
     this.own = null;
     if (this.transaction !== null) this.transaction.shared.hasBegun = false;
@@ -189,7 +196,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     if (kind === 'cancel') return;
     this.usesDatabase = true;
     const isEnd = kind === 'commit' || kind === 'rollBack' || kind === 'rollBackTo';
-    // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait for ever.
+    // The scope's own statement may be waiting for a lock of this connection, so this one cannot wait forever.
     if (!this.waiting.isEmpty && (isEnd || isWrite(statement))) this.requestCommit();
     if (this.waiting.requestedCommit !== null || this.sends.made !== null) await endsInTime(this.settle());
     if (isWrite(statement)) this.sends.throwFailure();
@@ -351,7 +358,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
         this.runAndCommit((handle) => deleteRows(handle, ids), outer?.isOpen === true ? outer : null),
       ).catch((error: unknown) => ({ error }));
       if (failure !== null)
-        log.error(`the rows ${ids.join(', ')} could not be withdrawn, so they will be sent.`, failure.error);
+        log.error(`the rows ${ids.join(', ')} could not be deleted, so they will be sent.`, failure.error);
     };
     if (outer !== null) return { note: this.outer.notesIn(outer), remove };
     return { note: notesIn(pool, true), remove, run: (work) => this.runApart(pool, work) };
@@ -445,7 +452,7 @@ function outlivesCommit({ dialect, isInterchangeable }: Pool): boolean {
   return dialect !== 'mongodb' && isInterchangeable !== true;
 }
 
-/** For a send that follows the code's own commit. The code would take its error for a rollback. */
+/** Makes a send log its error instead of throwing. After its own commit, the handler would mistake the error for a rollback. */
 function logged(message: QuietMessage): QuietMessage {
   return message.mode === 'awaited' ? { ...message, mode: 'caught' } : message;
 }

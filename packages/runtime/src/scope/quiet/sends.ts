@@ -1,3 +1,6 @@
+// Runs a quiet scope's direct publishes in order, after the commit. Depending on the outcome, each row is marked as
+// sent, left to recovery or the relay, or deleted.
+
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import type { RunAlone } from '../../prove/crash-pass.js';
 import { isTracing } from '../../prove/trace.js';
@@ -10,9 +13,9 @@ import { outside } from '../state/frames.js';
 import { announceStore } from '../state/join-link.js';
 import type { Deferred, QuietMessage } from '../state/scope.js';
 
-/** Where the rows of messages are. */
+/** The operations on the stored rows of some messages. */
 export interface Stored {
-  /** Notes on rows that their messages are sent, without waiting. */
+  /** Records the successful direct publish on these rows, in the background. */
   readonly note: ((ids: readonly string[]) => void) & { readonly runAlone?: RunAlone };
   /** Never rejects. */
   remove(ids: readonly string[]): Promise<void>;
@@ -22,7 +25,7 @@ export interface Stored {
 
 interface Failure {
   readonly error: unknown;
-  /** The messages behind it are withdrawn, whatever their scope says. */
+  /** If true, the rows of later messages are deleted, whatever the scope's options are. */
   readonly withdraws: boolean;
   /** How many messages were published before the one that failed. */
   readonly position: number;
@@ -32,9 +35,9 @@ interface Failure {
 export class QuietSends {
   /** Resolves when the sends so far are made, and the deferred ones are answered. Null if there are none. */
   made: Promise<void> | null = null;
-  /** Whether a send has been noted on its row. */
+  /** Whether a successful send has been recorded. */
   hasNoted = false;
-  /** The error of a send whose caller got a stand-in, until the code has it. */
+  /** The error of a send whose caller got a placeholder. It is kept until it is thrown to the handler. */
   private failure: Failure | null = null;
   /** How many messages the code has published. */
   count = 0;
@@ -45,7 +48,7 @@ export class QuietSends {
   private readonly backlogs = new Set<string>();
   private readonly positions = new WeakMap<QuietMessage, number>();
 
-  /** Notes that the code has published a message. */
+  /** Records that the code has published a message. */
   number(message: QuietMessage): void {
     this.positions.set(message, this.count);
     this.count += 1;
@@ -128,7 +131,10 @@ export class QuietSends {
     return waiting?.has(name) === true || this.backlogs.has(name);
   }
 
-  /** A publisher may reconnect only when a send fails, and recovery uses its client. So it gets the errors that recovery meets. */
+  /**
+   * Appends a message to the backlog. The service's publishing code may reconnect only when a send fails, and recovery
+   * uses its client. So that code gets recovery's last error.
+   */
   private async holdBack(message: QuietMessage, send: RecoveredSend): Promise<void> {
     await send.queueBehind();
     const outage = message.caller === undefined ? null : send.backlog.takeOutage();
@@ -195,7 +201,7 @@ export class QuietSends {
     this.failure = { error, withdraws: isCall, position: this.positions.get(message) ?? 0 };
   }
 
-  /** The legacy code would not have reached these messages. The first that the code awaits throws the error. */
+  /** The original code would not have reached these messages. The first that the code awaits throws the error. */
   private async skip(messages: readonly QuietMessage[], stored: Stored | null, failure: Failure): Promise<void> {
     await withdraw(messages, stored, failure.withdraws);
     for (const { caller, mode, rows } of messages) {

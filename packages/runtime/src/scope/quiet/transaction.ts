@@ -1,3 +1,5 @@
+// The database transaction in which a quiet scope keeps the handler's last write uncommitted until a message is stored.
+
 import { propertyOf } from '../../common/reflection.js';
 import { isConflict, isFromServer, repeat } from '../../store/shared/database-errors.js';
 import type { EarlyReason } from '../../telemetry/scope-reports.js';
@@ -31,7 +33,7 @@ const checkConstraints = 'SET CONSTRAINTS ALL IMMEDIATE';
 const withoutReads = new Map<string, number>();
 
 /**
- * Holds one write of a quiet scope, or one transaction of the code's own, that the legacy code would have committed by now. It is
+ * Holds one write of a quiet scope, or one transaction of the code's own, that the original code would have committed by now. It is
  * never rolled back, and only reads follow it. Its methods are called one at a time.
  */
 export class QuietTransaction<Real extends Connection> {
@@ -51,7 +53,7 @@ export class QuietTransaction<Real extends Connection> {
     this.scope = scope;
   }
 
-  /** Runs a statement that the legacy code would commit by itself. */
+  /** Runs a statement that the original code would commit by itself. */
   async run<T>(statement: Statement, send: Send<Real, T>): Promise<T> {
     if (statement.isUnaffected === true) return send(await this.shared.connect());
     const reason = this.isOpen ? this.findReasonToCommit(statement) : 'none';
@@ -168,7 +170,7 @@ export class QuietTransaction<Real extends Connection> {
     return count <= limits.readlessScopes;
   }
 
-  /** Leaves of a failed write what it would have left without a transaction. */
+  /** Ends the transaction after a failed write, leaving the data as it would be without a transaction. */
   private async endAfter(statement: Statement, error: unknown): Promise<void> {
     const { shared } = this;
     const { dialect, isInterchangeable } = shared.pool;
@@ -180,7 +182,7 @@ export class QuietTransaction<Real extends Connection> {
     await shared.commit().catch(() => shared.rollBack());
   }
 
-  /** A local setting of the statement ends with it, as it did. */
+  /** Restores local settings after the statement, as its autocommit would have done. */
   private async sendInTransaction<T>({ settings }: Statement, connection: Real, send: Send<Real, T>): Promise<T> {
     const before = settings === undefined ? null : await this.shared.readSettings(settings);
     const result = await send(connection);
@@ -200,7 +202,7 @@ export class QuietTransaction<Real extends Connection> {
     this.hasSavepoint = true;
   }
 
-  /** Takes over a transaction of the code's own in place of its commit. Rejects if that commit would have failed. */
+  /** Takes over a transaction opened by the handler in place of its commit. Rejects if that commit would have failed. */
   async adopt(own: { readonly isReadCommitted: boolean; readonly hasSnapshot: boolean }): Promise<void> {
     await this.keep(await this.shared.connect(), this.shared.pool.dialect === 'postgresql');
     this.isReadCommitted = own.isReadCommitted;
@@ -231,7 +233,10 @@ export class QuietTransaction<Real extends Connection> {
     return error;
   }
 
-  /** Runs statements of the outbox and commits. Resolves to their error, which costs no write. Rejects if the write is lost. */
+  /**
+   * Runs the outbox's statements and commits. If they fail, it still commits and returns their error. Rejects if the
+   * write is lost.
+   */
   async commit(last: Work | null): Promise<{ readonly error: unknown } | null> {
     const failure = last === null ? null : await this.tryLast(last);
     try {
@@ -301,7 +306,7 @@ function isRefusal(error: unknown): boolean {
   return !hasTimedOut && !/Network|ServerSelection|Timeout|Abort/.test(String(propertyOf(error, 'name')));
 }
 
-/** Returns the statements of a work that reads no results. */
+/** Returns the statements that `work` would run. It must not depend on their results. */
 async function collect(work: Work): Promise<readonly Batched[]> {
   const statements: Batched[] = [];
   const runner: unknown = {

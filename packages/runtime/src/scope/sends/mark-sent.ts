@@ -1,3 +1,6 @@
+// Records successful direct publishes on their rows, in batches and in the background. If recovery runs without a
+// relay, the row is marked as sent. Otherwise only its `last_error` changes, and the relay still sends it.
+
 import { AsyncResource } from 'async_hooks';
 import { performance } from 'perf_hooks';
 import { setTimeout } from 'timers';
@@ -21,28 +24,28 @@ type Transact = (
 ) => PromiseLike<unknown>;
 
 const batchSize = 500;
-/** With this many sends within a second, a service is busy, and gathers its notes for some milliseconds. */
+/** At this many sends per second, updates are collected for some milliseconds and written together. */
 const busy = { sends: 50, gatherMs: 100, gatherToCloseMs: 10 };
 const warningPauseMs = 60_000;
 const patienceMs = 2_000;
 
-/** The ids that wait, for each database whose notes are being written. */
+/** For each database, the ids of the rows that wait to be updated. */
 const queues = new Map<object, string[]>();
 const writers = processWide('noteWriters', new Set<Promise<void>>());
 let warnedAt = -Infinity;
 /** The times of the last sends, oldest first. */
 const notedAt: number[] = [];
-/** What ends each pause of a writer. */
+/** The functions that resume the paused writers. */
 const pauses = processWide('notePauses', new Set<() => void>());
 
 /** A writer serves all requests, so it must not run in the scope or the transaction of the one that has started it. */
 const noRequest = new AsyncResource('OutboxNotes');
-// It stays usable, and Jest no longer takes it for an open handle.
+// The resource stays usable, and Jest no longer reports it as an open handle.
 noRequest.emitDestroy();
 
 /**
- * Notes on rows that the legacy publish has sent them. It returns at once, never fails, and uses at most one connection of a
- * database. If a note is lost, that event is delivered a second time.
+ * Records that the direct publish of these rows has succeeded. It returns at once, never throws, and uses at most one
+ * connection for each database. If the update is lost, the event is delivered a second time.
  */
 export function noteSent(database: object, ids: readonly string[], transact: Transact, mayGather = false): void {
   if (notedAt.push(performance.now()) > busy.sends) notedAt.shift();
@@ -56,7 +59,10 @@ export function noteSent(database: object, ids: readonly string[], transact: Tra
   writers.add(writer);
 }
 
-/** Resolves when the notes so far are written. A script awaits it before it closes the database. */
+/**
+ * Resolves when the direct publishes that have succeeded so far are recorded on their rows. Await it in a script before
+ * you close the database.
+ */
 export async function flushSendNotes(): Promise<void> {
   while (writers.size > 0) {
     pauses.forEach((resume) => resume());
@@ -69,8 +75,8 @@ export function hasNotes(): boolean {
 }
 
 /**
- * Lets the notes so far begin. A pool hands out a free connection on the next tick, and none once the caller has closed it.
- * A process that is stopping may exit as soon as its request has ended, so there it waits until they are written.
+ * Lets pending updates get a connection before the caller can close the pool, which takes one tick. A process that is
+ * stopping may exit right after the request, so there it waits until they are written.
  */
 export function yieldToNotes(): Promise<void> {
   if (!isStopping()) return new Promise((resolve) => process.nextTick(resolve));
@@ -103,7 +109,7 @@ async function writeNotes(ids: readonly string[], transact: Transact): Promise<v
   if (noted.length > 0) await transact((transaction) => replaceNote(transaction, noted, notConfirmed, sentNote));
 }
 
-/** A script that ends after a few messages is never busy, so its notes precede the close of its pool. */
+/** A script that sends only a few messages is never busy, so its rows are updated before it closes its pool. */
 function isBusy(): boolean {
   return notedAt.length === busy.sends && performance.now() - (notedAt[0] ?? 0) < 1_000;
 }
@@ -115,7 +121,7 @@ function pause(): Promise<void> {
       resolve();
     };
     pauses.add(resume);
-    // Without an inbox, a crash turns each note that waits into a duplicate.
+    // Without an inbox, a crash turns each pending update into a duplicate, so the pause is shorter.
     setTimeout(resume, findRecovery()?.closeRows ? busy.gatherToCloseMs : busy.gatherMs);
   });
 }
@@ -123,6 +129,6 @@ function pause(): Promise<void> {
 function warn(error: unknown, isRetried: boolean): void {
   if (Date.now() - warnedAt < warningPauseMs) return;
   warnedAt = Date.now();
-  const result = isRetried ? 'that is tried again' : 'the relay will send that event again';
-  log.warn(`a send could not be noted on its row, so ${result}.`, error);
+  const result = isRetried ? 'the update will be retried' : 'the relay will send that event again';
+  log.warn(`a successful send could not be recorded on its row, so ${result}.`, error);
 }

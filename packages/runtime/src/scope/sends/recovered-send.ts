@@ -27,7 +27,7 @@ export class RecoveredSend {
   /** Resolves when the rows are in the backlog, if they go there. Never rejects. */
   queued: Promise<void> = Promise.resolve();
   private state: 'under-way' | 'sent' | 'queued' | 'rejected' = 'under-way';
-  /** The handler has gone on without an answer, so its event must follow whatever the answer is. */
+  /** The handler has continued without the broker's response, so recovery must send the event after any failure. */
   private isPromised = false;
 
   private readonly rows: readonly OutboxRow[];
@@ -46,7 +46,7 @@ export class RecoveredSend {
     return this.state === 'queued';
   }
 
-  /** Returns what the client's call reports its outcome to. */
+  /** Returns the callback to which the client call reports its outcome. */
   watch(note: OnSent): OnSent {
     const onSent = (): void => {
       this.state = 'sent';
@@ -88,7 +88,7 @@ export class RecoveredSend {
     return `'${this.rows[0]?.type ?? ''}' ${this.rows.map(({ id }) => id).join(', ')}`;
   }
 
-  /** A client that gives no error, or that the publisher has not reached, has not judged the message. */
+  /** A failure counts as a rejection only if the client was called, and returned an error that is not an outage. */
   private fail(error: unknown, wasCalled = true): void {
     if (this.state !== 'under-way') return;
     const isRejected = error !== undefined && wasCalled && !this.backlog.isOutage(error);
@@ -115,7 +115,7 @@ export class RecoveredSend {
   }
 }
 
-/** Resolves to the names of the backlogs that these messages have to go behind. Null if this process knows of none. */
+/** Resolves to the names of the backlogs to which these messages must be appended. Returns null if this process knows of none. */
 export function findWaiting(sends: Iterable<RecoveredSend>): Promise<ReadonlySet<string>> | null {
   const backlogs = new Map(Array.from(sends, ({ backlog }): [string, Backlog] => [backlog.name, backlog]));
   const waiting = new Set<string>();

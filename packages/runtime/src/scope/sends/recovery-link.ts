@@ -9,7 +9,10 @@ export interface Backlog {
   readonly name: string;
   /** False if the broker has rejected this very message. */
   isOutage(error: unknown): boolean;
-  /** Whether a message has to go behind earlier ones. Null if this process knows of no backlog, so that there is nothing to await. */
+  /**
+   * Whether a new message must be appended to this backlog. Returns null, to save an await, if this process knows of no
+   * backlog.
+   */
   isAhead(): Promise<boolean> | null;
   /** Puts the rows into the backlog. `failure` is set if their own send has failed. */
   add(handle: Handle, failure: { readonly error: unknown } | null): Promise<void>;
@@ -21,14 +24,14 @@ export interface Backlog {
 
 /** What `dispatch/recovery/start` registers. */
 export interface RecoveryHooks {
-  /** Closes the rows of successful sends by one statement. Null if a relay sends every row, so that they are only noted. */
+  /** Marks rows as sent in one statement. Null if a relay sends every row; then only `last_error` is updated. */
   readonly closeRows: ((handle: Handle, ids: readonly string[]) => Promise<void>) | null;
   /** Called when a row is held. */
   onHold(): void;
-  /** Takes a note that has failed, to write it later. */
+  /** Schedules a failed row update to run again. */
   retry(note: () => void): void;
   deleteRows(handle: Handle, ids: readonly string[]): Promise<void>;
-  /** Whether an event of this type follows if its send fails. */
+  /** Whether recovery sends an event of this type if its direct publish fails. */
   isRecovered(type: string): boolean;
   /** Returns null if recovery does not run for these rows. */
   findBacklog(rows: readonly OutboxRow[]): Backlog | null;
@@ -37,9 +40,9 @@ export interface RecoveryHooks {
 /** Exported only because earlier releases did. Use the functions below. */
 export const recovery = processWide('recovery', {
   hooks: null as RecoveryHooks | null,
-  /** The process has been told to stop, so notes are written without delay. */
+  /** The process has been told to stop, so rows are marked without delay. */
   isStopping: false,
-  /** Set while the process is about to be killed. No send may begin, since its note would be lost. */
+  /** Set while the process is about to be killed. No send may begin, because its row could not be marked as sent. */
   dying: null as Promise<void> | null,
 });
 

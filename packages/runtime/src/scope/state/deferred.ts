@@ -15,14 +15,14 @@ export async function storeAll(handle: Parameters<typeof insertRows>[0], deferre
   if (rows.length > 0) await insertRows(handle, rows);
 }
 
-/** Notes on stored rows that their messages are sent, without waiting. */
+/** Records the successful direct publish on these rows, in the background. */
 export interface NoteSent {
   (ids: readonly string[]): void;
   /** With a joined pool: reaches the database of those rows. */
   readonly runAlone?: RunAlone;
 }
 
-/** Notes in the trace that rows have committed. Returns the sends that a crash pass drops. */
+/** Records in the trace that rows have committed. Returns the sends that a crash pass drops. */
 export async function traceCommit(deferred: readonly Deferred[], { runAlone }: NoteSent): Promise<readonly Deferred[]> {
   for (const row of deferred.flatMap(({ rows }) => rows)) findTracedRow(row)?.update({ isStored: true });
   const dropped = deferred.filter(({ rows }) => rows.some(dropsSend));
@@ -30,19 +30,22 @@ export async function traceCommit(deferred: readonly Deferred[], { runAlone }: N
   return dropped;
 }
 
-/** A row whose send will be noted says so from the start: after a crash, recovery then knows that it was not sent. */
+/** Returns the rows to insert. At dual-publish they start as unconfirmed, so that recovery finds them after a crash. */
 export function rowsOf(message: Deferred): readonly OutboxRow[] {
   const note = message.reportsSend === true ? notConfirmed : unconfirmable;
   return isNoted(message) ? message.rows.map((row) => ({ ...row, note })) : message.rows;
 }
 
-/** Whether a send is noted on its rows. Where recovery closes them, one that cannot be confirmed counts as sent. */
+/**
+ * Whether the send's outcome is recorded on its rows. With recovery and no relay, a send that cannot be confirmed
+ * counts as sent.
+ */
 export function isNoted({ reportsSend, frame }: Deferred): boolean {
   if (frame.options.stage !== 'dual-publish') return false;
   return reportsSend === true || Boolean(findRecovery()?.closeRows);
 }
 
-/** Returns what a send calls with its outcome. One that cannot report it is noted at once. */
+/** Returns the callback for a send's outcome. A send that cannot report one is recorded at once. */
 export function watchOutcome(message: Deferred, note: () => void): OnSent | undefined {
   if (!isNoted(message)) return undefined;
   const fail = (): void => releaseRows(message.rows);

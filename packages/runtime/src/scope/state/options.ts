@@ -2,10 +2,13 @@
 import type { CapturedRoute } from '../../message/delivery.js';
 import type { Origin } from '../../prove/trace-text.js';
 
-/** How the code treated a publish: it awaited it, awaited it and caught its error, or did not wait. */
+/**
+ * How the handler treats a publish: it awaits it (`awaited`), awaits it and catches its error (`caught`), or does not
+ * wait (`unawaited`).
+ */
 export type SendMode = 'awaited' | 'caught' | 'unawaited';
 
-/** The route of each event that a handler may publish. */
+/** One route, or an array with a route for each event that the handler may publish. */
 export type Routes = CapturedRoute | readonly CapturedRoute[];
 
 /** The options of either kind of scope. */
@@ -14,27 +17,47 @@ export interface CommonOptions {
   readonly stage: 'dual-publish' | 'outbox-only';
   /** The routes of the events that the work may publish. */
   readonly events: readonly CapturedRoute[];
-  /** What a failed send does, for all events or by type. An `awaited` send (the default) passes its error on; the others log it. */
+  /**
+   * How a send's error is handled if recovery does not take over, for all events or by type. An `awaited` send (the
+   * default) passes it on. For `caught` and `unawaited`, the scope logs an error that it cannot pass to the publish
+   * call.
+   */
   readonly send?: SendMode | Readonly<Record<string, SendMode>>;
-  /** With a joined pool: an outage of the broker is logged, and recovery sends the event. After any other error of a send, no event follows. */
+  /**
+   * If the broker is down, logs the error and leaves the event to recovery. After any other send error, the row is
+   * deleted. It needs a joined pool and `startRecovery`.
+   */
   readonly recover?: boolean;
-  /** With a joined pool: how long the work may send no statement before the scope commits early. The default is about 10 ms in a quiet scope, and 5 s otherwise. */
+  /**
+   * With a joined pool: the scope commits early if the work runs no query for this many milliseconds. The default is
+   * about 10 in a quiet scope, and 5,000 otherwise.
+   */
   readonly idleMs?: number;
 }
 
 /** The options that only a quiet scope has. */
 export interface QuietOptions {
-  /** States which writes commit with a message, for all events or by type; by default, all writes. Unless it is `gap`, a message that is stored after its write has committed is logged and counted. */
+  /**
+   * Declares which writes commit together with a message, for all events or by type. The default is all writes. It
+   * affects only reporting: unless it is `gap`, a message that is stored after its write has committed is logged and
+   * counted.
+   */
   readonly protection?: 'last-write' | 'gap' | Readonly<Record<string, 'all-writes' | 'last-write' | 'gap'>>;
-  /** Which writes wait for a message before they commit: those before the first message, or none. By default, each does. */
+  /**
+   * Limits which writes have their commit delayed for a message: only those before the first message (`until-send`), or
+   * `none`. By default, every write does.
+   */
   readonly holds?: 'until-send' | 'none';
   /** At `dual-publish`: sends each message before it is stored, so that no later call overtakes it. */
   readonly sendFirst?: boolean;
   /** The types whose sends wait for the next send or commit, so that their rows are stored together. `true` means all types. */
   readonly defer?: true | readonly string[];
-  /** Deletes the row of a message that an error has kept from being sent, because other code may undo the work. */
+  /** If a send fails, deletes its row and does not leave it to recovery. Use it if your code undoes the write after that error. */
   readonly withdraw?: boolean;
-  /** `true`: the work runs in its caller's transaction, and its sends follow that commit. `false`: they wait for no transaction. */
+  /**
+   * Set it to `true` if the handler runs in its caller's transaction, so that sends wait for that commit. With `false`,
+   * sends never wait for a transaction that your code has opened.
+   */
   readonly inTransaction?: boolean;
 }
 
@@ -42,11 +65,14 @@ export interface QuietOptions {
 export interface TransactionOptions {
   /** Gives each query a savepoint, for work that catches a database error and goes on. */
   readonly savepoints?: boolean;
-  /** For MySQL, where reads would otherwise see the database as the first one did. A scope inside another has that one's level. */
+  /**
+   * On MySQL, `read-committed` lets each read see the latest commits instead of a snapshot. A nested scope has the
+   * outer scope's level.
+   */
   readonly isolation?: 'read-committed';
   /** With a joined pool: runs the work again after a deadlock or write conflict. Only for work without other effects. */
   readonly retry?: boolean;
-  /** With a joined pool: if the work throws, what it has written and published so far commits before the error is thrown on. */
+  /** With a joined pool: if the work throws, its writes and messages so far are committed, and the error is then rethrown. */
   readonly keep?: boolean;
 }
 

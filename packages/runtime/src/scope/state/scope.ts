@@ -19,7 +19,7 @@ export interface Deferred {
   run(onSent?: OnSent): unknown;
 }
 
-/** What tells an event's own id from one that was copied into it. All are in lower case. */
+/** The ids that a scope has seen, in lower case. They distinguish an event's own id from a copied one. */
 export interface EventIds {
   /** Of the messages that the scope's inboxes process. */
   readonly received: Set<string>;
@@ -41,7 +41,7 @@ export interface Joined {
   readonly isBusy: boolean;
   /** Stores the messages, commits and sends. */
   commit(): Promise<void>;
-  /** Like `commit`, but the next write begins a new transaction. Does nothing inside a transaction of the code's own. */
+  /** Like `commit`, but the next write begins a new transaction. Does nothing inside a transaction opened by the handler. */
   commitSoFar(): Promise<void>;
   /** Never rejects. */
   rollBack(): Promise<void>;
@@ -63,7 +63,7 @@ export interface RecordedDelivery {
   isOvertaken: boolean;
   /** Begins the scope's next transaction with it. Fails the scope if it is overtaken. */
   resume(): Promise<void>;
-  /** Writes it by itself. */
+  /** Writes the record in a separate transaction. */
   recordAgain(): Promise<unknown>;
 }
 
@@ -76,7 +76,7 @@ export interface Scope {
   /** Set if the outermost level is quiet. Such a scope uses neither `transaction` nor `joined`. */
   quiet?: QuietLevels;
   readonly deliveries: RecordedDelivery[];
-  /** The longest that one of its levels asks for. */
+  /** The largest `idleMs` among its levels. */
   idleMs?: number;
   hasCommittedEarly: boolean;
   /** Set once it has committed a part of its work, which must not run twice. */
@@ -106,7 +106,7 @@ export interface Frame {
 
 export interface Queue {
   last: Promise<unknown>;
-  /** Set when the level has ended. Queries that it left behind take their turns there. */
+  /** Set when the level has ended. Its remaining queries join this queue. */
   successor?: Queue;
 }
 
@@ -160,7 +160,7 @@ export function discard(frame: Frame): void {
 export interface QuietMessage extends Deferred {
   /** It waits for the next commit instead of causing one. */
   readonly isDeferred: boolean;
-  /** A test's double gets its call at both stages. */
+  /** A test double gets its call at both stages. */
   readonly isAlwaysSent?: boolean;
   /** The client has been called already. */
   readonly isMade?: boolean;
@@ -171,7 +171,7 @@ export interface QuietMessage extends Deferred {
   run(onSent?: OnSent, withdraw?: LateCall['withdraw']): unknown;
 }
 
-/** Answers the code for a send that is not made. */
+/** Settles the handler's publish call when the client is not called. */
 export interface Caller {
   resolve(): void;
   reject(error: unknown): void;

@@ -1,3 +1,5 @@
+// Reads a stored row back, so that `outboxify prove` can check that it could be delivered.
+
 import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';

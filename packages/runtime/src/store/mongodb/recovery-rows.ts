@@ -77,7 +77,7 @@ export async function claimRows(
   const lease = randomUUID();
   const taking = { lease, attempts: { $add: ['$attempts', 1] }, available_at: inMs(holdMs) };
   const free = { ...ofIds(ids), $expr: { $and: [isPending, isDue(dueAfterMs)] } };
-  // What a failover could take back must not be sent.
+  // Wait for a majority, so that a failover cannot undo the claim after the send.
   await documentsOf(session).updateMany(free, [{ $set: taking }], { writeConcern: { w: 'majority' } });
   const fields = {
     _id: 0,

@@ -1,3 +1,5 @@
+// The relay's queries: claiming and marking rows, leader election, metrics and purging.
+
 import { randomUUID } from '../../common/random-uuid.js';
 import { settings } from '../../common/settings.js';
 import { collectionOf, inTransaction } from '../../orms/mongodb/database.js';
@@ -21,7 +23,7 @@ import type { OutboxDocument } from './rows.js';
 
 const majority: object = { writeConcern: { w: 'majority' } }; // the typings of version 3 do not list this option
 
-/** What an address of the database looks like. */
+/** An example of the database's URL, for error messages. */
 export const exampleUrl = 'mongodb://user:password@host:27017/database';
 
 /** Whether a transaction can keep documents from other relays while they are published. MongoDB has no such locks: here, a relay writes its lease into them. */
@@ -48,7 +50,7 @@ const ofTypes = (types: readonly string[] | undefined, exceptTypes: readonly str
 const except = (aggregates: readonly string[]): object =>
   aggregates.length === 0 ? {} : { $expr: { $not: [{ $in: [aggregate, { $literal: aggregates }] }] } };
 
-/** Nothing is held here but by leases, which end by themselves. */
+/** MongoDB has no row locks to time out. Leases expire by themselves. */
 export function holdAtMost<T>(_transaction: Transaction, _milliseconds: number, work: () => Promise<T>): Promise<T> {
   return work();
 }
@@ -85,7 +87,7 @@ export async function claimRows(
   ]);
 }
 
-/** Reads the next documents of all aggregates but those, oldest first, due or not: also those that another relay has, which are not due. */
+/** Reads the oldest pending documents, except those of `exceptAggregates`. It includes those that are not due or are leased. */
 export async function claimRowsInOrder(
   transaction: Transaction,
   { from, batchSize, types }: ClaimLimits,
@@ -101,7 +103,7 @@ export async function claimRowsInOrder(
   ]);
 }
 
-/** All documents up to the last of these that later ones have to wait for, in their order. */
+/** Returns, in order, the unsent rows up to the last of `rowIds`, including those that another relay has claimed. */
 export async function readOrder(
   transaction: Transaction,
   rowIds: readonly string[],
@@ -125,9 +127,9 @@ export async function readOrder(
 }
 
 /**
- * Takes documents for so long, and counts an attempt, or none. Another relay may have taken some since they were read:
- * those are left out, and where order is kept, the later ones of their aggregate as well. What a failover could take back is not
- * published: the lease waits for a majority, and has what came before it with it.
+ * Leases documents, and adds `attempt` to their attempts. It leaves out those that another relay has taken since they
+ * were read and, with ordering, the rest of their aggregate. It waits for a majority, so that nothing is published that
+ * a failover could undo.
  */
 export async function leaseRows(
   transaction: Transaction,
@@ -175,7 +177,7 @@ export async function leaseRows(
   return { rows: rows.filter(isOwn), until };
 }
 
-/** Answers how many were marked: those whose lease is over may belong to another relay. What is leased was counted before it was published. */
+/** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
 export async function markRowsSent(
   transaction: Transaction,
   rowIds: readonly string[],
@@ -233,7 +235,7 @@ export async function prepareLeadership(transaction: Transaction, leadId = usual
   );
 }
 
-/** Whether this relay leads from now on, for so long. */
+/** Acquires or renews the leadership for `milliseconds`. Returns false if another relay has it. */
 export async function takeLead(
   transaction: Transaction,
   name: string,
@@ -297,7 +299,7 @@ export async function findUnrouted(
   ]);
 }
 
-/** Deletes up to `limit` sent documents, or records of deliveries, that are older than so many days. Returns their number. */
+/** Deletes up to `limit` sent documents, or inbox records, that are older than `days`. Returns their number. */
 export async function deleteOldRows(
   transaction: Transaction,
   table: 'outbox' | 'inbox',
@@ -318,7 +320,7 @@ function documentsOf(transaction: Transaction) {
   return collectionOf<OutboxDocument>(transaction, settings.outbox);
 }
 
-/** `Answer` is what the pipeline makes: its author knows. */
+/** `Answer` is the unchecked type of the pipeline's results. */
 function read<Answer extends object>(transaction: Transaction, pipeline: object[]): Promise<Answer[]> {
   return documentsOf(transaction).aggregate<Answer>(pipeline, { session: transaction }).toArray();
 }

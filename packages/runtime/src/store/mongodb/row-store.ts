@@ -1,3 +1,5 @@
+// The queries that the relay and recovery share: marking rows as sent or unsent, reading large payloads, and purging.
+
 import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
@@ -13,7 +15,7 @@ interface Documents {
   deleteMany(filter: object): Promise<{ readonly deletedCount?: number }>;
 }
 
-/** Each command is whole by itself. The session only leads to the client. */
+/** Each command is atomic and runs outside the session, which only identifies the client. */
 export const documentsOf = (session: Transaction): Documents =>
   collectionOf(session, settings.outbox) as unknown as Documents;
 
@@ -77,7 +79,7 @@ export function readPayloads(session: Transaction, ids: readonly string[]): Prom
 /** Deletes up to `limit` documents that were sent longer ago than this. Returns their number. */
 export async function purgeSent(session: Transaction, ageMs: number, limit: number): Promise<number> {
   const before = new Date(Date.now() - ageMs);
-  // The first time keeps the search on the index.
+  // The condition on `occurred_at` lets the search use the index.
   const isOld = { status: 'sent', occurred_at: { $not: { $gte: before } }, sent_at: { $lt: before } };
   const pipeline = [{ $match: isOld }, { $limit: limit }, { $project: { id: '$_id' } }];
   const ids = (await read<{ readonly id: unknown }>(session, pipeline)).map(({ id }) => id);

@@ -1,16 +1,18 @@
+// Inserts outbox rows and inbox records, in the transaction of a handler or a subscriber.
+
 import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
 import { toBatches } from '../shared/row-batches.js';
 import type { OutboxRow } from '../shared/types.js';
 
-/** An event as it is stored. While a relay has it, it has the mark of that relay's lease, too. */
+/** An outbox row on MongoDB. `lease` is set while the relay or recovery has claimed it. */
 export interface OutboxDocument {
   readonly _id: string;
   readonly aggregate_type: string;
   readonly aggregate_id: string;
   readonly message_type: string;
-  /** The text that is published: a document would not give every name and number back as it was. */
+  /** JSON text, because BSON would not preserve every field name and number. */
   readonly payload: string;
   /** JSON text of a `Delivery`. Only captured messages have it. */
   readonly delivery?: string;
@@ -28,7 +30,7 @@ interface InboxDocument {
   readonly consumer: string;
   readonly message_type: string | null;
   readonly processed_at: Date;
-  /** Copies that were turned away. */
+  /** How many duplicates were skipped. */
   readonly duplicates: number;
   readonly last_duplicate_at: Date | null;
 }
@@ -39,9 +41,8 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
 }
 
 /**
- * Inserts the documents by one command, in their order. They are written as updates, since only these have the times of the
- * database: the clocks of several services do not agree. No document meets the condition, so that an event which is there
- * already is a duplicate key.
+ * Inserts the documents in order, in one command. It uses upserts, because only updates can use the database's clock.
+ * The filter never matches, so an existing event causes a duplicate key error.
  */
 async function insertBatch(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
   const inserts = rows.map(({ id, aggregateType, aggregateId, type, payload, delivery, note = null }) => {
@@ -82,8 +83,8 @@ const deliver = (messageType: string | null) => [
 ];
 
 /**
- * Records a delivery; answers whether it is the consumer's first of this event. Of two deliveries at once, the second is
- * told that its transaction has to begin again, and does so in `withTransaction` until the first is over.
+ * Records a delivery, and returns whether it is the consumer's first of this event. The second of two concurrent
+ * deliveries gets a transient error, so `withTransaction` retries it until the first has ended.
  */
 export async function recordDelivery(
   transaction: Transaction,
@@ -105,13 +106,16 @@ export async function recordDelivery(
   }
 }
 
-/** The first delivery was committed after this transaction began, which does not see it: the database calls that a duplicate key, and does not say that trying again helps. */
+/**
+ * Whether another delivery was committed after this transaction began. MongoDB reports a duplicate key, and does not
+ * label it as retryable.
+ */
 function isCopy(error: unknown): error is Error & { addErrorLabel(label: string): void } {
   const { code, keyPattern } = error as { readonly code?: unknown; readonly keyPattern?: object };
   return code === 11000 && keyPattern !== undefined && 'event_id' in keyPattern && 'consumer' in keyPattern;
 }
 
-/** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
+/** Deletes an inbox record, before a commit that includes only part of the subscriber's work. */
 export async function forgetDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<void> {
   await collectionOf<InboxDocument>(transaction, settings.inbox).deleteOne(
     { event_id: eventId.toLowerCase(), consumer },

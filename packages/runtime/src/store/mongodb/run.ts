@@ -1,3 +1,5 @@
+// MongoDB's variant of `store/run`. It has only the types, because there is no SQL to run.
+
 import type { Transaction } from '../../orms/mongodb/database.js';
 
 /** A connection that takes SQL. MongoDB has none. */

@@ -1,8 +1,13 @@
+// Updates or deletes outbox rows after their direct publish has succeeded or failed.
+
 import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
 
-/** Changes `last_error` of the documents that still have one text there. It runs outside the transaction, which a relay's write would fail. */
+/**
+ * Replaces `last_error` where it still equals `from`. It runs outside the transaction, which would conflict with a
+ * relay's write.
+ */
 export async function replaceNote(
   transaction: Transaction,
   ids: readonly string[],
@@ -25,5 +30,5 @@ export async function deleteRows(transaction: Transaction, ids: readonly string[
   await collection.deleteMany({ _id: { $in: ids.map((id) => id.toLowerCase()) } });
 }
 
-/** Whether a note gets a transaction of its own. */
+/** Whether `replaceNote` runs in its own transaction. */
 export const needsTransaction: boolean = true;

@@ -1,3 +1,5 @@
+// Reads a stored row back, so that `outboxify prove` can check that it could be delivered.
+
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { SqlNames } from '../shared/sql-names.js';

@@ -25,7 +25,7 @@ function on(handle: Handle): RunStatement {
   return (statement, values) => run(handle, statement, values);
 }
 
-/** Text comes as bytes, and drivers may give a number as a string. */
+/** Text comes as bytes, and drivers may return a number as a string. */
 type Stored<Text extends string, Numbers extends string> = Record<Text, Uint8Array> & Record<Numbers, unknown>;
 
 export async function surveyRows(handle: Handle, selection: Selection): Promise<readonly RowGroup[]> {

@@ -1,3 +1,5 @@
+// The relay's queries: claiming and marking rows, leader election, metrics and purging.
+
 import { sampleLimit, usualLeadId } from '../shared/claimed-row.js';
 import type {
   ClaimedRow,
@@ -24,7 +26,7 @@ const names = new SqlNames('`');
 
 const delivery = hasDelivery ? ', CAST(CAST(delivery AS CHAR CHARACTER SET utf8mb4) AS BINARY) AS storedDelivery' : '';
 
-/** What an address of the database looks like. */
+/** An example of the database's URL, for error messages. */
 export const exampleUrl = 'mysql://user:password@host:3306/database';
 
 /** Whether a transaction can keep rows from other relays while they are published. */
@@ -32,13 +34,13 @@ export const canLock: boolean = true;
 
 /** The id is stored as 16 bytes; its text is that of a UUID. */
 const idText = `LOWER(CONCAT_WS('-', SUBSTR(HEX(id), 1, 8), SUBSTR(HEX(id), 9, 4), SUBSTR(HEX(id), 13, 4), SUBSTR(HEX(id), 17, 4), SUBSTR(HEX(id), 21)))`;
-/** Milliseconds since 1970 as a time of UTC, as all in the table: the sessions of a service and of its relay may have different zones. */
+/** Converts milliseconds since 1970 to UTC, which the table uses because sessions may have different time zones. */
 const moment = "(TIMESTAMP('1970-01-01') + INTERVAL ? * 1000 MICROSECOND)";
 const idBytes = `UNHEX(REPLACE(?, '-', ''))`;
 /** As text it would be converted to the character set of the connection, and utf8mb3 turns an emoji into a question mark. */
 const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY)';
 // A claim spells out `maxInlineBytes`, because `outboxify check` reads it as text and runs it.
-// It returns the size as a DOUBLE, because drivers may give a BIGINT as text.
+// It returns the size as a DOUBLE, because drivers may return a BIGINT as text.
 
 /** The condition for these types, if there are any. */
 const ofTypes = (types: readonly string[]): string =>
@@ -66,7 +68,7 @@ const anyDue = (own: string): string =>
 
 const aggregate = (): string => `CONCAT(${names.aggregateType}, ' ', ${names.aggregateId})`;
 
-/** Also those that are not due: they hold up the later ones of their aggregate. */
+/** Includes rows that are not due, because they block the later rows of their aggregate. */
 const claimInOrder = (
   excluded: number,
   batchSize: number,
@@ -76,7 +78,10 @@ const claimInOrder = (
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate()} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
-/** Without a lock, and after the claim: what another relay has is there, too, unless it is published by now. One statement sees each row in one state. */
+/**
+ * Runs after the claim and takes no lock, so it also sees the unsent rows of other relays. One statement gives a
+ * consistent view.
+ */
 const order = (
   states: string,
   count: number,
@@ -90,13 +95,13 @@ const leaseEnd = 'SELECT CAST(CAST(UTC_TIMESTAMP() + INTERVAL ? SECOND AS DATETI
 const lease = (count: number): string =>
   `UPDATE ${names.outbox} SET attempts = attempts + ?, available_at = ? WHERE id IN (${marks(count, idBytes)})`;
 
-/** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
+/** The leader's lease is stored in a special row. Its status is `sent`, so nothing publishes it, and it is never purged. */
 const leadership = (): string => `SELECT HEX(id) AS hex FROM ${names.outbox} WHERE id = ${idBytes}`;
 const makeLeadership =
   (): string => `INSERT IGNORE INTO ${names.outbox} (id, ${names.aggregateType}, ${names.aggregateId}, ${names.messageType}, payload, occurred_at, available_at, status, last_error)
   VALUES (${idBytes}, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads')`;
 
-/** Who publishes has the row locked, and is not disturbed; who died leaves it until its time is over. */
+/** A leader keeps the row locked while it publishes. If it dies, another relay takes over when the lease expires. */
 const mayLead = (): string =>
   `${leadership()} AND (${names.aggregateId} = ? OR available_at <= UTC_TIMESTAMP(6)) FOR UPDATE SKIP LOCKED`;
 const lead = (): string =>
@@ -116,7 +121,7 @@ const oldestByType =
   (): string => `SELECT ${names.messageType} AS type, TIMESTAMPDIFF(MICROSECOND, MIN(occurred_at), UTC_TIMESTAMP(6)) / 1000000 AS seconds
   FROM (SELECT ${names.messageType}, occurred_at FROM ${names.outbox} WHERE status = 'pending' AND occurred_at >= ${moment} ORDER BY occurred_at LIMIT ${sampleLimit}) AS oldest GROUP BY ${names.messageType}`;
 
-/** Runs work that locks rows, for so long at most: then the server ends the connection, and its locks go. */
+/** Runs work that locks rows. If the relay is idle for `milliseconds`, the server closes the connection, which frees the locks. */
 export async function holdAtMost<T>(
   transaction: Transaction,
   milliseconds: number,
@@ -126,17 +131,17 @@ export async function holdAtMost<T>(
   try {
     return await work();
   } finally {
-    await run(transaction, 'SET SESSION wait_timeout = DEFAULT').catch((): undefined => undefined); // a connection that is gone has nothing to set back
+    await run(transaction, 'SET SESSION wait_timeout = DEFAULT').catch((): undefined => undefined); // a lost connection needs no reset
   }
 }
 
-/** Whether there is a row to claim. It costs one statement, a claim that finds nothing costs a transaction. */
+/** Whether any row is due. This takes one statement, whereas an empty claim takes a whole transaction. */
 export async function isAnyDue(database: Database, from: Date, types: readonly string[] = []): Promise<boolean> {
   const { rows } = await run(database, anyDue(ofTypes(types)), [from.getTime(), ...types]);
   return rows.length > 0;
 }
 
-/** Locks the next rows, oldest first, past those that another relay holds. */
+/** Locks the next due rows, oldest first, and skips those that another relay has locked. */
 export async function claimRows(
   transaction: Transaction,
   { from, batchSize, types = [], exceptTypes, isFirstTry }: ClaimLimits,
@@ -147,7 +152,7 @@ export async function claimRows(
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString() }));
 }
 
-/** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
+/** Locks the oldest pending rows, due or not. It skips `exceptAggregates`, and rows that another relay has locked. */
 export async function claimRowsInOrder(
   transaction: Transaction,
   { from, batchSize, types = [] }: ClaimLimits,
@@ -159,7 +164,7 @@ export async function claimRowsInOrder(
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString(), waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
 }
 
-/** All rows up to the last of these that later ones have to wait for, in their order: also those that another relay holds. */
+/** Returns, in order, the unsent rows up to the last of `rowIds`, including those that another relay has claimed. */
 export async function readOrder(
   transaction: Transaction,
   rowIds: readonly string[],
@@ -174,7 +179,7 @@ export async function readOrder(
   return rows;
 }
 
-/** Takes locked rows for so long, and counts an attempt, or none. */
+/** Leases locked rows for `milliseconds`, and adds `attempt` to their attempts. */
 export async function leaseRows(
   transaction: Transaction,
   rows: readonly ClaimedRow[],
@@ -184,12 +189,12 @@ export async function leaseRows(
   const {
     rows: [row],
   } = await run<{ readonly until: string }>(transaction, leaseEnd, [Math.ceil(milliseconds / 1_000)]);
-  if (row === undefined) throw new Error('the database does not tell the time');
+  if (row === undefined) throw new Error('the database did not return the current time');
   await run(transaction, lease(rows.length), [attempt, row.until, ...rows.map(({ id }) => id)]);
   return { rows, until: row.until };
 }
 
-/** Answers how many were marked: those whose lease is over belong to another relay. */
+/** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
 export async function markRowsSent(
   transaction: Transaction,
   rowIds: readonly string[],
@@ -225,10 +230,10 @@ export async function markRowsUnsent(
 /** Makes the row by which relays agree on who leads, if it is not there. */
 export async function prepareLeadership(transaction: Transaction, leadId = usualLeadId): Promise<void> {
   const { rows } = await run(transaction, leadership(), [leadId]);
-  if (rows.length === 0) await run(transaction, makeLeadership(), [leadId]); // where it is there, this would wait for the relay that leads
+  if (rows.length === 0) await run(transaction, makeLeadership(), [leadId]); // if the row existed, the insert would wait for the leader's lock
 }
 
-/** Whether this relay leads from now on, for so long. No other one can until this transaction has ended. */
+/** Acquires or renews the leadership for `milliseconds`, and locks its row. Returns false if another relay has it. */
 export async function takeLead(
   transaction: Transaction,
   name: string,
@@ -281,7 +286,7 @@ export async function findUnrouted(
     .map(({ type, seconds }) => ({ type, seconds: Number(seconds) }));
 }
 
-/** Deletes up to `count` sent rows, or records of deliveries, that are older than so many days. Returns their number. */
+/** Deletes up to `count` sent rows, or inbox records, that are older than `days`. Returns their number. */
 export async function deleteOldRows(
   transaction: Transaction,
   table: 'outbox' | 'inbox',

@@ -1,3 +1,5 @@
+// Inserts outbox rows and inbox records, in the transaction of a handler or a subscriber.
+
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { toBatches } from '../shared/row-batches.js';
@@ -19,7 +21,7 @@ export async function insertRows(transaction: Handle, rows: readonly OutboxRow[]
   for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
 }
 
-/** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
+/** Inserts the rows in one statement. They have one time; the ids, which count up, keep their order. */
 async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
   const rows = given.map((each) => ({
     ...each,
@@ -64,7 +66,7 @@ const deliver =
   (): string => `INSERT INTO ${names.inbox} (event_id, consumer, message_type, processed_at) VALUES (UNHEX(REPLACE(?, '-', '')), ?, ?, UTC_TIMESTAMP(6))
   ON DUPLICATE KEY UPDATE duplicates = duplicates + 1, last_duplicate_at = UTC_TIMESTAMP(6)`;
 
-/** Records a delivery; answers whether it is the consumer's first of this event: an insert counts 1, an update 2. */
+/** Records a delivery; returns whether it is the consumer's first of this event: an insert counts 1, an update 2. */
 export async function recordDelivery(
   transaction: Handle,
   eventId: string,
@@ -75,7 +77,7 @@ export async function recordDelivery(
   return affected === 1;
 }
 
-/** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
+/** Deletes an inbox record, before a commit that includes only part of the subscriber's work. */
 export async function forgetDelivery(transaction: Handle, eventId: string, consumer: string): Promise<void> {
   await run(transaction, `DELETE FROM ${names.inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`, [
     eventId,

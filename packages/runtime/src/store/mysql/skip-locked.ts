@@ -1,3 +1,5 @@
+// Locks outbox rows with SKIP LOCKED, and has a fallback for servers that lack it, such as MySQL 5.7.
+
 import { hasCode } from '../shared/database-errors.js';
 
 const lock = ' FOR UPDATE SKIP LOCKED';

@@ -6,8 +6,11 @@ const names = new SqlNames('`');
 
 /** An event in the outbox, whether or not the relay has published it. */
 export interface StoredEvent {
+  /** The message type of the event's route. */
   readonly type: string;
+  /** The kind of thing that the event is about. For a captured message, it comes from the destination or the type. */
   readonly aggregateType: string;
+  /** The id of that thing. For a captured message, it is the key, or else the event id. */
   readonly aggregateId: string;
   /** The message as it is sent. */
   readonly payload: unknown;

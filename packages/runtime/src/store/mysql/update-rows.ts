@@ -1,3 +1,5 @@
+// Updates or deletes outbox rows after their direct publish has succeeded or failed.
+
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { SqlNames } from '../shared/sql-names.js';
@@ -8,7 +10,7 @@ const names = new SqlNames('`');
 const listOf = (ids: readonly string[]): string => ids.map(() => "UNHEX(REPLACE(?, '-', ''))").join(', ');
 
 /**
- * Changes `last_error` of the rows that still have one text there. It skips those that a relay holds. A scan of a small table
+ * Replaces `last_error` where it still equals `from`. It skips those that a relay holds. A scan of a small table
  * would also lock the gaps that producers insert into, so both statements name the key.
  */
 export async function replaceNote(
@@ -34,5 +36,5 @@ export async function deleteRows(transaction: Handle, ids: readonly string[]): P
   for (const id of ids) await run(transaction, `DELETE FROM ${names.outbox} WHERE id = ${listOf([id])}`, [id]);
 }
 
-/** Whether a note gets a transaction of its own. */
+/** Whether `replaceNote` runs in its own transaction. */
 export const needsTransaction: boolean = true;

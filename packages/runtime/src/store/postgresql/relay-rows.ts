@@ -1,3 +1,5 @@
+// The relay's queries: claiming and marking rows, leader election, metrics and purging.
+
 import { sampleLimit, usualLeadId } from '../shared/claimed-row.js';
 import type {
   ClaimedRow,
@@ -23,23 +25,23 @@ const names = new SqlNames('"');
 
 const delivery = hasDelivery ? ', delivery::text AS "storedDelivery"' : '';
 
-/** What an address of the database looks like. */
+/** An example of the database's URL, for error messages. */
 export const exampleUrl = 'postgres://user:password@host:5432/database';
 
 /** Whether a transaction can keep rows from other relays while they are published. */
 export const canLock: boolean = true;
 
 /**
- * Where the planner last saw an empty outbox, it would read and sort a whole backlog for one batch: it has to follow the index.
- * A sort that can't be avoided then looks so costly that the statement would be compiled first, which takes longer than all else.
+ * Forces an index scan. With statistics from an empty outbox, the planner would read and sort a whole backlog for one
+ * batch. JIT is off too, because an unavoidable sort now looks costly enough to trigger a slow compilation.
  */
 const followIndex = ['enable_seqscan', 'enable_bitmapscan', 'enable_sort', 'jit']
   .map((setting) => `set_config('${setting}', 'off', true)`)
   .join(', ');
 
 /**
- * Losing the mark of a published row publishes it again, and the inbox turns the copy away: so its commit need not wait
- * for the disk. The server ends a relay that hangs, so that its locks go.
+ * The commit need not wait for the disk: if it is lost, the rows are published again, and inboxes skip the duplicates.
+ * The timeout frees the locks of a relay that hangs.
  */
 const prepare = `SELECT set_config('synchronous_commit', 'off', true), set_config('idle_in_transaction_session_timeout', $1, true), ${followIndex}`;
 
@@ -62,13 +64,13 @@ const ofTypes = (types: readonly string[] | undefined, parameter: number): strin
     ? ''
     : ` AND ${names.messageType} = ANY (ARRAY(SELECT json_array_elements_text($${parameter}::json)))`;
 
-/** In the order of the index: where the planner last saw a long backlog, it would look for one pending row by reading the whole table. */
+/** ORDER BY forces the index. With statistics from a long backlog, the planner would otherwise scan the whole table. */
 const anyDue = (own: string): string =>
   `SELECT 1 FROM ${names.outbox} WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${own} ORDER BY occurred_at LIMIT 1`;
 
 const aggregate = (): string => `${names.aggregateType} || ' ' || ${names.aggregateId}`;
 
-/** Also those that are not due: they hold up the later ones of their aggregate. */
+/** Includes rows that are not due, because they block the later rows of their aggregate. */
 const claimInOrder = (
   own: string,
 ): string => `SELECT id, ${names.messageType} AS type, ${names.aggregateId} AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS "lastError", date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate()} AS aggregate,
@@ -78,7 +80,10 @@ const claimInOrder = (
 
 const ids = 'ARRAY(SELECT json_array_elements_text($1::json)::uuid)';
 
-/** Without a lock, and after the claim: what another relay has is there, too, unless it is published by now. One statement sees each row in one state. */
+/**
+ * Runs after the claim and takes no lock, so it also sees the unsent rows of other relays. One statement gives a
+ * consistent view.
+ */
 const order = (
   states: string,
 ): string => `SELECT id, ${aggregate()} AS aggregate FROM ${names.outbox} WHERE status IN (${states}) AND occurred_at >= $2 AND occurred_at <= (SELECT max(occurred_at) FROM ${names.outbox} WHERE id = ANY (${ids}))
@@ -88,12 +93,12 @@ const lease =
   (): string => `UPDATE ${names.outbox} SET attempts = attempts + $3::int, available_at = statement_timestamp() + $2 * interval '1 millisecond'
   WHERE id = ANY (${ids}) RETURNING available_at::text AS until`;
 
-/** The lease of the relay that leads is a row of its own. It looks like a message that was sent long ago, so that nothing takes it for one that waits, and is never purged. */
+/** The leader's lease is stored in a special row. Its status is `sent`, so nothing publishes it, and it is never purged. */
 const makeLeadership =
   (): string => `INSERT INTO ${names.outbox} (id, ${names.aggregateType}, ${names.aggregateId}, ${names.messageType}, payload, occurred_at, available_at, status, last_error)
   VALUES ($1::uuid, 'relay', 'nobody', 'relay.leads', '{}', '1970-01-02', '1970-01-02', 'sent', 'no message: the relay that leads') ON CONFLICT DO NOTHING`;
 
-/** Who publishes has the row locked, and is not disturbed; who died leaves it until its time is over. */
+/** A leader keeps the row locked while it publishes. If it dies, another relay takes over when the lease expires. */
 const lead =
   (): string => `UPDATE ${names.outbox} SET ${names.aggregateId} = $1, available_at = statement_timestamp() + $2 * interval '1 millisecond' WHERE id =
   (SELECT id FROM ${names.outbox} WHERE id = $3::uuid AND (${names.aggregateId} = $1 OR available_at <= statement_timestamp()) FOR UPDATE SKIP LOCKED)`;
@@ -110,7 +115,7 @@ const oldestByType =
   (): string => `SELECT ${names.messageType} AS type, extract(epoch FROM clock_timestamp() - min(occurred_at))::float8 AS seconds
   FROM (SELECT ${names.messageType}, occurred_at FROM ${names.outbox} WHERE status = 'pending' AND occurred_at >= $1 ORDER BY occurred_at LIMIT $2) AS oldest GROUP BY ${names.messageType}`;
 
-/** Runs work that locks rows, for so long at most: then the server ends the transaction. */
+/** Runs work that locks rows. If the relay is idle for `milliseconds`, the server closes the connection, which frees the locks. */
 export async function holdAtMost<T>(
   transaction: Transaction,
   milliseconds: number,
@@ -120,13 +125,13 @@ export async function holdAtMost<T>(
   return work();
 }
 
-/** Whether there is a row to claim. It costs one statement, a claim that finds nothing costs a transaction. */
+/** Whether any row is due. This takes one statement, whereas an empty claim takes a whole transaction. */
 export async function isAnyDue(database: Database, from: Date, types?: readonly string[]): Promise<boolean> {
   const { rows } = await run(database, anyDue(ofTypes(types, 2)), [from.toISOString(), ...listed(types)]);
   return rows.length > 0;
 }
 
-/** Locks the next rows, oldest first, past those that another relay holds. */
+/** Locks the next due rows, oldest first, and skips those that another relay has locked. */
 export async function claimRows(
   transaction: Transaction,
   { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits,
@@ -142,7 +147,7 @@ export async function claimRows(
   return rows;
 }
 
-/** Locks the next rows of all aggregates but those, oldest first, due or not, past those that another relay holds. */
+/** Locks the oldest pending rows, due or not. It skips `exceptAggregates`, and rows that another relay has locked. */
 export async function claimRowsInOrder(
   transaction: Transaction,
   { from, batchSize, types }: ClaimLimits,
@@ -157,7 +162,7 @@ export async function claimRowsInOrder(
   return rows;
 }
 
-/** All rows up to the last of these that later ones have to wait for, in their order: also those that another relay holds. */
+/** Returns, in order, the unsent rows up to the last of `rowIds`, including those that another relay has claimed. */
 export async function readOrder(
   transaction: Transaction,
   rowIds: readonly string[],
@@ -172,7 +177,7 @@ export async function readOrder(
   return rows;
 }
 
-/** Takes locked rows for so long, and counts an attempt, or none. */
+/** Leases locked rows for `milliseconds`, and adds `attempt` to their attempts. */
 export async function leaseRows(
   transaction: Transaction,
   rows: readonly ClaimedRow[],
@@ -190,7 +195,7 @@ export async function leaseRows(
   return { rows, until: row.until };
 }
 
-/** Answers how many were marked: those whose lease is over belong to another relay. */
+/** Returns how many rows were marked. A row whose lease has passed to another relay is not. */
 export async function markRowsSent(
   transaction: Transaction,
   rowIds: readonly string[],
@@ -228,7 +233,7 @@ export async function prepareLeadership(transaction: Transaction, leadId = usual
   await run(transaction, makeLeadership(), [leadId]);
 }
 
-/** Whether this relay leads from now on, for so long. No other one can until this transaction has ended. */
+/** Acquires or renews the leadership for `milliseconds`, and locks its row. Returns false if another relay has it. */
 export async function takeLead(
   transaction: Transaction,
   name: string,
@@ -266,7 +271,7 @@ export async function findUnrouted(
   return rows.filter(({ type }) => !types.includes(type));
 }
 
-/** Deletes up to `limit` sent rows, or records of deliveries, that are older than so many days. Returns their number. */
+/** Deletes up to `limit` sent rows, or inbox records, that are older than `days`. Returns their number. */
 export async function deleteOldRows(
   transaction: Transaction,
   table: 'outbox' | 'inbox',

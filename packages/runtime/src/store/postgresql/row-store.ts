@@ -1,3 +1,5 @@
+// The queries that the relay and recovery share: marking rows as sent or unsent, reading large payloads, and purging.
+
 import type { StoredPayload, UnsentRow } from '../shared/claimed-row.js';
 import { sentNote, unconfirmable } from '../shared/row-notes.js';
 import type { RunStatement, SentMark } from '../shared/row-store.js';

@@ -1,3 +1,5 @@
+// Inserts outbox rows and inbox records, in the transaction of a handler or a subscriber.
+
 import { performance } from 'perf_hooks';
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
@@ -30,7 +32,7 @@ export async function insertRows(transaction: Handle, rows: readonly OutboxRow[]
   for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
 }
 
-/** Inserts the rows in their order, by one statement. */
+/** Inserts the rows in their order, in one statement. */
 async function insertBatch(transaction: Handle, given: readonly OutboxRow[]): Promise<void> {
   const rows = given.map((each) => ({
     ...each,
@@ -58,8 +60,8 @@ function toJsonb(json: string): string {
 let notifiedAt = -Infinity;
 
 /**
- * Wakes a relay that listens, when this transaction commits. Not for every event: a commit that notifies makes others wait,
- * and a relay that was woken looks again by itself for a while.
+ * Wakes a listening relay when this transaction commits. It is throttled, because a commit with NOTIFY blocks other
+ * commits, and a relay keeps polling for a while after it wakes.
  */
 async function notify(transaction: Handle): Promise<void> {
   if (performance.now() - notifiedAt < 50) return;
@@ -76,7 +78,7 @@ const deliver = (): string => `INSERT INTO ${names.inbox} AS inbox (event_id, co
   ON CONFLICT (event_id, consumer) DO UPDATE SET duplicates = inbox.duplicates + 1, last_duplicate_at = clock_timestamp()
   RETURNING inbox.duplicates = 0 AS first`;
 
-/** Records a delivery; answers whether it is the consumer's first of this event. */
+/** Records a delivery; returns whether it is the consumer's first of this event. */
 export async function recordDelivery(
   transaction: Handle,
   eventId: string,
@@ -87,7 +89,7 @@ export async function recordDelivery(
   return rows[0]?.first === true;
 }
 
-/** Takes the record of a delivery out again, before a commit that the rest of its work is not part of. */
+/** Deletes an inbox record, before a commit that includes only part of the subscriber's work. */
 export async function forgetDelivery(transaction: Handle, eventId: string, consumer: string): Promise<void> {
   await run(transaction, `DELETE FROM ${names.inbox} WHERE event_id = $1::uuid AND consumer = $2`, [eventId, consumer]);
 }

@@ -1,3 +1,5 @@
+// Updates or deletes outbox rows after their direct publish has succeeded or failed.
+
 import { run } from '../run.js';
 import type { Handle } from '../run.js';
 import { SqlNames } from '../shared/sql-names.js';
@@ -7,7 +9,7 @@ const names = new SqlNames('"');
 const replace = (): string => `UPDATE ${names.outbox} SET last_error = $3 WHERE id = ANY (ARRAY(
   SELECT id FROM ${names.outbox} WHERE id = ANY (ARRAY(SELECT json_array_elements_text($1::text::json)::uuid)) AND last_error = $2 FOR UPDATE SKIP LOCKED))`;
 
-/** Changes `last_error` of the rows that still have one text there. It skips those that a relay holds. */
+/** Replaces `last_error` where it still equals `from`. It skips those that a relay holds. */
 export async function replaceNote(
   transaction: Handle,
   ids: readonly string[],
@@ -23,5 +25,5 @@ export async function deleteRows(transaction: Handle, ids: readonly string[]): P
   await run(transaction, remove, [JSON.stringify(ids)]);
 }
 
-/** Whether a note gets a transaction of its own. */
+/** Whether `replaceNote` runs in its own transaction. */
 export const needsTransaction: boolean = true;

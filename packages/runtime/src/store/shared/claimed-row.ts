@@ -1,3 +1,5 @@
+// The types and limits of the queries that claim and mark rows, for every database.
+
 import type { OutboxMessage } from '../../message/outbox-message.js';
 
 /** A row that this relay alone may publish: it is locked, or leased. */
@@ -17,7 +19,7 @@ export const maxInlineBytes = 32_000;
 
 export type StoredPayload = Pick<ClaimedRow, 'id' | 'payload'>;
 
-/** Where a row stands. */
+/** A row's id and aggregate, as `readOrder` lists them. */
 export interface PlaceInOrder {
   readonly id: string;
   readonly aggregate: string;
@@ -32,11 +34,11 @@ export interface RowInOrder extends ClaimedRow, PlaceInOrder {
 /** Rows that are published after the transaction that took them. */
 export interface Lease {
   readonly rows: readonly ClaimedRow[];
-  /** Who settles the rows has to name it. */
+  /** The lease's token. An update of the rows must present it. */
   readonly until: string;
 }
 
-/** A message that was not sent, with what is to become of it. */
+/** The update for a row that was not sent. */
 export interface UnsentRow {
   readonly id: string;
   /** Null: nothing was wrong with the message. */
@@ -65,7 +67,7 @@ export interface Unrouted {
 /** The row by which relays agree on who leads, unless they name one for their service. */
 export const usualLeadId = '00000000-0000-0000-0000-000000000000';
 
-/** Counting a table that grew is what takes a database down; beyond this many rows the exact figure says nothing more. */
+/** Counts stop at this many rows, because counting a very large table could overload the database. */
 export const sampleLimit = 20_000;
 
 /** What the relay may take at once. */
@@ -81,7 +83,7 @@ export interface ClaimLimits {
   readonly isFirstTry: boolean;
 }
 
-/** What counts for the order. */
+/** Which rows `readOrder` considers. */
 export interface OrderLimits {
   readonly cutOverAt: Date;
   readonly exceptAggregates: readonly string[];

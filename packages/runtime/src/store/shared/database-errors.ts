@@ -1,3 +1,5 @@
+// Recognizes deadlocks, write conflicts and lost connections in any ORM's errors, and retries after a conflict.
+
 import { propertyOf } from '../../common/reflection.js';
 
 /** A deadlock or a failure to serialize: on PostgreSQL, MySQL and MariaDB, and as Prisma reports it. Messages can be translated. */
@@ -36,7 +38,10 @@ export function isConnectionLost(error: unknown): boolean {
   return !isFromServer(error) || hasCode(error, /^57P0\d$/);
 }
 
-/** MongoDB refuses the second of two deliveries at once. So may MySQL with three, and PostgreSQL above READ COMMITTED. */
+/**
+ * Whether an inbox record has collided with a concurrent delivery. That happens on MongoDB, on MySQL with three
+ * deliveries, and on PostgreSQL above READ COMMITTED.
+ */
 export function isCopyAtOnce(error: unknown): boolean {
   return isConflict(error) || propertyOf(error, 'code') === 11000;
 }

@@ -67,11 +67,11 @@ export interface RecoveryStore {
   extend(ids: readonly string[], dueAfterMs: number, holdMs: number): Promise<void>;
   markSent(ids: readonly string[], mark: SentMark): Promise<void>;
   markUnsent(rows: readonly UnsentRow[]): Promise<void>;
-  /** Marks the pending rows as sent whose notes say that they are. Returns their number. */
+  /** Marks pending rows as sent if their `last_error` records a direct publish. Returns their number. */
   markNoted(types: readonly string[], clears: boolean, limit: number): Promise<number>;
   /** Deletes rows that were sent longer ago than this. Returns their number. */
   purge(ageMs: number, limit: number): Promise<number>;
 }
 
-/** Counting a table that has grown is what takes a database down, so a survey stops at this many pending rows. */
+/** A survey stops at this many pending rows, because counting a very large table could overload the database. */
 export const surveyLimit = 1_000_000;

@@ -1,3 +1,5 @@
+// Encrypts new outbox rows if a cipher is set, and splits them into batches for `insertRows`.
+
 import { encryptRow } from './payload-cipher.js';
 import type { RowContent } from './payload-cipher.js';
 

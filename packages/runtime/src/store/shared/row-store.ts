@@ -1,4 +1,4 @@
-// The relay and recovery choose their rows differently. What they then do with a row is in one store for each dialect.
+// The types of each database's `row-store`, which has the queries that the relay and recovery share.
 import type { Result } from './types.js';
 
 /** Runs a statement on the caller's connection. */

@@ -1,3 +1,5 @@
+// Runs the runtime's own SQL, either through the ORM or directly on a joined pool's connection.
+
 import { run as runThroughOrm } from './database.js';
 import type { Transaction } from './database.js';
 import type { Result } from './types.js';

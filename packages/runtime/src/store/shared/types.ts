@@ -1,5 +1,5 @@
 /// <reference lib="es2020" />
-/** What a statement gives back. */
+/** The result of a SQL statement. */
 export interface Result<Row> {
   readonly rows: readonly Row[];
   /** Rows that the statement changed. */
@@ -18,6 +18,6 @@ export interface OutboxRow {
   readonly traceparent?: string | null;
   /** JSON text of a `Delivery`. A row without one goes where its route says. */
   readonly delivery?: string;
-  /** For `last_error`: says that the legacy publish will note its send. */
+  /** The initial `last_error`, which says that the direct publish is not confirmed. */
   readonly note?: string;
 }

@@ -1,3 +1,5 @@
+// Inserts outbox rows and inbox records, in the transaction of a handler or a subscriber.
+
 import { run } from '../shared/database.js';
 import type { Transaction } from '../shared/database.js';
 import { toBatches } from '../shared/row-batches.js';
@@ -20,7 +22,7 @@ export async function insertRows(transaction: Transaction, rows: readonly Outbox
   for (const batch of toBatches(rows)) await insertBatch(transaction, batch);
 }
 
-/** Inserts the rows by one statement. They have one time; the ids, which count up, keep their order. */
+/** Inserts the rows in one statement. They have one time; the ids, which count up, keep their order. */
 async function insertBatch(transaction: Transaction, rows: readonly OutboxRow[]): Promise<void> {
   // An older table has no column `delivery`, so it is named only if a row needs it.
   const hasDelivery = rows.some(({ delivery }) => delivery !== undefined);
@@ -47,7 +49,7 @@ const deliver =
   ON CONFLICT (event_id, consumer) DO UPDATE SET duplicates = inbox.duplicates + 1, last_duplicate_at = ${now}
   RETURNING inbox.duplicates = 0 AS first`;
 
-/** Records a delivery; answers whether it is the consumer's first of this event. */
+/** Records a delivery; returns whether it is the consumer's first of this event. */
 export async function recordDelivery(
   transaction: Transaction,
   eventId: string,

@@ -1,10 +1,12 @@
+// Updates outbox rows after their direct publish has succeeded.
+
 import { run } from '../shared/database.js';
 import type { Transaction } from '../shared/database.js';
 import { SqlNames } from '../shared/sql-names.js';
 
 const names = new SqlNames('"');
 
-/** Changes `last_error` of the rows that still have one text there. */
+/** Replaces `last_error` where it still equals `from`. */
 export async function replaceNote(
   transaction: Transaction,
   ids: readonly string[],

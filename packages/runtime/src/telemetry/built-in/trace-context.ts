@@ -1,9 +1,11 @@
-/** The W3C trace context (`traceparent`) of what runs now: ask your tracing library for it. Null: there is none. */
+// The variant of `telemetry/trace-context` for a service without OpenTelemetry. It does nothing.
+
+/** Returns the current W3C trace context (`traceparent`), or null if there is none. */
 export function currentTraceparent(): string | null {
   return null;
 }
 
-/** Publishes without a trace of its own: the message has that of the event. */
+/** Runs a publish without starting a new trace, so that the message keeps its stored trace context. */
 export function untraced<T>(publish: () => T): T {
   return publish();
 }

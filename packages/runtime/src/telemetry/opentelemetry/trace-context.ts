@@ -10,7 +10,7 @@ export function currentTraceparent(): string | null {
 /** The key by which OpenTelemetry's SDK knows that nothing is to be traced. */
 const suppressed = createContextKey('OpenTelemetry SDK Context Key SUPPRESS_TRACING');
 
-/** Publishes without a trace of its own: the instrumentation of the broker's client would put it in place of that of the event. */
+/** Runs a publish with tracing suppressed. The client's instrumentation would otherwise replace the stored trace context. */
 export function untraced<T>(publish: () => T): T {
   return context.with(context.active().setValue(suppressed, true), publish);
 }

@@ -3,7 +3,7 @@ import type { Lease } from 'etcd3';
 import { Connection } from '../../../brokers/shared/connection.js';
 import type { Lead } from './kept-lead.js';
 
-/** The lead as a key of etcd, which is there for as long as the lease of the relay that made it. */
+/** Stores the relay's leadership in an etcd key, which expires with the leader's lease. */
 export class EtcdLead implements Lead {
   private lease: Lease | null = null;
   private readonly connection = new Connection<Etcd3>({
@@ -47,13 +47,13 @@ export class EtcdLead implements Lead {
     return this.connection.close();
   }
 
-  /** Answers the id of a lease that has all its time before it. */
+  /** Renews the lease, or creates one, and returns its id. */
   private async prolong(etcd: Etcd3, seconds: number): Promise<string> {
     try {
       await this.lease?.keepaliveOnce();
     } catch (error) {
       if (!(error instanceof EtcdLeaseInvalidError)) throw error;
-      this.lease = null; // it was over
+      this.lease = null; // it has expired
     }
     this.lease ??= etcd.lease(seconds, { autoKeepAlive: false });
     return this.lease.grant();

@@ -5,7 +5,7 @@ import { randomUUID } from '../../../common/random-uuid.js';
 import type { Lead } from './kept-lead.js';
 import { releaseScript, takeScript } from './redis-lease.js';
 
-/** The lead as a key of Redis, with ioredis. A replica that takes over may not know the key yet: for a moment, two relays then lead. */
+/** Stores the relay's leadership in a Redis key, with ioredis. After a Redis failover, two relays may briefly both lead. */
 export class IoredisLead implements Lead {
   private readonly name = randomUUID();
   private readonly connection: Connection<Redis>;

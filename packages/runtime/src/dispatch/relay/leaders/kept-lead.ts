@@ -1,22 +1,24 @@
+// Keeps a relay's leadership by renewing its lease on Redis or etcd.
+
 import { performance } from 'perf_hooks';
 import { reasonOf, within } from '../../../brokers/shared/publisher.js';
 import { jsonLog } from '../../../telemetry/relay-log.js';
 import type { Leader, LeadTimes } from '../leader.js';
 
-/** A lease on a server that all relays can reach: one of them has it, until it gives it back or does not prolong it in time. */
+/** A lease on a server that all relays can reach. One relay has it until it releases it or fails to renew it. */
 export interface Lead {
-  /** Takes or prolongs it; false while another relay has it. */
+  /** Acquires or renews the lease. Returns false while another relay has it. */
   take(milliseconds: number): Promise<boolean>;
-  /** Gives it back. */
+  /** Releases the lease. */
   release(): Promise<void>;
-  /** Called after a fault: the next `take` is to start with a connection that works. */
+  /** Called after an error, so that the next `take` starts with a new connection. */
   reset(): Promise<void>;
   close(): Promise<void>;
 }
 
 /**
- * Asks the server before each batch, and prolongs the lease while the batch is published. A relay that stood still for longer
- * than that is not the leader when it goes on; what it was publishing, its rows tell: they are another relay's by then.
+ * Elects the leading relay through an `EtcdLead`, `IoredisLead` or `RedisLead`. It takes the lease before each batch,
+ * and renews it while the batch is published. A relay that stalls for longer than the lease can lose the leadership.
  */
 export class KeptLead implements Leader {
   private beat: NodeJS.Timeout | undefined;
@@ -41,7 +43,7 @@ export class KeptLead implements Leader {
     this.keepUntil = 0;
     clearTimeout(this.beat);
     try {
-      if (this.isHeld) await within(this.times.leaseMs, this.lead.release(), 'giving the lead back');
+      if (this.isHeld) await within(this.times.leaseMs, this.lead.release(), 'releasing the leadership');
     } finally {
       await this.lead.close();
     }
@@ -58,14 +60,14 @@ export class KeptLead implements Leader {
   private async take(): Promise<boolean> {
     const { leaseMs } = this.times;
     try {
-      const isMine = await within(leaseMs / 2, this.lead.take(leaseMs), 'asking who leads');
+      const isMine = await within(leaseMs / 2, this.lead.take(leaseMs), 'the leader election');
       this.isUnknown = false;
       return isMine;
     } catch (error) {
       if (!this.isUnknown)
         jsonLog('warn', 'leader-unknown', {
           reason: reasonOf(error),
-          meaning: 'no relay works until that can be told',
+          meaning: 'this relay publishes nothing until the leader is known',
         });
       this.isUnknown = true;
       await this.lead.reset();

@@ -5,7 +5,7 @@ import type { Database } from '../../../store/shared/database.js';
 import type { LeadTimes } from '../leader.js';
 import type { Leading } from '../options.js';
 
-/** Lets relays agree on who leads by the outbox row with this id. Services that share an outbox each need their own. */
+/** Elects the leading relay through the outbox row with this id. Services that share an outbox each need their own id. */
 export function leadByRow(leadId: string): (url: string, times: LeadTimes, database: Database) => Leading {
   return (_url, { leaseMs }, database) => {
     const name = randomUUID();

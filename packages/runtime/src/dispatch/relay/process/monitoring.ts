@@ -3,7 +3,7 @@ import type { Server } from 'http';
 import type { RelayMetrics } from '../../../telemetry/relay-metrics.js';
 import type { Relay } from '../relay.js';
 
-/** Answers `/metrics` (Prometheus) and `/healthz` (200 while the relay's loop moves, 503 when it stands still). */
+/** Serves `/metrics` for Prometheus, and `/healthz`, which returns 503 if the relay's loop has stalled. */
 export function serveMonitoring(port: number, relay: Relay, metrics: RelayMetrics): Server | null {
   if (port === 0) return null;
   const server = createServer((request, response) => {

@@ -1,3 +1,5 @@
+// Gets the relay's database and broker clients from a Nest application, without starting that application.
+
 import type { Type } from '@nestjs/common';
 import { ApplicationConfig, MetadataScanner, NestApplicationContext, NestContainer } from '@nestjs/core';
 import * as nest from '@nestjs/core';
@@ -50,7 +52,7 @@ export class NestProviders {
     for (const module of container.getModules().values()) {
       for (const wrapper of [...module.providers.values()]) providers.injector.loadPrototype(wrapper, module.providers);
     }
-    // @nestjs/config merges `load` and `forFeature` into the ConfigService in providers that nothing depends on.
+    // `@nestjs/config` merges `load` and `forFeature` into the ConfigService in providers that nothing depends on.
     for (const loader of providers.wrappersOf('CONFIGURATION_LOADER')) await providers.create(loader);
     return providers;
   }

@@ -1,3 +1,5 @@
+// The life cycle of the relay's process: start-up, monitoring, signals and exit. Each `runRelay` calls it.
+
 import { once } from 'events';
 import { reasonOf } from '../../../brokers/shared/publisher.js';
 import type { Publisher } from '../../../brokers/shared/publisher.js';

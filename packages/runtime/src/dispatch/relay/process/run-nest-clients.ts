@@ -1,3 +1,5 @@
+// The relay's entry point for a Nest application, where the relay opens its own database connection.
+
 import { Logger } from '@nestjs/common';
 import type { Type } from '@nestjs/common';
 import type { OpenDatabase } from '../../../orms/shared/open-database.js';
@@ -20,7 +22,7 @@ interface Setup extends RelaySetup {
   readonly openDatabase: (url: string) => Promise<OpenDatabase<Database>>;
 }
 
-/** Runs the relay as a process of its own, with the application's broker clients. */
+/** Runs the relay as a separate process, with a Nest application's broker clients and its own database connection. */
 export function runRelay(rootModule: Type, setup: Setup): void {
   if (isPurge()) return runPurge(() => setup.openDatabase(setting(setup.databaseVariable, exampleUrl)));
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);

@@ -1,3 +1,5 @@
+// The relay's entry point for a Nest application that also provides the TypeORM connection.
+
 import { Logger } from '@nestjs/common';
 import type { Type } from '@nestjs/common';
 import type { OpenDatabase } from '../../../orms/shared/open-database.js';
@@ -18,7 +20,7 @@ interface Setup extends RelaySetup {
   findDatabase(find: FindProvider): Database;
 }
 
-/** Runs the relay as a process of its own, with the application's database connection and broker clients. */
+/** Runs the relay as a separate process, with a Nest application's TypeORM connection and broker clients. */
 export function runRelay(rootModule: Type, setup: Setup): void {
   if (isPurge()) return runPurge(() => openApplication(rootModule, setup));
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);

@@ -1,3 +1,5 @@
+// The relay's entry point for a service from which it needs no Nest providers.
+
 import type { OpenDatabase } from '../../../orms/shared/open-database.js';
 import { exampleUrl } from '../../../store/relay-rows.js';
 import type { Database } from '../../../store/shared/database.js';
@@ -16,7 +18,7 @@ interface Setup extends RelaySetup {
   readonly openDatabase: (url: string) => Promise<OpenDatabase<Database>>;
 }
 
-/** Runs the relay as a process of its own. */
+/** Runs the relay as a separate process, with its own connections to the database and the brokers. */
 export function runRelay(setup: Setup): void {
   if (isPurge()) return runPurge(() => setup.openDatabase(setting(setup.databaseVariable, exampleUrl)));
   const readOptions = (): RelayOptions => readRelayOptions(process.env, setup.parts);

@@ -1,6 +1,6 @@
 /**
- * An environment variable that the relay needs. An example with a protocol stands for an address. The value may hold a
- * password, and is never part of a message.
+ * Returns a required environment variable. Throws if it is not set, or if `example` is a URL and the value is not. The
+ * error never includes the value, which may contain a password.
  */
 export function setting(name: string, example: string): string {
   const value = process.env[name];
