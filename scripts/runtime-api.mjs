@@ -47,7 +47,7 @@ function readComment(symbol) {
 function listMembers(symbol) {
   if ((symbol.flags & ts.SymbolFlags.Interface) === 0) return [];
   const members = checker.getDeclaredTypeOfSymbol(symbol).getProperties();
-  return members.filter((member) => checker.getTypeOfSymbol(member).flags !== ts.TypeFlags.Undefined);
+  return members.filter((member) => member.declarations !== undefined && checker.getTypeOfSymbol(member).flags !== ts.TypeFlags.Undefined);
 }
 
 /** @type {(module: string, name: string) => { row: string, optionTable: string[] }} */

@@ -14,7 +14,7 @@ const LIBRARY: readonly Sign[] = [
   [3, ['capture'], /notesSend|shared\/bus/],
   [3, ['buses/message'], /hashedAt/],
   [5, ['buses/event-id'], /isQuiet/],
-  [6, ['legacy-send'], /wasCalled/],
+  [6, ['legacy-send'], /wasCalled|followConfirm/],
 ];
 
 /** The folder `runtime/` came with level 3. */

@@ -3,7 +3,7 @@
 
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
-import { isTestRun } from '../../common/test-doubles.js';
+import { isTestRun } from '../../common/mocks.js';
 import { sentNote } from '../../scope/sends/mark-sent.js';
 import { isStopping, registerRecovery } from '../../scope/sends/recovery-link.js';
 import type { RecoveryHooks } from '../../scope/sends/recovery-link.js';

@@ -5,7 +5,7 @@ import { types } from 'util';
 import { expectCall, reportsResult, watchResult, watchSend } from '../../brokers/direct-publish.js';
 import type { Bus, ClientCall } from '../../brokers/shared/bus.js';
 import { hasMethod } from '../../common/reflection.js';
-import { findMock, isTestRun, lacksSettings } from '../../common/test-doubles.js';
+import { findMock, isTestRun, lacksSettings } from '../../common/mocks.js';
 import type { CapturedRoute } from '../../message/delivery.js';
 import { currentTrace, findPreload } from '../../prove/trace.js';
 import type { Trace } from '../../prove/trace.js';

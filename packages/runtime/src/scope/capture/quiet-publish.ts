@@ -5,7 +5,7 @@ import { reportsResult } from '../../brokers/direct-publish.js';
 import type { Bus } from '../../brokers/shared/bus.js';
 import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import { hasMethod } from '../../common/reflection.js';
-import { findMock, lacksSettings } from '../../common/test-doubles.js';
+import { findMock, lacksSettings } from '../../common/mocks.js';
 import { dropsSend } from '../../prove/crash-pass.js';
 import { findPreload } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';

@@ -2,7 +2,7 @@
 // rows as sent.
 import { clearTimeout, setTimeout } from 'timers';
 import { processWide } from '../../common/process-wide.js';
-import { isTestRun } from '../../common/test-doubles.js';
+import { isTestRun } from '../../common/mocks.js';
 import type { Handle } from '../../store/run.js';
 import { hasCode } from '../../store/shared/database-errors.js';
 import { noteSent } from '../sends/mark-sent.js';

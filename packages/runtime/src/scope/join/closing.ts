@@ -1,7 +1,7 @@
 // Delays the closing of a joined pool until finished sends are marked as sent. Otherwise recovery would repeat them.
 import { setTimeout } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isTestRun } from '../../common/test-doubles.js';
+import { isTestRun } from '../../common/mocks.js';
 import type { Pool } from '../connection/pool.js';
 import { endsInTime, notePool } from '../connection/separate-connection.js';
 import { flushSendNotes, hasNotes } from '../sends/mark-sent.js';

@@ -3,7 +3,7 @@
 import { AsyncLocalStorage, AsyncResource } from 'async_hooks';
 import { setImmediate } from 'timers';
 import { hasMethod, propertyOf } from '../../common/reflection.js';
-import { isTestRun } from '../../common/test-doubles.js';
+import { isTestRun } from '../../common/mocks.js';
 import { isTraceOn } from '../../prove/trace.js';
 import { log } from '../../telemetry/logger.js';
 import type { Borrowed, PoolScope } from '../connection/pool-scope.js';
