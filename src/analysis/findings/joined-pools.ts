@@ -23,9 +23,7 @@ export function hasJoinedPool(file: string, joinsAtPool: JoinsAtPool): boolean {
 }
 
 export function findJoinedPools(workspace: Workspace, config: Config, outboxes: readonly string[]): JoinsAtPool {
-  // Each folder has the flat layout, or is a copy of the runtime, where `join.ts` only forwards.
-  const layouts = outboxes.flatMap((outbox) => [{ outbox }, { outbox, runtime: outbox }]);
-  if (!layouts.some((layout) => hasJoinCode(workspace, layout))) return () => false;
+  if (!outboxes.some((outbox) => hasJoinCode(workspace, { outbox }))) return () => false;
   const services = resolveServices(workspace, config);
   return (file, { orm }) => {
     const service = serviceOf(services, file);
