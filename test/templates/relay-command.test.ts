@@ -120,7 +120,7 @@ describe('outboxify relay', () => {
     expect((await relay(cwd, { write: true, with: ['wake-up'] })).code).toBe(0);
     const read = (file: string): string => readFileSync(path.join(cwd, 'src/outbox/relay', file), 'utf8');
     expect(read('open-database.ts')).toContain("import type { Database } from '../runtime/database';");
-    expect(read('../runtime/relay/rows.ts')).toContain("import type { OutboxDocument } from '../rows';");
+    expect(read('../runtime/store/relay-rows.ts')).toContain("import type { OutboxDocument } from './rows';");
     expect(read('parts.ts')).toContain("import { openDatabase } from './open-database';");
     expect(existsSync(path.join(cwd, 'src/outbox/relay/relay.module.ts'))).toBe(false);
     await expect(relay(cwd, { cdc: 'debezium' })).rejects.toMatchObject({ code: 'unsupported-stack' });
@@ -138,7 +138,7 @@ describe('outboxify relay', () => {
     expect(notes.mock.calls.join('')).toContain('set PARCELS_DB as the service has it');
     const read = (file: string): string => readFileSync(path.join(cwd, file), 'utf8');
     expect(read('src/outbox/relay/main.ts')).toContain("databaseVariable: 'PARCELS_DB'");
-    expect(read('src/outbox/runtime/relay/fault.ts')).not.toContain('DATABASE_URL');
+    expect(read('src/outbox/runtime/dispatch/relay/fault-advice.ts')).not.toContain('DATABASE_URL');
     expect(read('deploy/outbox-relay.service')).toMatch(/^(?!.*\bDATABASE_URL\b).*\bPARCELS_DB\b/s);
   });
 
@@ -310,6 +310,7 @@ describe('outboxify relay', () => {
 
     const later = await relayJson(cwd, { transport: ['@aws-sdk/client-sqs'], write: true });
     expect(later.files.map(({ path: file, change }) => `${change} ${file}`).sort()).toEqual([
+      'created src/outbox/brokers/aws/batches.ts',
       'created src/outbox/relay/aws-answers.ts',
       'created src/outbox/relay/aws-entry.ts',
       'created src/outbox/relay/aws-regions.ts',

@@ -303,7 +303,7 @@ describe('outboxify update', () => {
     }
     expect(read(cwd, 'src/outbox/runtime-settings.ts')).toContain('traceparent: true');
     expect(read(cwd, store).includes('begin a transaction first.')).toBe(isRecorded);
-    for (const file of ['types.ts', 'rows.ts', 'relay/rows.ts', 'relay/publisher.ts', 'relay/traced-route.ts'])
+    for (const file of ['types.ts', 'rows.ts', 'relay/rows.ts', 'message/outbox-message.ts', 'relay/traced-route.ts'])
       expect(read(cwd, `src/outbox/${file}`)).toContain('traceparent');
   });
 

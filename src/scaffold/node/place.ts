@@ -113,7 +113,7 @@ export function placeTemplate(surroundings: Surroundings, { template, target }: 
   const { service, style } = surroundings;
   // A service has one variant of each file, under the plain name.
   const text = withFileNames(readSource(surroundings, template), style).replaceAll(
-    /'(\.{1,2}\/(?:(?:open-)?database|rows|driver))\.[\w-]+\.js'/g,
+    /'((?:\.{1,2}\/)+(?:(?:open-)?database|rows|driver))\.[\w-]+\.js'/g,
     "'$1.js'",
   );
   const isCopy = isRuntimeFile(service, pathInLayout(service, target));

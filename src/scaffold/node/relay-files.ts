@@ -74,7 +74,8 @@ export function renderRelayFiles(service: ServiceConfig, tables: TablesConfig, p
       else if (!SET_UP_FILES.test(name)) outer.add(name);
     files.push(target === 'relay/main.ts' && appModule !== null ? withAppModule(file, appModule, style) : file);
   }
-  files.push(...placeWithImports({ service, tables, style, has: (name) => targets.has(name) }, [...outer]));
+  const has = (name: string): boolean => targets.has(name) || SET_UP_FILES.test(name);
+  files.push(...placeWithImports({ service, tables, style, has }, [...outer]));
   files.sort((a, b) => (a.file < b.file ? -1 : 1));
   return inLayout(service, inLanguage(files, style), style);
 }
