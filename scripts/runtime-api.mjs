@@ -59,8 +59,8 @@ function describe(module, name) {
   // Every variant needs its comments. The page shows those of the first.
   const [comment] = symbols.map(readComment);
   const [members] = symbols.map((symbol) => listMembers(symbol).map((member) => `| \`${member.name}\` | ${readComment(member)} |`));
-  // The relay's options are environment variables, which its own page lists.
-  const hasTable = name.endsWith('Options') && name !== 'RelayOptions' && members.length > 0;
+  // The relay's options are environment variables, which its own page lists. The other two would repeat tables.
+  const hasTable = name.endsWith('Options') && !/^(?:Relay|Scope|Decorator)Options$/.test(name) && members.length > 0;
   return {
     row: `| \`${module}\` | \`${name}\` | ${comment} |`,
     optionTable: hasTable ? ['', `### ${name}`, '', '| Option | Meaning |', '|---|---|', ...members] : [],

@@ -4,6 +4,7 @@
 import path from 'node:path';
 import { isRelative, replaceSpecifiers } from '../core/import-specifiers.js';
 import { oncePerText } from '../core/memo.js';
+import { toStrings } from './json.js';
 import { hasPackageFile, readPackageFile, runtimeSources } from './package.js';
 
 const readTable = oncePerText(
@@ -80,12 +81,14 @@ const NAMED_IMPORT = /^import (type )?\{([^}]*)\} from '(\.[^']*)\.js';\n/gm;
 
 function withMovedExports(name: string, text: string): string {
   const imported = new Set([...text.matchAll(NAMED_IMPORT)].flatMap(({ 2: list = '' }) => list.match(/\w+/g) ?? []));
-  const lines = Object.entries(movedExports().get(name.slice(0, -'.ts'.length)) ?? {}).flatMap(([source, exports]) => {
+  const stem = name.slice(0, -'.ts'.length);
+  const publicExports = toStrings(readTable('entry-points').get(stem));
+  const lines = Object.entries(movedExports().get(stem) ?? {}).flatMap(([source, exports]) => {
     const from = ` from '${toSpecifier(name, toModuleName(source))}.js'`;
     return exports.map((each) => {
       const [exported, kind] = each.startsWith('type ') ? [each.slice('type '.length), 'type '] : [each, ''];
       // As CommonJS, a name that is both imported and re-exported would be declared twice.
-      return `export ${kind}{ ${exported} }${imported.has(exported) ? '' : from};\n`;
+      return `export ${kind}{ ${publicExports.includes(exported) ? '' : '/** @deprecated */ '}${exported} }${imported.has(exported) ? '' : from};\n`;
     });
   });
   return lines.length === 0 ? text : `${text}\n// Earlier releases defined these in this file.\n${lines.join('')}`;

@@ -84,6 +84,12 @@ test('options of the other kind of scope do not compile, and internal exports ar
   const lines = [
     "import { dualPublish, openFrame, withOutbox } from '@outboxify/runtime/scope';",
     "import { WithOutbox } from '@outboxify/runtime/decorator';",
+    "import type { ScopeOptions } from '@outboxify/runtime/scope';",
+    'interface Own extends ScopeOptions { label: string }',
+    'declare const own: Own;',
+    'withOutbox(own, async () => 1).then((one) => one.toFixed());',
+    'withOutbox<number>({ ...own, retry: true }, async () => 1);',
+    'WithOutbox({ ...own, events: () => [] });',
     'openFrame();',
     ...right.flatMap(toCalls),
     ...refused,

@@ -10,6 +10,7 @@ import { quietOf } from './state/join-link.js';
 import { toScopeOptions } from './state/options.js';
 import type {
   HandlerOptions,
+  IfDeclared,
   LevelOptions,
   QuietScopeOptions,
   Routes,
@@ -26,9 +27,15 @@ export type { HandlerOptions, QuietScopeOptions, Routes, ScopeOptions, SendMode,
  * Runs `work` in one transaction, so that its writes and its captured messages commit together or not at all. Queries
  * take part through `joinPool` or `enlist`. The transaction begins at the first write, and messages are sent in order
  * after the commit. A nested scope joins it. With `quiet: true`, it opens a quiet scope instead, as `dualPublish` does:
- * nothing is rolled back, and a synchronous error of `work` is thrown synchronously.
+ * nothing is rolled back, and a synchronous error of `work` is thrown synchronously. An option of the other kind of
+ * scope does not compile.
  */
-export function withOutbox<T>(options: ScopeOptions, work: () => PromiseLike<T>): Promise<T> {
+export function withOutbox<T>(options: QuietScopeOptions | TransactionScopeOptions, work: Work<T>): Promise<T>;
+export function withOutbox<T, Given extends ScopeOptions = ScopeOptions>(
+  options: IfDeclared<Given>,
+  work: Work<T>,
+): Promise<T>;
+export function withOutbox<T>(options: ScopeOptions, work: Work<T>): Promise<T> {
   return openScope(withOrigin(options, withOutbox), work);
 }
 

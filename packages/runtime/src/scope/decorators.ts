@@ -5,6 +5,7 @@ import { withOutbox } from './api.js';
 import { toScopeOptions } from './state/options.js';
 import type {
   HandlerOptions,
+  IfDeclared,
   QuietScopeOptions,
   Routes,
   ScopeOptions,
@@ -12,10 +13,12 @@ import type {
 } from './state/options.js';
 
 /** The options of `@WithOutbox`: those of `withOutbox`, with a function for `events`. */
-export type DecoratorOptions = (Omit<QuietScopeOptions, 'events'> | Omit<TransactionScopeOptions, 'events'>) & {
+export interface DecoratorOptions extends Omit<ScopeOptions, 'events'> {
   /** Returns the routes. It is a function, because in an import cycle a route may not exist yet when the class is defined. */
   readonly events: () => ScopeOptions['events'];
-};
+}
+
+type ForDecorator<Options> = Omit<Options, 'events'> & Pick<DecoratorOptions, 'events'>;
 
 type AsyncMethod = (...args: never[]) => Promise<unknown>;
 
@@ -26,6 +29,10 @@ type ScopeDecorator = <Method extends AsyncMethod>(
 ) => void;
 
 /** Runs a method's body in `withOutbox`. Keep it below other decorators, so that their code stays outside the transaction. */
+export function WithOutbox(
+  options: ForDecorator<QuietScopeOptions> | ForDecorator<TransactionScopeOptions>,
+): ScopeDecorator;
+export function WithOutbox<Given extends DecoratorOptions>(options: IfDeclared<Given>): ScopeDecorator;
 export function WithOutbox(options: DecoratorOptions): ScopeDecorator {
   return createDecorator(WithOutbox, () => ({ ...options, events: options.events() }));
 }

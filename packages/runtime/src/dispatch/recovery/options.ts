@@ -41,6 +41,7 @@ export interface Settings extends RetryPolicy {
   /** An older row is sent only after `ops retry`. */
   readonly maxAgeMs: number;
   readonly retentionMs: number;
+  /** Whether a row's payload is emptied when it is marked as sent. */
   readonly clears: boolean;
 }
 

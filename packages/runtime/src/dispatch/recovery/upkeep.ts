@@ -14,7 +14,7 @@ export async function keepUp(
   host: Host,
   openStore: () => RecoveryStore | null,
   settings: Settings,
-  isRef: boolean,
+  keepsProcessAlive: boolean,
 ): Promise<void> {
   const types = Array.from(host.routes.keys());
   const repeat = async (work: (store: RecoveryStore) => Promise<number>): Promise<void> => {
@@ -22,10 +22,11 @@ export async function keepUp(
       const startedAt = host.clock.now();
       if ((await work(store)) < batchSize) return;
       // Pause for as long as the batch took, to leave the connection to the service.
-      await new Promise<void>((resolve) => host.clock.after(host.clock.now() - startedAt, resolve, isRef));
+      await new Promise<void>((resolve) => host.clock.after(host.clock.now() - startedAt, resolve, keepsProcessAlive));
     }
   };
   if (types.length === 0) return;
+  // With a relay, a row stays pending after its direct publish, until the relay has sent it too.
   if (settings.closes) await repeat((store) => store.markNoted(types, settings.clears, batchSize));
   await repeat((store) => store.purge(settings.retentionMs, batchSize));
 }

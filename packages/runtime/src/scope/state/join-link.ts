@@ -1,4 +1,6 @@
 // All that scopes and recovery know of a joined pool. They cannot import its code, which only a service with `joinPool` has.
+// Packages that share a pool share one state, so its three parts are all here: the functions that the join registers, the
+// listeners for stored messages, and the progress of `scope/join/join-check`, which tries the join before the first scope.
 import { processWide } from '../../common/process-wide.js';
 import { isQuiet } from './scope.js';
 import type { Quiet, Scope } from './scope.js';
@@ -12,7 +14,7 @@ export interface Join {
   findPools(): readonly unknown[];
 }
 
-/** Packages that share a pool share this object, even if their runtimes are of different releases. Keep its fields. */
+/** Packages that share a pool share this object, even if their runtimes are of different releases. Keep its fields: `selfTest` is their name for the join check. */
 interface JoinState extends Partial<Join> {
   isActive: boolean;
   afterStore?(): void;

@@ -90,15 +90,20 @@ export interface TransactionScopeOptions extends CommonOptions, TransactionOptio
   readonly quiet?: false;
 }
 
-/** The options of `withOutbox`. `quiet` chooses the kind of scope, and an option of the other kind does not compile. */
-export type ScopeOptions = QuietScopeOptions | TransactionScopeOptions;
+/** The options of both kinds of scope together. It allows wrong combinations, so prefer the type of one kind. */
+export interface ScopeOptions extends CommonOptions, QuietOptions, TransactionOptions {
+  /** Chooses the kind of scope. */
+  readonly quiet?: boolean;
+}
+
+/** Accepts a value that was declared with every field of `ScopeOptions`, but no object literal that names only some. */
+export type IfDeclared<Given> = Given & (keyof ScopeOptions extends keyof Given ? unknown : never);
 
 /** The options of `dualPublish` and `storeOnly`, which open a quiet scope. */
 export interface HandlerOptions extends QuietOptions, Pick<CommonOptions, 'send' | 'idleMs'> {}
 
 /** The options of one level of a scope as the runtime reads them, with those that it sets itself. */
-export interface LevelOptions extends CommonOptions, QuietOptions, TransactionOptions {
-  readonly quiet?: boolean;
+export interface LevelOptions extends ScopeOptions {
   /** Set by `withInbox`, whose own level stores no messages: whether its transaction holds a record of the delivery. */
   readonly inbox?: 'recorded' | 'unrecorded';
   /** Set by `withInbox`. */
