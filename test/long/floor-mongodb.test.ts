@@ -10,7 +10,9 @@ import { buildWithRelay, expectOwnChecks, withPackage } from './floor-checks.js'
 const [node, server, redis] = await Promise.all([service('node-12'), service('mongodb'), service('redis')]);
 
 interface Client {
-  db(): {
+  db(name?: string): {
+    aggregate(stages: object[]): { toArray(): Promise<{ lsid: object }[]> };
+    command(command: object): Promise<unknown>;
     collection(name: string): { find(): { toArray(): Promise<Record<string, unknown>[]> } };
     createCollection(name: string): Promise<unknown>;
     dropDatabase(): Promise<unknown>;
@@ -18,14 +20,24 @@ interface Client {
   close(): Promise<void>;
 }
 
+/** A killed process leaves its transactions open for a minute or more, and dropping the database would wait for them. */
+async function abortTransactions(client: Client, appName: string): Promise<void> {
+  const admin = client.db('admin');
+  const stages = [{ $currentOp: { idleSessions: true } }, { $match: { appName, transaction: { $exists: true } } }];
+  for (const { lsid } of await admin.aggregate(stages).toArray()) await admin.command({ killSessions: [lsid] });
+}
+
 async function onMongodb(): Promise<Surroundings> {
   const { MongoClient } = createRequire(path.resolve('test/tools/mongodb-6/package.json'))('mongodb') as {
     readonly MongoClient: new (url: string) => Client;
   };
   const url = new URL(server.url);
-  url.pathname = `/apiary_${randomBytes(5).toString('hex')}`;
+  const appName = `apiary_${randomBytes(5).toString('hex')}`;
+  url.pathname = appName;
+  url.searchParams.set('appName', appName);
   const client = new MongoClient(url.href);
   onTestFinished(async () => {
+    await abortTransactions(client, appName);
     await client.db().dropDatabase();
     await client.close();
   });
