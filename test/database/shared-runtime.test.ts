@@ -51,7 +51,10 @@ const monorepo = (files = {}) =>
     ...files,
   });
 
-const runtimes = (root) => [...readTree(root).keys()].filter((file) => file.endsWith('/scope.js')).map(path.dirname);
+const runtimes = (root) =>
+  [...readTree(root).keys()]
+    .filter((file) => file.endsWith('/scope/api.js'))
+    .map((file) => path.posix.join(file, '../..'));
 
 async function migrate(root) {
   for (const name of names) {

@@ -33,7 +33,7 @@ test('a table joins the runtime of 0.3.0 before its update, and check holds the 
 
   const file = 'src/outbox/runtime-settings.ts';
   editFile(project, file, (text) => text.replace("'seen'", "'other'"));
-  rmSync(path.join(project, 'src/outbox/runtime/random-uuid.ts'));
+  rmSync(path.join(project, 'src/outbox/runtime/common/random-uuid.ts'));
   const { problems } = await runOk(project, ['check']);
   expect(problems).toContainEqual(expect.objectContaining({ rule: 'runtime-edited', file }));
   expect(problems).toContainEqual(expect.objectContaining({ message: expect.stringContaining('random-uuid.ts') }));

@@ -120,11 +120,11 @@ describe("the check on a team's database", () => {
   });
 
   it.skipIf(!isHere.postgresql).each([
-    ['commit', 'capture', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
-    ['rollback', 'join', 'joinDriverPool(poolBelow(pool));', ''],
-    ['quiet', 'pool/quiet-scope', 'const rows = messages.flatMap(rowsOf);', 'const rows = [];'],
-    ['duplicate', 'rows', 'rows[0]?.first === true', 'true'],
-    ['relay', 'dispatch/store-postgres', "SET status = 'sent'", "SET status = 'pending'"],
+    ['commit', 'scope/capture/capture', 'run: (onSent) =>', 'run() {}, unused: (onSent) =>'],
+    ['rollback', 'orms/join', 'joinDriverPool(poolBelow(pool));', ''],
+    ['quiet', 'scope/quiet/quiet-scope', 'const rows = messages.flatMap(rowsOf);', 'const rows = [];'],
+    ['duplicate', 'store/rows', 'rows[0]?.first === true', 'true'],
+    ['relay', 'store/postgresql/row-store', "SET status = 'sent'", "SET status = 'pending'"],
   ])('fails if %s is broken', async (name, stem, right, wrong) => {
     skipRerun();
     const [root, at] = [place(['pg', 'postgresql', 'cjs']), await migrated('postgresql')];

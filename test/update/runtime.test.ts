@@ -52,7 +52,7 @@ describe('the runtime', () => {
       scope,
       await format(older, { filepath: scope, useTabs: true, semi: false, arrowParens: 'avoid', endOfLine: 'crlf' }),
     );
-    rmSync(path.join(cwd, 'src/outbox/runtime/conflicts.js'));
+    rmSync(path.join(cwd, 'src/outbox/runtime/store/shared/database-errors.js'));
     editFile(cwd, 'src/outbox/runtime/capture.js', (text) => `${text}console.log('ours');\n`);
     const edited = readTree(cwd);
     const message = expect.stringContaining('runtime/capture.js');

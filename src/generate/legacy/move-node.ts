@@ -29,7 +29,7 @@ import {
 } from '../../workspace/layout.js';
 import { canImportOutbox } from '../../workspace/libraries.js';
 import { isInFolder, joinPath } from '../../workspace/paths.js';
-import { toModuleName } from '../../workspace/runtime-modules.js';
+import { isEntryPoint, toModuleName } from '../../workspace/runtime-modules.js';
 import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js';
 import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
@@ -261,7 +261,9 @@ function findLostImports(move: Move, after: Workspace, users: readonly string[])
         .map((name) => {
           const home = filesIn(after, to.runtime ?? '').find((each) => exportsName(after.read(each) ?? '', name));
           const fix =
-            home === undefined ? 'Copy it from the old file into your own code.' : `Import it from '${home}'.`;
+            home === undefined
+              ? 'Copy it from the old file into your own code.'
+              : `Import it from '${preferEntryPoint(to, home)}'.`;
           return {
             code: 'conflict',
             message: `${file} imports '${name}' from '${literal.text}', which no longer has it. ${fix}`,
@@ -269,4 +271,9 @@ function findLostImports(move: Move, after: Workspace, users: readonly string[])
         });
     });
   });
+}
+
+function preferEntryPoint(service: ServiceConfig, file: string): string {
+  const name = toModuleName(nameInLayout(service, file));
+  return isEntryPoint(name) ? pathInLayout(service, name) : file;
 }
