@@ -322,6 +322,23 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await shop.database.query("SELECT 1 FROM outbox WHERE available_at > '2021-01-01'")).toHaveLength(1);
       });
 
+      it('marks a row that it has sent ahead of a failing one, so that no other worker repeats it', async () => {
+        await shop.run(`foreach ([1, 2] as $id) ${unsent}(new OrderPlaced($id));`);
+        for (const state of ['rejects-1', 'hangs']) writeFileSync(shop.file(`async.${state}`), '');
+        const first = shop.start(['app:outbox:dispatch', '--once'], { ...noGrace, OUTBOX_BATCH_SIZE: '1' });
+        await eventually(
+          async () => orders(),
+          (sent) => sent.includes(2),
+        );
+        first.kill('SIGTERM');
+        rmSync(shop.file('async.hangs'));
+        await first.ended;
+        rmSync(shop.file('async.rejects-1'));
+        await shop.age('outbox', ['available_at'], 60);
+        await shop.relay(noGrace);
+        expect(orders()).toEqual([2, 1]);
+      });
+
       it('is shared by workers, which outlive a missing table and a broker that is down and log each once', async () => {
         await shop.run(`foreach (range(1, 250) as $id) ${unsent}(new OrderPlaced($id));`);
         await shop.database.run('ALTER TABLE outbox RENAME TO outbox_away');

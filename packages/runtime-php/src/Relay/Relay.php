@@ -547,7 +547,7 @@ final class Relay
                     continue;
                 }
                 $isTaken = null === $this->trySend($row, $envelope, $destination, $target, $options);
-                if ($isTaken && null !== $row->waitsFor && [$target] === $targets) {
+                if ($isTaken && $options->recovers && [$target] === $targets) {
                     // Its turn may come in another worker, which would send it again.
                     $this->table->markRecovered([$row->id]);
                 }
