@@ -21,7 +21,7 @@ jobs:
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --init
-    # The run takes 30 to 45 minutes on two cores, and a new machine has to install the servers too.
+    # The run takes about 30 minutes on two cores, and a new machine has to install the servers too.
     timeout-minutes: 75
     permissions:
       contents: read

@@ -1,19 +1,24 @@
-// The package's entry. A copy of the run time has none, because it holds only the variants that its project uses.
+// The package's entry. A copy of the runtime has none, because it holds only the variants that its project uses.
 import type { RuntimeSettings } from './common/settings.js';
 
-/** A data layer, a dialect, or a library for metrics or traces. It loads its own variants of the run time's modules. */
+/** A data layer, a dialect, or a library for metrics or traces. It loads its own variants of the runtime's modules. */
 export interface Adapter<Kind extends string = string> {
   readonly kind: Kind;
   readonly name: string;
   readonly modules: Readonly<Record<string, (() => unknown) | undefined>>;
 }
 
+/** The argument of `configure`: the names of the tables, and the adapters of the service's stack. */
 export interface Configuration extends Omit<RuntimeSettings, 'name'> {
   /** The oldest version of this package that the project's code runs on. */
   readonly minVersion?: string;
+  /** The ORM or driver, imported from `data-layers/<name>`. */
   readonly dataLayer: Adapter<'dataLayer'>;
+  /** The database, imported from `dialects/<name>`. */
   readonly dialect: Adapter<'dialect'>;
+  /** The metrics library, imported from `metrics/<name>`. Without one, `scopeMetrics` returns the metrics as text. */
   readonly metrics?: Adapter<'metrics'>;
+  /** The tracing library, imported from `tracing/<name>`. It supplies the column `traceparent`. */
   readonly tracing?: Adapter<'tracing'>;
 }
 

@@ -1,7 +1,7 @@
 import { createHook } from 'node:async_hooks';
 import { expect, test, vi } from 'vitest';
 
-test("loading the run time leaves no resource that Jest's --detectOpenHandles would report", async () => {
+test("loading the runtime leaves no resource that Jest's --detectOpenHandles would report", async () => {
   const made: string[] = [];
   const open = new Map<number, string>();
   const hook = createHook({

@@ -2,7 +2,9 @@
 export interface RuntimeSettings {
   /** Copies of the runtime that have the same name share their state within a process. */
   readonly name: string;
+  /** The name of the outbox table. */
   readonly outbox: string;
+  /** The name of the inbox table. */
   readonly inbox: string;
   /** The schema of both tables. If it is empty, the connection resolves their names. */
   readonly schema: string;
