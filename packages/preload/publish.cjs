@@ -49,7 +49,7 @@ function dropSend({ bus, call }, args, onSent) {
   return call.isBlock === true ? Promise.resolve(result) : result;
 }
 
-/** See `Preload` in the runtime's `scope-trace.ts`. */
+/** See `Preload` in the runtime's `prove/trace.ts`. */
 function adapt(publish) {
   const client = withDestination(publish);
   const named =

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { toSourcePath } from '../../src/workspace/runtime-modules.js';
 import { outboxify } from '../cli/in-process.js';
 import { closedProject, script } from './publish-kit.js';
 
@@ -299,7 +300,7 @@ it.each([
     );
     if (packages.includes('mysql2')) await run('migration', 'outbox', '--database', 'mysql', '--write');
     expect(await obstacles()).toEqual(each(() => expect.stringMatching(/^(?:conflict)?$/)));
-    const file = `src/outbox/runtime/pool/${stem}.js`;
+    const file = `src/outbox/runtime/${toSourcePath(`pool/${stem}.js`)}`;
     write(file, read(file).replace(/prepare|BulkOp|file/g, 'other'));
     write('src/outbox/.generated.json', read('src/outbox/.generated.json').replace(/"apiLevel.*/, ''));
     expect(await obstacles()).toEqual(each(() => expect.stringContaining('query-unsupported')));

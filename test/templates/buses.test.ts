@@ -5,7 +5,7 @@ import { afterAll, describe, expect, it, vi } from 'vitest';
 import { channelWrapperBus } from '../../packages/runtime/src/brokers/amqp/connection-manager-bus.js';
 import { amqpBus } from '../../packages/runtime/src/brokers/amqp/amqplib-bus.js';
 import { sqsBus } from '../../packages/runtime/src/brokers/aws/bus.js';
-import { contentWithId, valueWithId } from '../../packages/runtime/src/brokers/shared/body.js';
+import { contentWithId, valueWithId } from '../../packages/runtime/src/message/body.js';
 import { bullmqBus } from '../../packages/runtime/src/brokers/bull/bullmq-bus.js';
 import { kafkaBus } from '../../packages/runtime/src/brokers/kafka/kafkajs-bus.js';
 import { jetStreamBus } from '../../packages/runtime/src/brokers/nats/bus.js';

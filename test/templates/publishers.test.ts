@@ -21,7 +21,9 @@ describe('the publishers of a relay', () => {
   it('are in the template, each with its class, and serve a transport that routes.ts has', () => {
     expect(publishersIn(all)).toEqual(relayTransports);
     for (const { className, file } of Object.values(publishers))
-      expect(readTemplate(`outbox/relay/${file}`)).toContain(`export class ${className} implements Publisher`);
+      expect(readTemplate(`outbox/relay/${file}`)).toMatch(
+        new RegExp(`export class ${className} (?:implements |extends Base\\w+)Publisher`),
+      );
     // Bull's publisher sends captured messages only, whose routes are not in routes.ts.
     expect(
       relayTransports.filter((name) => !routes.includes(`readonly transport: '${publishers[name].transport}';`)),
@@ -46,7 +48,7 @@ describe('the publishers of a relay', () => {
       .flatMap((other) => publishers[other].packages)
       .filter((name) => !own.includes(name) && name !== '@nestjs/microservices');
     expect(others.filter((name) => clients.has(name))).toEqual([]);
-    expect(files.filter(({ file }) => file.endsWith('-publisher.ts'))).toHaveLength(1);
+    expect(files.filter(({ file }) => /(?<!base)-publisher\.ts$/.test(file))).toHaveLength(1);
   });
 });
 

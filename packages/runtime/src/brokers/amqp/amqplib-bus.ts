@@ -1,5 +1,5 @@
-import { contentWithId, storeContent } from '../shared/body.js';
-import type { Content } from '../shared/body.js';
+import { contentWithId, storeContent } from '../../message/body.js';
+import type { Content } from '../../message/body.js';
 import type { Bus, CapturedMessage, ClientCall } from '../shared/bus.js';
 import {
   answerCallback,
@@ -12,9 +12,9 @@ import {
   logFailure,
   toMessage,
 } from '../shared/captured-message.js';
-import { idForBody, ownId } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody, ownId } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /** Captures `publish` and `sendToQueue` of a channel of amqplib. */
 export const amqpBus: Bus = {

@@ -1,8 +1,8 @@
-import { contentWithId, toJson, valueWithId } from '../shared/body.js';
+import { contentWithId, toJson, valueWithId } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import { answerCallback, assertMethod, cannotStore, clientOf, describe, toText } from '../shared/captured-message.js';
-import { idForBody } from '../shared/event-id.js';
-import { isObject } from '../shared/snapshot.js';
+import { idForBody } from '../../message/event-id.js';
+import { isObject } from '../../message/snapshot.js';
 import { readAmqp, splitArguments } from './amqplib-bus.js';
 
 /** Captures `publish` and `sendToQueue` of a ChannelWrapper of amqp-connection-manager. */

@@ -1,8 +1,8 @@
-import { contentWithId, isContent, toJson } from '../shared/body.js';
+import { contentWithId, isContent, toJson } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, cannotStore, clientOf, describe, fieldsOf } from '../shared/captured-message.js';
-import { idForBody } from '../shared/event-id.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody } from '../../message/event-id.js';
+import type { Fields } from '../../message/snapshot.js';
 import { readAmqp, splitArguments } from './amqplib-bus.js';
 
 /**

@@ -1,7 +1,7 @@
 // The buses for version 3 of the AWS SDK. They turn a call to SQS, SNS or EventBridge into messages to store.
 
 import { createHash } from 'crypto';
-import { contentWithId, idBytes, parseObject, storeContent } from '../shared/body.js';
+import { contentWithId, idBytes, parseObject, storeContent } from '../../message/body.js';
 import type { Bus, CapturedCall, CapturedMessage, ClientCall } from '../shared/bus.js';
 import {
   answerCallback,
@@ -13,9 +13,9 @@ import {
   listOf,
   toMessage,
 } from '../shared/captured-message.js';
-import { hashHeader, idForBody, keepsHeader, ownId } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { hashHeader, idForBody, keepsHeader, ownId } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 import { regionOf } from './client-region.js';
 
 /** Captures `send(new SendMessageCommand(…))`, its batch form, and `sendMessage` and `sendMessageBatch` of the aggregated client. */

@@ -1,7 +1,7 @@
-import { toJson } from '../shared/body.js';
+import { toJson } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf } from '../shared/captured-message.js';
-import type { Fields } from '../shared/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 import { readProducerSend } from './sqs-producer-bus.js';
 
 /** Captures `SqsService.send` of `@ssut/nestjs-sqs`. The destination is the URL of the named producer's queue. */

@@ -1,7 +1,7 @@
 import type { Bus, CapturedCall } from '../shared/bus.js';
 import { assertMethod, cannotStore, clientOf, describe, fieldsOf } from '../shared/captured-message.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 import { hasRoomForIds, inRegionOf, readSqsEntry } from './bus.js';
 
 /** Captures `Producer.send` of sqs-producer, from version 2. It rejects if SQS fails any of its messages. */

@@ -1,7 +1,7 @@
 import { serverOf } from '../redis/client-server.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, clientOf, fieldsOf, listOf, toText } from '../shared/captured-message.js';
-import type { Fields } from '../shared/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 import { readJob } from './capture-jobs.js';
 import type { QueueSettings, ReadJob } from './capture-jobs.js';
 

@@ -1,7 +1,7 @@
 import { redisOfQueue, serverOf } from '../redis/client-server.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf, listOf } from '../shared/captured-message.js';
-import type { Fields } from '../shared/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 import { readJob } from './capture-jobs.js';
 import type { ReadJob } from './capture-jobs.js';
 

@@ -1,12 +1,12 @@
 // Turns a job that a handler adds into a message to store. The Bull and BullMQ buses share this code.
 
-import { idBytes, storeValue, toJson, valueWithId } from '../shared/body.js';
+import { idBytes, storeValue, toJson, valueWithId } from '../../message/body.js';
 import type { CapturedMessage } from '../shared/bus.js';
 import { dueAfter, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
 import type { Envelope } from '../shared/captured-message.js';
-import { isCopiedId, ownId, sending } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { isCopiedId, ownId, sending } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /** What a queue of Bull or BullMQ adds to each job. */
 export interface QueueSettings {

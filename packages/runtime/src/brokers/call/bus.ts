@@ -1,9 +1,9 @@
 // The generic bus for libraries that have none of their own. It stores a call's arguments, so the call can be repeated.
 
-import { storeValue, valueWithId } from '../shared/body.js';
+import { storeValue, valueWithId } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import { answerCallback, cannotStore, logFailure, toMessage } from '../shared/captured-message.js';
-import { isObject, setField, snapshot } from '../shared/snapshot.js';
+import { isObject, setField, snapshot } from '../../message/snapshot.js';
 
 export interface CallShape {
   /** The path to the message inside its argument, such as `data` or `args.0`. False if the message must not get an id. */

@@ -1,4 +1,4 @@
-import { contentWithId, storeContent, toJson, valueWithId } from '../shared/body.js';
+import { contentWithId, storeContent, toJson, valueWithId } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import {
   answerCallback,
@@ -11,9 +11,9 @@ import {
   toMessage,
 } from '../shared/captured-message.js';
 import type { Envelope } from '../shared/captured-message.js';
-import { idForBody } from '../shared/event-id.js';
-import { isObject } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody } from '../../message/event-id.js';
+import { isObject } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 const maxAttributes = 100;
 /** What a client has until it has found its project in the environment. */

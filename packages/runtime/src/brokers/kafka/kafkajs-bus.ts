@@ -1,4 +1,4 @@
-import { contentWithId, isContent, storeContent } from '../shared/body.js';
+import { contentWithId, isContent, storeContent } from '../../message/body.js';
 import type { Bus, CapturedMessage } from '../shared/bus.js';
 import {
   assertMethod,
@@ -9,9 +9,9 @@ import {
   listOf,
   toMessage,
 } from '../shared/captured-message.js';
-import { idForBody } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /**
  * Captures `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.

@@ -1,5 +1,5 @@
-import { contentWithId, isContent, storeContent, valueWithId } from '../shared/body.js';
-import type { Content } from '../shared/body.js';
+import { contentWithId, isContent, storeContent, valueWithId } from '../../message/body.js';
+import type { Content } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import {
   answerCallback,
@@ -12,9 +12,9 @@ import {
   toMessage,
   toText,
 } from '../shared/captured-message.js';
-import { hashHeader, idForBody, keepsHeader } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { hashHeader, idForBody, keepsHeader } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /** Captures `produce` of a Producer or HighLevelProducer of node-rdkafka, or of Confluent's client with the same API. */
 export const rdkafkaBus: Bus = {

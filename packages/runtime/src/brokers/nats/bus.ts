@@ -1,8 +1,8 @@
-import { contentWithId, idBytes, isContent, storeContent } from '../shared/body.js';
+import { contentWithId, idBytes, isContent, storeContent } from '../../message/body.js';
 import type { Bus, CapturedCall, ClientCall } from '../shared/bus.js';
 import { assertMethod, cannotStore, describe, fieldsOf, toMessage } from '../shared/captured-message.js';
-import { idForBody, isCopiedId } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
+import { idForBody, isCopiedId } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
 import { NatsHeaders } from './capture-headers.js';
 
 /** Captures `publish` of a NATS connection. The server keeps nothing for a subscriber that is absent. */

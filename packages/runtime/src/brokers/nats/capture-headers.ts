@@ -1,6 +1,6 @@
 // NATS headers that need no NATS package. The buses add the event id with them, and recovery resends with them.
 
-import { hashHeader, isCopiedId, keepsHeader } from '../shared/event-id.js';
+import { hashHeader, isCopiedId, keepsHeader } from '../../message/event-id.js';
 
 /** Headers as the NATS clients take them. They read them through `encode`, `has` and `set`. */
 export class NatsHeaders {

@@ -1,13 +1,13 @@
 import * as microservices from '@nestjs/microservices';
 import { from, isObservable, Observable, of } from 'rxjs';
 import { NatsHeaders } from '../nats/capture-headers.js';
-import { storeValue, valueWithId } from '../shared/body.js';
+import { storeValue, valueWithId } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, fieldsOf, headersWithId, toMessage } from '../shared/captured-message.js';
 import type { Envelope } from '../shared/captured-message.js';
-import { idForBody, ownId, sending } from '../shared/event-id.js';
-import { isObject, snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody, ownId, sending } from '../../message/event-id.js';
+import { isObject, snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /**
  * Captures `emit` of Nest's ClientProxy, on any transport. A quiet scope puts the event id into a header if the

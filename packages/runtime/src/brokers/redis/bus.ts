@@ -1,10 +1,10 @@
-import { contentWithId, parseObject, storeContent } from '../shared/body.js';
-import type { Content } from '../shared/body.js';
+import { contentWithId, parseObject, storeContent } from '../../message/body.js';
+import type { Content } from '../../message/body.js';
 import type { Bus, CapturedMessage } from '../shared/bus.js';
 import { answerCallback, assertMethod, cannotStore, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
-import { idForBody, keepsHeader } from '../shared/event-id.js';
-import { copyBytes, snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody, keepsHeader } from '../../message/event-id.js';
+import { copyBytes, snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 import { serverOf } from './client-server.js';
 
 /** Captures `publish` of ioredis and node-redis. Redis has no headers, so the id is only in a body that is a JSON object. */

@@ -1,5 +1,5 @@
-import { isContent, storeContent, toJson, valueWithId } from '../shared/body.js';
-import type { Content } from '../shared/body.js';
+import { isContent, storeContent, toJson, valueWithId } from '../../message/body.js';
+import type { Content } from '../../message/body.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
 import { serverOf } from './client-server.js';

@@ -1,9 +1,9 @@
-import { storeContent, toJson, valueWithId } from '../shared/body.js';
+import { storeContent, toJson, valueWithId } from '../../message/body.js';
 import type { Bus, CapturedMessage } from '../shared/bus.js';
 import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage } from '../shared/captured-message.js';
-import { idForBody, ownId } from '../shared/event-id.js';
-import { snapshot } from '../shared/snapshot.js';
-import type { Fields } from '../shared/snapshot.js';
+import { idForBody, ownId } from '../../message/event-id.js';
+import { snapshot } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /**
  * Captures `sendMessages` of a sender of Azure Service Bus, with one message or an array.

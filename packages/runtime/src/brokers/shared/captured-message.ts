@@ -2,12 +2,12 @@
 
 import type { Delivery } from '../../message/delivery.js';
 import { log } from '../../telemetry/logger.js';
-import { textOf } from './body.js';
-import type { StoredBody } from './body.js';
+import { textOf } from '../../message/body.js';
+import type { StoredBody } from '../../message/body.js';
 import type { CapturedMessage, ClientCall } from './bus.js';
-import { hashHeader, keepsHeader } from './event-id.js';
-import { isObject, isStorable, pack } from './snapshot.js';
-import type { Fields } from './snapshot.js';
+import { hashHeader, keepsHeader } from '../../message/event-id.js';
+import { isObject, isStorable, pack } from '../../message/snapshot.js';
+import type { Fields } from '../../message/snapshot.js';
 
 /** What a call says about one message, as the caller gave it. */
 export interface Envelope {

@@ -3,7 +3,7 @@
 import { reasonOf } from '../../brokers/shared/publisher.js';
 import type { LogFields } from '../../telemetry/relay-log.js';
 
-/** Advice for errors that need an operator, matched by the database's or Node's error code, or by amqplib's message. */
+/** Advice for errors that need an operator, matched by the database's or Node's error code, or by the AMQP client's message. */
 const remedies: readonly (readonly [signs: RegExp, remedy: string])[] = [
   [
     /^(?:42P01|ER_NO_SUCH_TABLE)$/,

@@ -199,6 +199,7 @@ function sendQuietly(
   return publishQuietly({ frame, bus, call, send, read, mode: modeOf(options, type) });
 }
 
+/** Hands a call to its scope. In a scope of one transaction, it is stored at the commit and sent after it. */
 function defer(frame: Frame, bus: Bus, call: Call, send: Send): unknown {
   const { scope, options } = frame;
   if (scope.quiet !== undefined) return sendQuietly(frame, bus, call, send);

@@ -1,6 +1,6 @@
 // Helps the buses add the event id to a message body, and encode the body for the `payload` column.
 
-import type { Delivery } from '../../message/delivery.js';
+import type { Delivery } from './delivery.js';
 import { isCopiedId } from './event-id.js';
 import { copyBytes, isObject, isStorable, isStorableNumber, setField, snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';

@@ -1,6 +1,6 @@
 // Helps the buses copy a call's arguments, and escape the values that a JSON column would change.
 
-import type { Escaped } from '../../message/delivery.js';
+import type { Escaped } from './delivery.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

@@ -1,7 +1,7 @@
 // Tells the buses whether an id that the caller has set can stay. An id that was copied from another message is
 // replaced, because an inbox would skip the new message as a duplicate.
 
-import { hashBody } from '../../message/body-hash.js';
+import { hashBody } from './body-hash.js';
 
 /** What the running scope knows about ids. A bus may be in a shared library, which cannot import the scope. */
 interface EventIds {
