@@ -41,7 +41,7 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
   expect(load('./pool/pool.js').limits).toBe(load('./scope/connection/pool.js').limits);
   const { withOutbox, openFrame } = load('./scope.js');
   const options = { stage: 'outbox-only', events: [] };
-  expect(await withOutbox(options, async () => openFrame().options)).toEqual(options);
+  expect(await withOutbox(options, async () => openFrame().options.events)).toBe(options.events);
 });
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {

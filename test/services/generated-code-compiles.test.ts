@@ -278,7 +278,10 @@ describe('the generated code', () => {
       const { program, problems } = check(root);
       expect(problems).toEqual([]);
       expect(
-        await lint(program, `${root}/*/source/outbox/{relay/*,runtime/check/*,runtime/relay/{check,run-*}}.ts`),
+        await lint(
+          program,
+          `${root}/*/source/outbox/{relay/*,runtime/self-test/*,runtime/dispatch/relay/process/run-*}.ts`,
+        ),
       ).toEqual({ count: overThirty, problems: [] });
     },
   );
