@@ -1,4 +1,4 @@
-// Counts how many subscribers of real repositories get an inbox. See docs/measurements.md.
+// Counts how many subscribers of real repositories get an inbox.
 //   npm run build && node bench/inbox.mjs [--sample 3] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker subscribers that write, always the same ones. It works on a copy.
 // A subscriber counts if its inbox passes the verification, after `migration outbox` and `migration inbox` with their join.
