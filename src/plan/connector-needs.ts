@@ -37,17 +37,11 @@ export function readCapturedNeeds(
     .filter((file) => /\.(?:[cm]?[jt]sx?|php)$/.test(file) && !isOfTests(file))
     .filter((file) => (serviceOf(services, file) ?? service).name === service.name && !isRuntimeCode(service, file));
   const findLines = (code: RegExp, message: string): readonly ConnectorProblem[] =>
-    files
-      .filter((file) => code.test(project.text(file) ?? ''))
-      .flatMap((file) =>
-        (project.text(file) ?? '')
-          .split('\n')
-          .flatMap((text, index) =>
-            code.test(text) && !isComment(text) ? [unservable(file, index + 1, message)] : [],
-          ),
-      );
+    files.flatMap((file) =>
+      findMatchingLines(project.text(file) ?? '', code).map((line) => unservable(file, line, message)),
+    );
   const withdrawals = findLines(
-    /\bwithdraw: true\b/,
+    /\bwithdraw: true\b|\bsendAs\(\s*['"`]withdrawn\b/,
     'deletes its stored event if the send fails, but the connector sends every row that was stored',
   );
   const routes = readRouteFiles(workspace, service);
@@ -70,6 +64,14 @@ export function readCapturedNeeds(
       ),
     ],
   };
+}
+
+/** Returns the number of each line on which a match begins, except for comments. */
+function findMatchingLines(text: string, code: RegExp): readonly number[] {
+  return [...text.matchAll(new RegExp(code, 'g'))].flatMap(({ index }) => {
+    const linesBefore = text.slice(0, index).split('\n');
+    return isComment(linesBefore.at(-1) ?? '') ? [] : [linesBefore.length];
+  });
 }
 
 function isComment(line: string): boolean {

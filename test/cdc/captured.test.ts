@@ -68,6 +68,11 @@ ${handler('place', toKafka('placed', '', 'acks: 0, '))}
 ${handler('pay', toKafka('paid', ", headers: { 'x-tenant': 'acme' }"))}
 ${handler('trace', toKafka('traced', ', headers'))}
 ${handler('undo', `try { ${toKafka('undone')} } catch (error) { await db('orders').where({ id }).del(); throw error; }`)}
+${handler('branch', 'if (headers) await announce(id); else await announceOrUndo(id);')}
+async function announce(id) { ${toKafka('announced')} }
+async function announceOrUndo(id) {
+  try { ${toKafka('undone')} } catch (error) { await db('orders').where({ id }).del(); throw error; }
+}
 ${handler('mail', "await queue.add('mail', { id });")}
 ${handler('ship', toKafka('shipped'))}
 async function listen() {
@@ -75,7 +80,7 @@ async function listen() {
   await consumer.subscribe({ topic: 'shipped' });
   await consumer.run({ eachMessage: async ({ message }) => { await db('bills').insert({ id: message.key }); } });
 }
-module.exports = { place, pay, trace, undo, mail, ship, listen };
+module.exports = { place, pay, trace, undo, branch, mail, ship, listen };
 `,
     });
     await runOk(root, ['migration', 'outbox', '--manual', '--write']);
@@ -86,6 +91,7 @@ module.exports = { place, pay, trace, undo, mail, ship, listen };
     for (const [name, code, text] of [
       ['trace', 'route-captured', varying],
       ['undo', 'route-captured', 'deletes its stored event'],
+      ['branch', 'route-captured', 'deletes its stored event'],
       ['mail', 'route-not-kafka', 'does not go to Kafka'],
       ['ship', 'subscriber-without-inbox', 'has no inbox'],
     ] as const) {
@@ -108,5 +114,8 @@ module.exports = { place, pay, trace, undo, mail, ship, listen };
 
     editFile(root, 'src/orders.js', (text) => text.replace("{ 'x-tenant': 'acme' }", 'headers'));
     expect(await mismatches(root)).toEqual([expect.stringMatching(`^error: .*${varying}`)]);
+
+    editFile(root, 'src/orders.js', (text) => `${text}sendAs(\r\n  "withdrawn",\r\n  () => announceOrUndo(1),\r\n);`);
+    expect(await mismatches(root)).toContainEqual(expect.stringContaining('deletes its stored event'));
   });
 });
