@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { once } from 'node:events';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { setTimeout as delay } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { HttpPublisher } from '../../packages/runtime/src/brokers/http/publisher.js';
 import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { messageOf, nowhere, outcomeOf, silentServer } from './publisher-kit.js';
@@ -12,6 +13,7 @@ describe('HttpPublisher', () => {
     let body = '';
     for await (const chunk of request) body += String(chunk);
     seen.push({ request, body });
+    await delay(Number(request.headers['x-delay'] ?? 0));
     response.writeHead(Number(request.url?.slice(1)), { location: '/200' }).end('because');
   };
   const server = createServer((request, response) => void answer(request, response));
@@ -42,6 +44,15 @@ describe('HttpPublisher', () => {
       method: 'PUT',
       headers: { 'content-type': 'application/json', authorization: 'Bearer x', eventid: message.id },
     });
+  });
+
+  it('waits for a slow server if OUTBOX_PUBLISH_TIMEOUT_MS is empty', async () => {
+    vi.stubEnv('OUTBOX_PUBLISH_TIMEOUT_MS', '');
+    vi.resetModules();
+    const fresh = await import('../../packages/runtime/src/brokers/http/publisher.js');
+    vi.unstubAllEnvs();
+    const route = { ...to(204), headers: { 'x-delay': '50' } };
+    expect(await outcomeOf(new fresh.HttpPublisher(), route)).toBe('sent');
   });
 
   it.each([200, 201, 202, 204])('takes %d for a confirmation', async (status) => {

@@ -70,7 +70,7 @@ export class Undeliverable extends Error {}
 export class DestinationFull extends BrokerFault {}
 
 /** `OUTBOX_PUBLISH_TIMEOUT_MS`, for publishers that have to end their requests themselves. */
-export const requestTimeoutMs = Number(process.env['OUTBOX_PUBLISH_TIMEOUT_MS'] ?? 5_000);
+export const requestTimeoutMs = Number(process.env['OUTBOX_PUBLISH_TIMEOUT_MS'] || 5_000);
 
 /** Awaits a promise, and rejects with a `BrokerFault` if it takes longer than `milliseconds`. */
 export function within<T>(milliseconds: number, promise: Promise<T>, what: string): Promise<T> {
