@@ -100,7 +100,7 @@ function addReading(program: Command, commands: Commands, run: Run): void {
   common(program.command('check'), problemFormats)
     .option(
       '--db [url]',
-      "also check the tables of this database; without a URL, the one in the environment, .env or the ORM's settings",
+      "check the tables of this database in place of migrations and models; without a URL, the one in the environment, .env or the ORM's settings",
     )
     .option('--service <name>', 'in a monorepo, the service whose database to use')
     .option('--base <ref>', 'use the baseline of this git revision, so that a branch cannot accept its own dual write')
