@@ -1,4 +1,5 @@
 // `relay/main purge outbox` and `relay/main purge inbox` delete old rows, and start no relay.
+import { readInboxDays } from '../../../inbox/retention.js';
 import type { OpenDatabase } from '../../../orms/shared/open-database.js';
 import { deleteOldRows } from '../../../store/relay-rows.js';
 import { inTransaction } from '../../../store/shared/database.js';
@@ -32,20 +33,4 @@ function readOutboxDays(): number {
   const text = process.env['OUTBOX_RETENTION_DAYS'] || '14';
   if (Number(text) >= 7 && Number(text) <= 30) return Number(text);
   throw new Error(`OUTBOX_RETENTION_DAYS is '${text}'. Set it to a number from 7 to 30.`);
-}
-
-/** There is no default: a copy that arrives after its record is gone is handled again. */
-function readInboxDays(): number {
-  const read = (name: string, meaning: string): number => {
-    const text = process.env[name] ?? '';
-    if (/^\d+(?:\.\d+)?$/.test(text)) return Number(text);
-    throw new Error(`${name} is ${text === '' ? 'not set' : `'${text}'`}. Set it to ${meaning}.`);
-  };
-  const days =
-    read('INBOX_MESSAGE_DAYS', 'the days that the broker keeps a message, dead-letter queues included') +
-    read('INBOX_RETRY_DAYS', 'the most days over which a message is retried');
-  if (days > 0) return days;
-  throw new Error(
-    'INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS are both 0, which would empty the inbox. Raise one of them.',
-  );
 }
