@@ -1,3 +1,4 @@
 // The self-test's own tables.
-// This file is a selector: each service gets the variant for its own stack instead. `build/module-names.json` lists the variants.
+// This file is a selector: each service gets the variant for its own stack instead, so change the variants and not
+// this file. `packages/runtime/build/module-names.json` lists them.
 export * from './sql-tables.js';

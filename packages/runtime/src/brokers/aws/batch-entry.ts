@@ -49,7 +49,10 @@ export const notOfMessage =
 
 const deduplicationMs = 300_000;
 
-/** AWS remembers an id for five minutes. The event's own id is on no other message, so it stays. */
+/**
+ * AWS drops a message whose deduplication id it has seen in the last five minutes. A backlog arrives all at once, so a
+ * delayed message gets an id that also says when it was published. An event id is unique, and needs no such change.
+ */
 function lateDeduplication(message: CapturedOutboxMessage): Pick<AwsEntry, 'MessageDeduplicationId'> {
   const { id, delivery } = message;
   const given = delivery.options?.['MessageDeduplicationId'];

@@ -118,6 +118,7 @@ function executeOutside(query: Query): unknown {
   return replay(query.target, [...query.steps.slice(0, -1), { name, args: [built, ...rest] }]);
 }
 
+/** Repeats the recorded calls, such as `.order.create(…)`, in the transaction. A nested `$transaction` joins it. */
 async function execute(query: Query, transaction: Transaction): Promise<unknown> {
   const {
     name,
@@ -158,6 +159,7 @@ async function adopt(query: unknown, transaction: Transaction): Promise<unknown>
       'This query',
       "Write it as 'enlist(prisma).model.method(…)', and do not await the elements of $transaction([…]).",
     );
+  // Prisma passes a transaction's id to the callback of each promise that its client creates. This one returns that id.
   const id: unknown = await replay(transaction, [
     { name: '_createPrismaPromise', args: [(own: unknown) => Promise.resolve(own)] },
   ]);

@@ -1,4 +1,5 @@
 // Finds the scope that the caller runs in. It travels with the async context.
+// Scope functions can nest. `frame.options` are those of the innermost call, and `frame.scope` is the outermost one.
 import { AsyncLocalStorage } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { currentTrace, inTrace } from '../../prove/trace.js';
@@ -7,7 +8,10 @@ import { runWithSharedFunctions, shareFunctions } from './shared-functions.js';
 
 export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
 
-/** Set for the work of an outermost scope that is switched off. Its messages must still not pass on the id of another. */
+/**
+ * Set for the work of an outermost scope that is switched off. It still tracks event ids, so that `capture` can replace
+ * one that the work has copied from a received message. An inbox would drop the new message as a duplicate.
+ */
 export const switchedOff = processWide('switchedOff', new AsyncLocalStorage<Pick<Scope, 'options' | 'eventIds'>>());
 
 /** A quiet scope also stores the messages of work that outlives it. */
@@ -49,6 +53,7 @@ export function openFrame(): Frame | null {
 function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean } {
   const frame = sendingFrame();
   const isQuiet = (frame ?? switchedOff.getStore())?.options.quiet === true;
+  // In place means that the message is sent where the code publishes it, and is neither deferred nor only stored.
   const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');
   return { isQuiet, isAnswered: isQuiet && isInPlace };
 }
