@@ -62,15 +62,10 @@ function nextSteps({
   startSteps,
 }: Omit<RelayResult, 'passed' | 'warnings'>): string {
   const lines = outcome.outcome === 'dry-run' ? ['Run it again with --write to create these files.'] : [];
-  const cutOver =
-    service.database === 'mongodb'
-      ? [
-          'set OUTBOX_CUT_OVER_AT to the instant at which the last subscriber had its inbox: the relay does not start without it, and publishes nothing older',
-        ]
-      : [
-          `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it marks the directly published rows as sent, and prints the instant`,
-          'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
-        ];
+  const cutOver = [
+    `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it marks the directly published rows as sent, and prints the instant`,
+    'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
+  ];
   const start = startSteps ?? [
     `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'the relay'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
     'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
