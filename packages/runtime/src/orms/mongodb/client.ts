@@ -76,6 +76,11 @@ const { tests, pools, sessions, outers } = processWide('mongodb', {
   outers: new WeakMap<object, OuterTransaction>(),
 });
 
+/** Registers a client of version 3, so that it can be found by the topology of its collections. */
+export function joinTopology(getClient: () => unknown): void {
+  olderClients.push(getClient);
+}
+
 /** Joins the client that `getClient` returns, which may change. The prototypes are those of its driver's classes. */
 export function joinClients(
   prototypes: Readonly<Record<'collection' | 'client', object>>,
@@ -83,7 +88,7 @@ export function joinClients(
 ): void {
   const { collection, client } = prototypes;
   const isVersion3 = hasMethod(collection, 'findAndModify');
-  if (isVersion3) olderClients.push(getClient);
+  if (isVersion3) joinTopology(getClient);
   tests.push((each) => each !== undefined && each === getClient());
   lateJoins.push(() => {
     const pool = propertyOf(getClient(), 'topology') === undefined ? null : poolOf(getClient());
