@@ -53,6 +53,11 @@ async function migration(root: string, table: TableRole, options: Partial<Migrat
   return { ...outcome, files: outcome.files.filter((file) => !file.path.startsWith('src/outbox/')) };
 }
 
+/** MySQL's column is `varbinary`, for which the driver returns bytes. */
+function decodeConsumer(row) {
+  return Buffer.isBuffer(row.consumer) ? { ...row, consumer: row.consumer.toString() } : row;
+}
+
 const dialects = [...withoutRerun('postgresql'), ...repetitions('mysql'), 'mariadb', 'sqlite'] as const;
 
 /** Only the long tests run a fixture that PostgreSQL has too, except for one upgrade of each table. */
@@ -85,7 +90,8 @@ describe.each(dialects)('a table that is there, on %s', (dialect) => {
       reasons: expect.arrayContaining([expect.objectContaining({ code: 'migration-waits' })]),
     });
 
-    const kept = (): Promise<unknown> => withConnection(db, (connection) => connection.query(query));
+    const kept = async (): Promise<unknown> =>
+      (await withConnection(db, (connection) => connection.query(query))).map(decodeConsumer);
     await withKnex(path.join(root, 'migrations'), at, async (knex) => {
       await knex.migrate.latest();
       expect(await kept()).toEqual(rows);

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
-import { repetitions, skipRerun } from '../repetitions.js';
+import { repetitions } from '../repetitions.js';
 import { compile } from '../templates/problems.js';
 import { service } from './service.js';
 
@@ -52,7 +52,6 @@ export async function connect(url: string, useUnifiedTopology: boolean): Promise
 
   // The other tests run what this one emits.
   it('compiles', () => {
-    skipRerun();
     expect(() => compile(cwd)).not.toThrow();
   });
 

@@ -119,7 +119,9 @@ describe.skipIf(!postgres.available || !redis.available).each(scopes)(
       await runOk(root, ['migration', 'outbox', '--write']);
       const flags = answers.flatMap((answer) => ['--answer', answer]);
       await runOk(root, ['rewrite', 'remind', '--to', 'dual-publish', ...flags, '--write']);
-      for (const name of ['lend', 'renew']) await runOk(root, ['rewrite', name, '--to', 'dual-publish', '--write']);
+      const scopeFlags = answers.includes('gap=close') ? ['--answer', 'gap=close'] : [];
+      for (const name of ['lend', 'renew'])
+        await runOk(root, ['rewrite', name, '--to', 'dual-publish', ...scopeFlags, '--write']);
 
       symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(root, 'node_modules'));
       const options = { cwd: root, env: { DATABASE_URL: database.url, REDIS_URL: redis.url }, timeout: 60_000 };

@@ -3,6 +3,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { Queue } from 'bullmq';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { forgetRuntimes } from '../new-process.js';
 import { runOk } from '../release/command-line.js';
 import {
   copyProject,
@@ -34,6 +35,8 @@ const readPending = (): Promise<{ message_type: string; payload: object }[]> =>
 
 async function start(release: Release, folder: string): Promise<RunningService> {
   await restoreDatabase(database.url, release);
+  // Otherwise this project's runtime would take the joined pool of an earlier one for its own.
+  forgetRuntimes();
   const running = await startService(folder, database.url, hasIdsInHeaders(release));
   onTestFinished(() => running.close());
   return running;
