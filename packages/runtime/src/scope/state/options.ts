@@ -120,6 +120,6 @@ export function toScopeOptions(
   routes: Routes,
   options: HandlerOptions,
 ): QuietScopeOptions {
-  const events = new Array<CapturedRoute>().concat(routes);
+  const events = ([] as CapturedRoute[]).concat(routes);
   return { ...options, stage, events, quiet: true, recover: options.withdraw !== true };
 }
