@@ -38,6 +38,18 @@ function insertRow(database, engine, { id, type, aggregateId, note, storedAt, av
   return database.query(`INSERT INTO outbox (id, ${Object.keys(row).join()}) VALUES (${key}, ${values.join()})`);
 }
 
+/** Opens a transaction in whichever way the stack can, and returns the function that ends it. */
+async function occupyConnection(queries) {
+  if (queries.begin !== undefined) return (await queries.begin()).rollBack;
+  let end;
+  const running = queries.transaction(() => new Promise((resolve) => (end = resolve)));
+  await vi.waitFor(() => expect(end).toBeDefined(), 30_000);
+  return () => {
+    end();
+    return running;
+  };
+}
+
 /** The tests that recovery has to pass on every data layer. Each pool has one connection. */
 export function describeRecovery(stack, engine, server) {
   describe.skipIf(!server.available)(`recovery with ${stack.name} on ${engine}`, { timeout: 60_000 }, () => {
@@ -146,7 +158,7 @@ export function describeRecovery(stack, engine, server) {
       await vi.waitFor(() => expect(deliver).toBeDefined(), 30_000);
       await wait(3_700);
       const [before] = await database.rows('outbox');
-      const busy = await queries.begin();
+      const release = await occupyConnection(queries);
       deliver();
       await handling;
       vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '100');
@@ -157,7 +169,7 @@ export function describeRecovery(stack, engine, server) {
         await vi.waitUntil(isRenewed, 30_000);
       } finally {
         vi.stubEnv('OUTBOX_RECOVERY_GRACE_MS', '3600000');
-        await busy.rollBack();
+        await release();
       }
       await beating;
       expect(await states()).toEqual({ sent });

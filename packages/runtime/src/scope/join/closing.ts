@@ -16,7 +16,13 @@ export function settleBefore(target: object, method: string, pool: Pool): void {
   Reflect.set(target, method, function (this: unknown, ...args: unknown[]): unknown {
     const closeNow = (): unknown => {
       notePool(pool, 'closed');
-      return close.apply(this, args);
+      const closing = close.apply(this, args);
+      if (!hasMethod(closing, 'then')) return closing;
+      // A closing pool may still serve a query that was waiting, which counts as opening it again.
+      return (closing as PromiseLike<unknown>).then((result) => {
+        notePool(pool, 'closed');
+        return result;
+      });
     };
     // This stops recovery. The notes use the pool, which counts as opening it again.
     notePool(pool, 'closed');
