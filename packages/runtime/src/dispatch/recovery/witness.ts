@@ -24,6 +24,7 @@ export class Witnesses {
     listNewest: () => Promise<readonly ListedRow[]>,
   ): Promise<readonly ListedRow[]> {
     if (head === undefined || head.ageMs < witnessMs || now - this.triedAt < witnessMs) return [];
+    // In a long backlog, the rows at hand may all share the head's fault, so the witness comes from the other end.
     const looksFar = others.length >= shortCount && (this.isBold || !hasKey(head));
     const rows = looksFar ? await listNewest() : others;
     if (rows.every(({ id }) => this.failed.has(id))) this.failed.clear();
@@ -39,7 +40,11 @@ export class Witnesses {
     return this.isBold && !this.goesAlone ? [best, ...others.filter(({ id }) => id !== best.id)] : [best];
   }
 
-  /** Takes the errors of a witness that has failed, and of the first row if that went before it. */
+  /**
+   * Takes the errors of a witness that has failed, and of the first row if that went before it. A witness that did not
+   * reach the broker proves nothing, because the first row may have broken the connection. If both errors could be
+   * the messages' own fault, every second round tries many rows.
+   */
   onFailed(id: string, now: number, fault: unknown, headFault: unknown): void {
     const wasUnreached = fault instanceof BrokerDown;
     if (this.goesAlone && wasUnreached) return;
