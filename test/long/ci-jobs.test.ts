@@ -196,9 +196,13 @@ describe.skipIf(!canRun)('the GitHub workflow', () => {
     { manager: 'Yarn 1', lock: 'npx --yes yarn@1 install --ignore-scripts --prefer-offline' },
     { manager: 'Yarn 4', lock: 'npx --yes --package @yarnpkg/cli-dist@4 yarn install --mode=update-lockfile' },
   ])('with $manager: installs from the lockfile and finds a regression', { timeout: slow }, async ({ lock }) => {
-    const clone = checkOut(await repositoryWith('github', lock, await packLauncher()));
+    // Yarn 1 caches a tarball by its path, and would install the launcher of another checkout.
+    const cache = temporaryProject({});
+    const clone = checkOut(
+      await repositoryWith('github', `YARN_CACHE_FOLDER='${cache}' ${lock}`, await packLauncher()),
+    );
     await addRegression(clone);
-    const result = await runWorkflow(clone, { env: stubGh([]).env });
+    const result = await runWorkflow(clone, { env: { ...stubGh([]).env, YARN_CACHE_FOLDER: cache } });
     expectExit(result, 1);
     expect(sarifResults(result.uploaded)).toHaveLength(1);
   });
