@@ -131,6 +131,8 @@ describe.skipIf(!php.available || !postgres.available || !rabbitmq.available)('t
     await shop.relay(env);
     expect(await shop.rows()).toMatchObject([{ status: 'failed' }]);
     await shop.outboxify('ops', 'retry', '--all', '--db', shop.database.url, '--write');
+    // The column holds whole seconds, so the time of the retry may be rounded up.
+    await shop.age('outbox', ['available_at'], 1);
     await shop.relay(env);
     expect(await shop.rows()).toMatchObject([{ status: 'sent' }]);
     expect(await take(queue, 1)).toMatchObject([{ properties: { expiration: '900000' } }]);
