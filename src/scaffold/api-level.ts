@@ -21,6 +21,8 @@ const FEATURES = {
   oneOutcome: 6,
   dualPublish: 7,
   withdrawnSends: 7,
+  claims: 8,
+  repeatOnRequest: 8,
 } as const;
 
 export type Feature = keyof typeof FEATURES;
