@@ -205,6 +205,10 @@ export interface Subscriber extends Place, JobNames {
   readonly exceptJobs?: readonly string[];
   /** Whether all of its writes are behind the inbox, in the transaction that asks it. */
   readonly inbox: boolean;
+  /** If it switches on the job's name and only some branches have an inbox: their job names. `inbox` is then false. */
+  readonly inboxJobs?: readonly string[];
+  /** Why its function cannot be read, if so. `inbox` is then false. */
+  readonly unread?: string;
   /** Whether its inbox can read an id that is not in the body. Set in a scan's output, and for a subscriber of another project. */
   readonly readsHeaders?: boolean;
   /** If it asks the inbox, the writes that are not. Internal. */
