@@ -117,6 +117,8 @@ export interface InboxOptions extends ChangeOptions {
   readonly accept?: readonly string[];
   /** Why the subscriber needs no inbox. */
   readonly idempotent?: string;
+  /** Records each message in the transaction of the work, instead of claiming it. */
+  readonly transaction?: boolean;
 }
 
 export interface CiOptions extends WriteOptions {

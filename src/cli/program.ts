@@ -191,6 +191,12 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       '--idempotent <reason>',
       'add no inbox, only a comment that says why duplicates are harmless; the gates accept it',
     )
+    .addOption(
+      new Option(
+        '--transaction',
+        'run all of the work in one transaction with the inbox record; by default, only work that just queries and publishes gets that',
+      ).conflicts('idempotent'),
+    )
     .action((subscriber, options) => run(commands.inbox)({ ...options, subscriber }));
   common(database(program.command('recovery')), dataFormats)
     .option('--write', 'write the files; without it, print the patch')

@@ -87,6 +87,7 @@ async function prepareNext(input: RewriteInput, selection: Selection): Promise<N
   const { findingsOfHandler, planInbox, planRewrite } = await import('./planner.js');
   const wishes: RewriteWishes = {
     form: selection.codemod.endsWith('-scope') ? 'captured' : 'explicit',
+    transaction: true,
     ...(typeof selection.options['force'] === 'string' ? { force: selection.options['force'] } : {}),
   };
   const context = contextFor(input, selection.file, wishes);

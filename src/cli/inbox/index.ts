@@ -130,7 +130,11 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     async prepare(onProgress) {
       const prepared = await prepareAnswered(answers, options, (all) => {
         accepted = { ...accepted, ...all };
-        const wishes = { answers: accepted, ...(idempotent === undefined ? {} : { idempotent }) };
+        const wishes = {
+          answers: accepted,
+          transaction: options.transaction,
+          ...(idempotent === undefined ? {} : { idempotent }),
+        };
         const advise = adviserOf(context, { commits: wantsCommit(options) });
         return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, subscriber, wishes);
       });

@@ -46,6 +46,7 @@ function keyOf({
   form,
   integrationEvent,
   idempotent,
+  transaction,
   answers,
   gate,
 }: RewriteWishes): string {
@@ -57,6 +58,7 @@ function keyOf({
     form,
     integrationEvent,
     idempotent,
+    transaction,
     answers,
     gate,
   } satisfies Record<keyof RewriteWishes, unknown>);

@@ -6,6 +6,7 @@ import { weakestOf } from '../../core/protection.js';
 import { SCOPE_CALL } from '../../core/scope-names.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand } from '../../plan/recovery.js';
+import { INBOX_CLAIM } from '../../rewrite/engine/inbox-kind.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { needsOnlyTransaction } from '../../rewrite/php/shared/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
@@ -334,16 +335,17 @@ export function subscriberSections(change: SubscriberChange, prepared: Prepared,
     {
       title: 'Deploy first',
       lines: [
-        tableLine('inbox', change, quote, FAILS),
-        'Deploy this change before a relay delivers to this subscriber.',
+        tableLine('inbox', change, quote, prepared.codemod === INBOX_CLAIM ? NOTHING_SKIPPED : FAILS),
+        'Deploy this change before a relay repeats events to this subscriber.',
         ...followUps(prepared, quote, 'deploy'),
       ],
     },
-    rollBack(command, 'Stop the relay first: without the inbox, duplicates are processed again.', quote),
+    rollBack(command, 'Duplicates are then processed again, so first stop any relay from repeating its events.', quote),
   ];
 }
 
 const FAILS = 'this code fails';
+const NOTHING_SKIPPED = 'no duplicate is skipped, and an error is logged';
 const NOTHING_STORED = 'no send is protected, and an error is logged';
 
 function isQuiet(prepared: Prepared): boolean {

@@ -31,6 +31,8 @@ export interface CodemodContext {
   readonly form: RewriteForm | null;
   /** Why a subscriber needs no inbox, if the user says so. */
   readonly idempotent: string | null;
+  /** True for an inbox in the work's transaction, and false for a claim. If it is missing, the work decides. */
+  readonly transaction?: boolean | undefined;
   /** Whether a Symfony handler's messages leave as integration events. */
   readonly integrationEvent?: boolean;
   /** What recovery is left with after its edits have failed the verification. By default it gets the service's own client. */

@@ -35,6 +35,7 @@ export interface RewriteWishes {
   readonly form?: RewriteForm;
   readonly integrationEvent?: boolean;
   readonly idempotent?: string;
+  readonly transaction?: boolean | undefined;
   /** Answers to questions, in addition to those in the configuration. */
   readonly answers?: Readonly<Record<string, string>>;
   /** What is not met yet of the gate before outbox-only; missing: nothing is known about the relay. */
@@ -69,6 +70,7 @@ export function contextFor(
     services,
     form: needsCapturedForm ? 'captured' : (wishes.form ?? null),
     idempotent: wishes.idempotent ?? null,
+    transaction: wishes.transaction,
     integrationEvent: wishes.integrationEvent === true,
     tables: config.tables,
     advise: (prerequisite) => advise(prerequisite, service),
