@@ -5,23 +5,114 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime;
 
 use App\Outbox\InboxInterface;
+use App\Outbox\Runtime\Doctrine\InboxClaims;
 use App\Outbox\Runtime\Doctrine\InboxTable;
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\Deliveries;
 use App\Outbox\Runtime\Messenger\ReceivedEventIds;
+use App\Outbox\Runtime\Messenger\Redispatches;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
+use Psr\Log\LoggerInterface;
 
 /** Lets each consumer handle an event once, however often it is delivered. */
 class Inbox implements InboxInterface
 {
+    private Redispatches $redispatches;
+
     public function __construct(
         private InboxTable $table,
         private Transactions $transactions,
         private Scopes $scopes,
         private ReceivedEventIds $receivedIds,
-    ) {}
+        private ?InboxClaims $claims = null,
+        private ?Deliveries $deliveries = null,
+        ?Redispatches $redispatches = null,
+        private ?LoggerInterface $logger = null,
+    ) {
+        $this->redispatches = $redispatches ?? new Redispatches();
+    }
+
+    /**
+     * Runs $work, in no transaction of the inbox, unless this consumer has handled the event. A copy that arrives
+     * meanwhile waits. After an error or a crash, the next delivery runs the work again. A message without an id is
+     * always handled.
+     *
+     * @template T
+     *
+     * @param string        $consumer names the handler in the table; keep it when you rename or move the class
+     * @param callable(): T $work
+     *
+     * @return T|null null for a duplicate
+     */
+    public function skipDuplicates(string $consumer, object $message, callable $work): mixed
+    {
+        if (null === $this->claims || null === $this->deliveries) {
+            throw new \LogicException('skipDuplicates() needs all arguments of Inbox::__construct(). Pass them on.');
+        }
+        $eventId = $this->findIdToCheck($consumer, $message);
+        if (null === $eventId) {
+            return $work();
+        }
+        if (!$this->claims->claim($consumer, $eventId)) {
+            $this->logSkip($consumer, $eventId);
+
+            return null;
+        }
+        $isDone = false;
+        try {
+            [$result, $isRepeated] = $this->redispatches->watch($consumer, $eventId, $message, $work);
+            $isDone = !$isRepeated;
+
+            return $result;
+        } finally {
+            $this->deliveries->afterDelivery(function (bool $stands) use (
+                $consumer,
+                $eventId,
+                $message,
+                $isDone,
+            ): void {
+                if ($stands && $isDone) {
+                    $this->claims->markAsDone($consumer, $eventId, get_debug_type($message));
+                }
+                $this->claims->free($consumer, $eventId);
+            });
+        }
+    }
 
     public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
+    {
+        $eventId = $this->findIdToCheck($consumer, $message);
+        if (null === $eventId) {
+            return $work();
+        }
+
+        return $this->scopes->run(
+            Scope::withoutMessages($this->transactions),
+            fn() => $this->recordAndRun($consumer, $eventId, $message, $work),
+            // Closing the entity manager would fail the message's other handlers, and its retry in this worker.
+            $this->receivedIds->isFromWorker($message),
+            $readCommitted,
+        );
+    }
+
+    private function recordAndRun(string $consumer, string $eventId, object $message, callable $work): mixed
+    {
+        if (!$this->table->record($eventId, $consumer, get_debug_type($message))) {
+            $this->logSkip($consumer, $eventId);
+
+            return null;
+        }
+        [$result, $isRepeated] = $this->redispatches->watch($consumer, $eventId, $message, $work);
+        if ($isRepeated) {
+            $this->table->delete($eventId, $consumer);
+        }
+
+        return $result;
+    }
+
+    /** Returns null if the message has no id, or if this consumer's own work has passed it in again. */
+    private function findIdToCheck(string $consumer, object $message): ?string
     {
         if (1 !== preg_match('/^[^\0]{1,190}$/Du', $consumer)) {
             throw new \InvalidArgumentException(
@@ -29,16 +120,15 @@ class Inbox implements InboxInterface
             );
         }
         $eventId = $this->receivedIds->find($message) ?? EventId::of($message);
-        if (null === $eventId) {
-            return $work();
-        }
 
-        return $this->scopes->run(
-            Scope::withoutMessages($this->transactions),
-            fn() => $this->table->record($eventId, $consumer, get_debug_type($message)) ? $work() : null,
-            // Closing the entity manager would fail the message's other handlers, and its retry in this worker.
-            $this->receivedIds->isFromWorker($message),
-            $readCommitted,
-        );
+        return null === $eventId || $this->redispatches->isRunning($consumer, $eventId) ? null : $eventId;
+    }
+
+    private function logSkip(string $consumer, string $eventId): void
+    {
+        $this->logger?->notice('The inbox of {consumer} skipped a copy of {eventId}.', [
+            'consumer' => $consumer,
+            'eventId' => $eventId,
+        ]);
     }
 }

@@ -7,6 +7,10 @@ namespace App\Outbox\Runtime;
 /**
  * What application code calls to handle an event once. The container provides Inbox; tests can use
  * Testing\InMemoryInbox.
+ *
+ * Inbox describes skipDuplicates(). It is not declared, so that an implementation without it loads.
+ *
+ * @method mixed skipDuplicates(string $consumer, object $message, callable $work)
  */
 interface InboxMethods
 {

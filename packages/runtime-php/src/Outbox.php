@@ -8,6 +8,7 @@ use App\Outbox\ClientCall;
 use App\Outbox\EventIdStamp;
 use App\Outbox\OutboxInterface;
 use App\Outbox\Runtime\Doctrine\Transactions;
+use App\Outbox\Runtime\Messenger\Redispatches;
 use App\Outbox\Runtime\Messenger\Servers;
 use App\Outbox\Runtime\Messenger\Transports;
 use App\Outbox\Runtime\Routing\Whitelist;
@@ -53,6 +54,7 @@ class Outbox implements OutboxInterface
         private ?RecoverableSends $recoverableSends = null,
         private ?Servers $servers = null,
         private ?ProtectionCheck $protectionCheck = null,
+        private ?Redispatches $redispatches = null,
     ) {
         // In a caller's transaction, a handler may write before its scope begins.
         $scopes->tracer->watchConnection();
@@ -388,6 +390,7 @@ class Outbox implements OutboxInterface
                 ),
             );
         }
+        $this->redispatches?->note($envelope->with($stamp));
 
         return $stamp;
     }

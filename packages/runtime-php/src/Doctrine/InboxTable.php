@@ -6,6 +6,7 @@ namespace App\Outbox\Runtime\Doctrine;
 
 use App\Outbox\Runtime\EventId;
 use App\Outbox\StorageSettings;
+use Doctrine\DBAL\Connection;
 use Doctrine\ORM\EntityManagerInterface;
 
 final class InboxTable
@@ -18,9 +19,9 @@ final class InboxTable
      * Returns whether this is the first delivery. The primary key decides a race: the second of two deliveries waits
      * here until the first has committed or rolled back.
      */
-    public function record(string $eventId, string $consumer, string $type): bool
+    public function record(string $eventId, string $consumer, string $type, ?Connection $connection = null): bool
     {
-        $connection = $this->entityManager->getConnection();
+        $connection ??= $this->entityManager->getConnection();
         [$table, $id, $now] = [$this->table(), $this->sql->id($eventId), $this->now()];
         $insert = "INSERT INTO $table (event_id, consumer, message_type, processed_at) VALUES ($id, ?, ?, $now)";
         $values = [$consumer, substr($this->sql->escape($type), 0, 255)];
@@ -35,13 +36,31 @@ final class InboxTable
         if (1 === (int) $connection->executeStatement("$insert ON CONFLICT (event_id, consumer) DO NOTHING", $values)) {
             return true;
         }
-        $connection->executeStatement(
-            "UPDATE $table SET duplicates = duplicates + 1, last_duplicate_at = $now
-            WHERE event_id = $id AND consumer = ?",
-            [$consumer],
-        );
+        $this->countDuplicate($eventId, $consumer, $connection);
 
         return false;
+    }
+
+    public function has(string $eventId, string $consumer, Connection $connection): bool
+    {
+        return false !==
+            $connection->fetchOne("SELECT 1 FROM {$this->table()} {$this->whereKey($eventId)}", [$consumer]);
+    }
+
+    public function countDuplicate(string $eventId, string $consumer, Connection $connection): void
+    {
+        $connection->executeStatement(
+            "UPDATE {$this->table()} SET duplicates = duplicates + 1, last_duplicate_at = {$this->now()}
+            {$this->whereKey($eventId)}",
+            [$consumer],
+        );
+    }
+
+    public function delete(string $eventId, string $consumer): void
+    {
+        $this->entityManager
+            ->getConnection()
+            ->executeStatement("DELETE FROM {$this->table()} {$this->whereKey($eventId)}", [$consumer]);
     }
 
     /** Deletes the rows without a delivery in the last $days, and returns their number. */
@@ -72,6 +91,12 @@ final class InboxTable
                 ->getConnection()
                 ->fetchAllKeyValue("SELECT consumer, SUM(duplicates) FROM {$this->table()} GROUP BY consumer"),
         );
+    }
+
+    /** Its placeholder is the consumer. */
+    private function whereKey(string $eventId): string
+    {
+        return "WHERE event_id = {$this->sql->id($eventId)} AND consumer = ?";
     }
 
     private function now(int $plusSeconds = 0): string

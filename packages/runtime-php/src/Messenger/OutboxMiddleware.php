@@ -27,9 +27,21 @@ final class OutboxMiddleware implements MiddlewareInterface
         private ?MiddlewareInterface $inner = null,
         private ?QuietScopes $quietScopes = null,
         private ?QuietSenders $quietSenders = null,
+        private ?Deliveries $deliveries = null,
+        private ?Redispatches $redispatches = null,
     ) {}
 
     public function handle(Envelope $envelope, StackInterface $stack): Envelope
+    {
+        $dispatch = fn(): Envelope => $this->dispatch($envelope, $stack);
+        if (null === $this->deliveries || null === $this->redispatches) {
+            return $dispatch();
+        }
+
+        return $this->deliveries->during($envelope, fn() => $this->redispatches->during($envelope, $dispatch));
+    }
+
+    private function dispatch(Envelope $envelope, StackInterface $stack): Envelope
     {
         $this->scopes->sendCommitted();
         if (DeduplicationLocks::areTakenBy($envelope)) {

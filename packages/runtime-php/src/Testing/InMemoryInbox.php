@@ -16,6 +16,11 @@ final class InMemoryInbox implements InboxInterface
     /** @param bool $skipsDuplicates by the message's own `eventId`; off by default, since tests often reuse one id */
     public function __construct(private bool $skipsDuplicates = false) {}
 
+    public function skipDuplicates(string $consumer, object $message, callable $work): mixed
+    {
+        return $this->handleOnce($message, $consumer, $work);
+    }
+
     public function handleOnce(object $message, string $consumer, callable $work, bool $readCommitted = false): mixed
     {
         $eventId = $this->skipsDuplicates ? EventId::of($message) : null;

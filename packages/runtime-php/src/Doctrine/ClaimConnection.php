@@ -1,0 +1,170 @@
+<?php
+
+declare(strict_types=1);
+
+namespace App\Outbox\Runtime\Doctrine;
+
+use Doctrine\DBAL\Connection;
+use Doctrine\ORM\EntityManagerInterface;
+use Psr\Log\LoggerInterface;
+use Symfony\Component\EventDispatcher\EventSubscriberInterface;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
+
+/**
+ * @internal a second connection to the application's database, whose session locks are the inbox's claims. The first
+ *           cannot serve: `doctrine_close_connection` would free a claim before its record is written, and in
+ *           `doctrine_transaction` MySQL would look for that record in an old snapshot.
+ */
+final class ClaimConnection implements EventSubscriberInterface
+{
+    /** One delivery may dispatch any number of messages in process, and PostgreSQL's lock table is small. */
+    private const MAX_LOCKS = 50;
+
+    private ?Connection $connection = null;
+
+    /** The parameters of the application's connection when this one was made. */
+    private array $params = [];
+
+    /** @var array<string, true> by name */
+    private array $held = [];
+
+    private bool $keepsSession = true;
+
+    public function __construct(
+        private EntityManagerInterface $entityManager,
+        private Sql $sql,
+        private ?LoggerInterface $logger = null,
+    ) {}
+
+    public static function getSubscribedEvents(): array
+    {
+        return [WorkerRunningEvent::class => 'closeIfIdle'];
+    }
+
+    public function closeIfIdle(WorkerRunningEvent $event): void
+    {
+        if ($event->isWorkerIdle()) {
+            $this->close();
+        }
+    }
+
+    /**
+     * Calls $query with the connection. If the server has closed that meanwhile, calls it again with a new one.
+     *
+     * @param \Closure(Connection): mixed $query
+     */
+    public function run(\Closure $query): mixed
+    {
+        $wasConnected = $this->connection?->isConnected();
+        try {
+            return $query($this->open());
+        } catch (\Throwable $error) {
+            if (!$wasConnected || $this->isAlive()) {
+                throw $error;
+            }
+            $this->close();
+
+            return $query($this->open());
+        }
+    }
+
+    /** Returns false if another process holds the lock. */
+    public function tryLock(string $name): bool
+    {
+        $takesLocks = $this->hasServer() && $this->keepsSession && \count($this->held) < self::MAX_LOCKS;
+        if (!$takesLocks || isset($this->held[$name])) {
+            return true;
+        }
+        $key = $this->toKey($name);
+        $call = $this->sql->isMysql() ? "GET_LOCK($key, 0)" : "pg_try_advisory_lock($key)::int";
+        if (1 !== (int) $this->open()->fetchOne("SELECT $call")) {
+            return false;
+        }
+
+        return $this->held[$name] = true;
+    }
+
+    public function unlock(string $name): void
+    {
+        if (!isset($this->held[$name])) {
+            return;
+        }
+        unset($this->held[$name]);
+        $key = $this->toKey($name);
+        $call = $this->sql->isMysql() ? "RELEASE_LOCK($key)" : "pg_advisory_unlock($key)::int";
+        try {
+            $wasHeld = 1 === (int) $this->connection->fetchOne("SELECT $call");
+        } catch (\Throwable) {
+            // The end of the session frees the lock.
+            $this->close();
+
+            return;
+        }
+        if (!$wasHeld) {
+            $this->keepsSession = false;
+            $this->logger?->warning(
+                'The inbox takes no more locks: its database session has changed, as behind a pooler in transaction ' .
+                    'mode. Copies that arrive at the same time may both run. Connect the workers in session mode.',
+            );
+        }
+    }
+
+    private function open(): Connection
+    {
+        $main = $this->entityManager->getConnection();
+        if (!$this->hasServer()) {
+            return $main;
+        }
+        // An application with a database for each tenant changes the parameters.
+        if (null === $this->connection || $main->getParams() !== $this->params) {
+            $this->close();
+            $this->params = $main->getParams();
+            $params = ['persistent' => false] + ($this->params['primary'] ?? []) + $this->params;
+            if (\extension_loaded('pdo')) {
+                unset($params['driverOptions'][\PDO::ATTR_PERSISTENT]);
+            }
+            $configuration = clone $main->getConfiguration();
+            $configuration->setAutoCommit(true);
+            // The driver has the application's middleware. Before DBAL 4, listeners may set up a session too.
+            $this->connection = new Connection(
+                $params,
+                $main->getDriver(),
+                $configuration,
+                $this->entityManager->getEventManager(),
+            );
+        }
+
+        return $this->connection;
+    }
+
+    private function isAlive(): bool
+    {
+        try {
+            return $this->connection->isConnected() && false !== $this->connection->fetchOne('SELECT 1');
+        } catch (\Throwable) {
+            return false;
+        }
+    }
+
+    private function close(): void
+    {
+        $this->connection?->close();
+        $this->held = [];
+    }
+
+    /** SQLite, which tests use, has no locks, and its database may exist on one connection only. */
+    private function hasServer(): bool
+    {
+        return $this->sql->isMysql() || $this->sql->isPostgresql();
+    }
+
+    /** Returns an SQL expression. MySQL's lock names are shared by all databases of a server. */
+    private function toKey(string $name): string
+    {
+        $hash = hash('sha256', $name);
+
+        return $this->sql->isMysql()
+            ? "SHA2(CONCAT_WS(' ', DATABASE(), '$hash'), 256)"
+            : "x'" . substr($hash, 0, 16) . "'::bigint";
+    }
+}
