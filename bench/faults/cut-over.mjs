@@ -2,7 +2,7 @@
 // get one, `ops cut-over` runs and the relay starts.
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -26,6 +26,8 @@ export async function runCutOver({ servers, code, dialect, events, hasNotes }) {
   const gate = await openGate(url);
   const project = mkdtempSync(path.join(tmpdir(), 'outboxify-cut-over-'));
   writeFileSync(path.join(project, 'package.json'), JSON.stringify({ name: 'orders', dependencies: { pg: '*', amqplib: '*' } }));
+  mkdirSync(path.join(project, 'src/outbox'), { recursive: true });
+  writeFileSync(path.join(project, 'src/outbox/routes.js'), "export const routes = { 'order.placed': {} };");
   const outboxify = async (...args) => JSON.parse((await promisify(execFile)(process.execPath, [cli, ...args, '--cwd', project, '--db', database.url, '--format', 'json'])).stdout);
   const folder = code.folder(dialect, 'rabbitmq');
   const env = { DATABASE_URL: database.url, AMQP_URL: url, BROKER: 'rabbitmq', BROKER_URL: url, EXCHANGE: name, OUTBOX: folder };

@@ -87,6 +87,7 @@ export function fromUuid({ live }: Pick<OperatedTable, 'live'>, uuid: string): B
 
 /** The condition that limits a statement to the table's types, and its bindings. */
 export function ofTypes({ types }: Pick<OperatedTable, 'types'>): readonly [sql: string, bindings: readonly string[]] {
+  if (types?.length === 0) return [' AND 1 = 0', []];
   return types === undefined ? ['', []] : [` AND message_type IN (${placeholders(types)})`, types];
 }
 

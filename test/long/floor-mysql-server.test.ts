@@ -10,6 +10,7 @@ import { createStatements } from '../../src/sql/create.js';
 import { defaultTables, specOf } from '../../src/sql/tables.js';
 import { outboxify } from '../cli/in-process.js';
 import { temporaryProject } from '../project.js';
+import { routesFor } from '../services/operated.js';
 import { service } from '../services/service.js';
 import { php, Shop } from '../services/symfony-runtime/shop.js';
 import { keepsApart, target, type Target } from '../services/target.js';
@@ -88,7 +89,10 @@ describe.skipIf(!server.available)('MySQL 5.7', () => {
 });
 
 function newProject(): string {
-  return temporaryProject({ 'package.json': JSON.stringify({ name: 'orders', dependencies: { mysql: '2.18.1' } }) });
+  return temporaryProject({
+    'package.json': JSON.stringify({ name: 'orders', dependencies: { mysql: '2.18.1' } }),
+    ...routesFor('order.placed'),
+  });
 }
 
 describe.skipIf(!server.available || !php.available)('Symfony on MySQL 5.7', () => {

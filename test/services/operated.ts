@@ -210,3 +210,9 @@ export const storesOrderPaid = {
       await store(manager, { eventId: id }, { type: 'order.paid', aggregateType: 'Order', aggregateId: id });
     });`,
 };
+
+/** Returns the file that gives a service routes for these types. */
+export function routesFor(...types: readonly string[]): Record<string, string> {
+  const entries = types.map((type) => `'${type}': { transport: 'nest', client: 'BUS', pattern: '${type}' }`);
+  return { 'src/outbox/routes.ts': `export const routes = { ${entries.join(', ')} };` };
+}

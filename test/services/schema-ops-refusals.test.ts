@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -9,7 +9,7 @@ import type { OpsOptions } from '../../src/cli/options.js';
 import { createUi } from '../../src/cli/ui.js';
 import { withConnection } from '../../src/check/schema/connection.js';
 import { temporaryProject } from '../project.js';
-import { createTables, operatedDatabases, statuses, store } from './operated.js';
+import { createTables, operatedDatabases, routesFor, statuses, store } from './operated.js';
 
 const [database, mariadb, sqlite] = await operatedDatabases();
 if (database === undefined || mariadb === undefined || sqlite === undefined)
@@ -27,7 +27,10 @@ const complete = (options: Partial<OpsOptions> & Pick<OpsOptions, 'action'>): Op
 });
 
 beforeEach(() => {
-  root = temporaryProject({ 'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }) });
+  root = temporaryProject({
+    'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }),
+    ...routesFor('order.placed'),
+  });
   printed.length = 0;
   vi.spyOn(process.stdout, 'write').mockImplementation((text) => printed.push(String(text)) > 0);
   vi.spyOn(process.stderr, 'write').mockImplementation((text) => printed.push(String(text)) > 0);
@@ -59,6 +62,7 @@ describe.skipIf(!database.available)('what ops refuses', () => {
     const shop = temporaryProject({
       'package.json': '{}',
       'services/orders/package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }),
+      'services/payments/src/outbox/routes.ts': "export const routes = { 'order.paid': {} };",
       'services/payments/package.json': JSON.stringify({ name: 'payments', dependencies: { typeorm: '^0.3.0' } }),
     });
     await expect(runOps(complete({ action: 'cut-over', cwd: shop, write: true }))).rejects.toMatchObject({
@@ -66,6 +70,57 @@ describe.skipIf(!database.available)('what ops refuses', () => {
     });
     expect(await runOps(complete({ action: 'cut-over', cwd: shop, service: 'payments', write: true }))).toBe(0);
     expect(readFileSync(path.join(shop, '.outboxify/evidence.json'), 'utf8')).toContain('"service": "payments"');
+  });
+
+  describe("a cut-over of other services' rows", () => {
+    const node = { 'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }) };
+    const symfony = {
+      'composer.json': JSON.stringify({
+        name: 'shop/orders',
+        require: { 'doctrine/orm': '^3', 'symfony/messenger': '^7' },
+      }),
+      'src/Placed.php': '<?php namespace App; class Placed implements Event {}',
+    };
+    const phpRoute = (type: string): Record<string, string> => ({
+      'src/Outbox/Routes/EventRoute.php': `<?php class EventRoute implements Route { public static function type(): string { return ${type}; } }`,
+    });
+    const cutOver = (cwd: string): Promise<number> =>
+      runOps(complete({ action: 'cut-over', cwd, unnoted: 'close', write: true, format: 'pretty' }));
+    const readOthers = (): Promise<unknown> =>
+      database.rows("SELECT * FROM outbox WHERE message_type = 'billed' ORDER BY id");
+    let others: unknown;
+
+    beforeEach(async () => {
+      for (const note of ['sent', 'not confirmed', undefined] as const)
+        await store(database, { status: 'pending', age: 60, type: 'billed', ...(note && { note }) });
+      others = await readOthers();
+    });
+
+    it.each([
+      ['order.placed', { ...node, ...routesFor('order.placed') }],
+      ['App\\Placed', { ...symfony, ...phpRoute('\\App\\Event::class') }],
+    ])('beside its own of the type %s', async (type, files) => {
+      await store(database, { status: 'pending', age: 60, type });
+      expect(await cutOver(temporaryProject(files))).toBe(0);
+      expect([await readOthers(), await statuses(database)]).toEqual([others, { pending: 3, sent: 1 }]);
+      expect(printed.join('')).toContain(`'${type}'.`);
+    });
+
+    it.each(Object.entries({ node, symfony }))('by a service without a route, on %s', async (_, files) => {
+      const cwd = temporaryProject(files);
+      expect(await cutOver(cwd)).toBe(0);
+      expect(await readOthers()).toEqual(others);
+      expect(printed.join('')).toContain('changes nothing');
+      expect(existsSync(path.join(cwd, '.outboxify/evidence.json'))).toBe(false);
+    });
+
+    it.each([
+      ['node', { ...node, 'src/outbox/routes.ts': 'export const routes = { ...more };' }],
+      ['symfony', { ...symfony, ...phpRoute('self::TYPE') }],
+    ])('by a service that computes a type, on %s', async (_, files) => {
+      await expect(cutOver(temporaryProject(files))).rejects.toMatchObject({ code: 'types-unreadable' });
+      expect(await readOthers()).toEqual(others);
+    });
   });
 
   it('a cut-over of another database is another one', async () => {

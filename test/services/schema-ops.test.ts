@@ -14,6 +14,7 @@ import {
   createTables,
   operatedDatabases,
   receive,
+  routesFor,
   statuses,
   store,
   storesOrderPaid,
@@ -51,6 +52,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     skip(!database.available);
     root = temporaryProject({
       'package.json': JSON.stringify({ name: 'orders', dependencies: { typeorm: '^0.3.0' } }),
+      ...routesFor('order.placed'),
     });
     printed.length = 0;
     vi.spyOn(process.stdout, 'write').mockImplementation((output) => printed.push(String(output)) > 0);
@@ -229,6 +231,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
       left: 5,
       handedOver: 0,
       unnoted: 0,
+      types: ['order.placed'],
     });
     expect(await statuses(database)).toEqual({ pending: 7, failed: 1 });
     expect(await ops({ action: 'cut-over', before, batch: 2, write: true })).toMatchObject({
@@ -250,7 +253,9 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
     ).rejects.toMatchObject({ code: 'cut-over-done' });
     expect(await ops({ action: 'lag' })).toMatchObject({ outbox: { cutOver: { count: 5 }, lastSentAt: null } });
     // A checkout that has no evidence of it learns it from the marked rows.
-    expect(await ops({ action: 'cut-over', cwd: temporaryProject({ 'package.json': '{}' }) })).toMatchObject({
+    expect(
+      await ops({ action: 'cut-over', cwd: temporaryProject({ 'package.json': '{}', ...routesFor('order.placed') }) }),
+    ).toMatchObject({
       instant: before,
       rows: 0,
     });
@@ -270,7 +275,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
   });
 
   it('cut-over leaves to the relay what nothing else delivers', async () => {
-    const cwd = temporaryProject(storesOrderPaid);
+    const cwd = temporaryProject({ ...storesOrderPaid, ...routesFor('order.placed', 'order.paid') });
     await store(database, { status: 'pending', note: 'sent', age: 3 * hour, count: 2 });
     await store(database, { status: 'pending', age: 2 * hour, type: 'order.paid' });
     await store(database, { status: 'pending', note: 'sent', age: hour });

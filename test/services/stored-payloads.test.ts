@@ -1,3 +1,5 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
 import { integrationEvent } from '../../packages/runtime/src/message/integration-event.js';
@@ -17,6 +19,7 @@ import { temporaryProject } from '../project.js';
 import { open } from './knex-service.js';
 import { connect, stacks } from './mongodb/project.js';
 import { eventually, fakePublisher, quickOptions } from './relay-kit.js';
+import { routesFor } from './operated.js';
 import { service } from './service.js';
 import { isHere, type Dialect } from './target.js';
 
@@ -159,6 +162,11 @@ describe.each(['postgresql', 'mysql', ...repetitions('mariadb'), 'mongodb'] as c
     // The next row follows the instant closely, so as a rule both are in one second.
     const cutOverAt = new Date(await eventually(Date.now, (now) => now > storedAt));
     await stack.insert([row('3')]);
+    // Without a route, none of these rows is the service's own.
+    await ops(stack, ['cut-over'], { OUTBOX_CLEAR_SENT: 'on' });
+    expect(JSON.stringify(await stack.read())).toContain('secret');
+    mkdirSync(path.join(stack.root, 'src/outbox'), { recursive: true });
+    for (const [file, text] of Object.entries(routesFor('mail'))) writeFileSync(path.join(stack.root, file), text);
     await ops(stack, ['cut-over', '--before', cutOverAt.toISOString()], { OUTBOX_CLEAR_SENT: 'on' });
     expect(JSON.stringify(await stack.read())).not.toContain('secret');
     const sent = await relay(stack, 3, { cutOverAt, order: 'aggregate' });

@@ -1,8 +1,10 @@
+import type { ServiceConfig } from '../../core/config.js';
 import { ToolError, UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { CutOverResult } from '../../ops/cut-over.js';
 import type { OutboxOperations } from '../../ops/operations.js';
 import { serviceFacts } from '../../plan/facts.js';
+import { readOwnTypes } from '../../plan/own-types.js';
 import { printable } from '../../report/text.js';
 import { displayName } from '../../sql/identifiers.js';
 import { addEvidence, evidenceFile, readEvidence, type EvidenceRecord } from '../../workspace/evidence.js';
@@ -21,26 +23,30 @@ import { readTypesForRelay } from './types-for-relay.js';
  * second time, and subscribers without an inbox record of them would process them twice. It delivers the others.
  */
 export async function runCutOver(run: OpsRun): Promise<ExitCode> {
-  const { context, options, database, ownTypes } = run;
+  const { context, options, database } = run;
   const { out } = context;
-  assertService(run);
+  const ownTypes = readTypesOfService(run);
   const facts = projectFacts(context, await analyseProject(context));
   if (!passesCutOverGate(run, facts)) return exitCode.findings;
   const outbox = await database.outbox(ownTypes);
   const recorded = await recordedInstant(run, outbox);
   const plan = await outbox.planCutOver({
     before: options.before ?? recorded,
-    // Without its own types, the cut-over marks the rows of other services too, and must not give up their events.
-    typesForRelay: await readTypesForRelay(run, facts, { ofAllServices: ownTypes === undefined }),
+    typesForRelay: await readTypesForRelay(run, facts),
   });
   if (recorded !== null && Date.parse(plan.instant) > Date.parse(recorded)) throw alreadyDone(recorded);
   if (plan.waiting !== null)
     out.note(
       `The instant is when the first '${printable(plan.waiting)}' was stored: nothing but the relay delivers it.`,
     );
-  if (ownTypes !== undefined) await noteOtherTypes(run, ownTypes);
+  await noteOtherTypes(run, ownTypes);
   if (options.write !== true) {
-    printPlan(run, plan);
+    printPlan(run, plan, ownTypes);
+    return exitCode.ok;
+  }
+  // A record would fix the instant for the routes that the service gets later.
+  if (ownTypes.length === 0) {
+    printResult(run, plan.instant, { marked: 0, handedOver: 0, rest: plan.backlog }, ownTypes);
     return exitCode.ok;
   }
   // Marked rows cannot be taken back, so git is checked first.
@@ -60,7 +66,7 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   );
   const isRecorded = last !== undefined && (last.details['unnoted'] ?? 0) === result.rest.unnoted;
   if (result.marked + result.handedOver > 0 || !isRecorded) await record(run, instant, result);
-  printResult(run, instant, result);
+  printResult(run, instant, result, ownTypes);
   return countLeft(run, result.rest) > 0 ? exitCode.findings : exitCode.ok;
 }
 
@@ -73,12 +79,22 @@ async function noteOtherTypes({ context, database, service }: OpsRun, ownTypes: 
     );
 }
 
-/** The gate of the relay looks for the cut-over of its service. */
-function assertService({ context, service }: OpsRun): void {
-  if (service !== '') return;
-  const names = resolveServices(context.workspace, context.config)
-    .map(({ name }) => `'${name}'`)
-    .join(', ');
+/** Returns the only types whose rows the cut-over may change: another service may share the table. */
+function readTypesOfService(run: OpsRun): readonly string[] {
+  const service = findService(run);
+  const types = readOwnTypes(run.context.workspace, service);
+  if (types !== null) return types;
+  throw new ToolError(`The message types of '${service.name}' cannot be read from its routes, so no row was changed.`, {
+    code: 'types-unreadable',
+    hint: `Write the type of each route in '${service.outbox}' as a string literal, or in PHP as 'Name::class'.`,
+  });
+}
+
+function findService({ context, service }: OpsRun): ServiceConfig {
+  const services = resolveServices(context.workspace, context.config);
+  const found = services.find(({ name }) => name === service);
+  if (found !== undefined) return found;
+  const names = services.map(({ name }) => `'${name}'`).join(', ');
   throw new UsageError('The project has several services, and a cut-over is recorded for one.', {
     code: 'service-needed',
     hint: `Name it with '--service <name>': ${names}.`,
@@ -96,12 +112,12 @@ async function recordedInstant(run: OpsRun, outbox: OutboxOperations): Promise<s
 }
 
 /** Returns the recorded cut-overs of this table. Each environment has its own. */
-function recordsOf({ context, database, tables, ownTypes, service }: OpsRun): readonly EvidenceRecord[] {
+function recordsOf({ context, database, tables, service }: OpsRun): readonly EvidenceRecord[] {
   const subject = displayName(tables, 'outbox');
   return readEvidence(context.workspace).filter(
     ({ kind, details, ...item }) =>
       kind === 'cut-over' &&
-      (ownTypes === undefined || item.service === service) &&
+      item.service === service &&
       item.subject === subject &&
       details['database'] === database.address,
   );

@@ -1,7 +1,6 @@
 import type { TablesConfig } from '../../core/config.js';
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
-import { findOwnTypes } from '../../plan/own-types.js';
 import type { BatchOptions } from '../../ops/batches.js';
 import type { Operations } from '../../ops/operations.js';
 import { openContext, type CommandContext } from '../context.js';
@@ -20,8 +19,6 @@ export interface OpsRun {
   readonly context: CommandContext;
   readonly options: OpsOptions;
   readonly database: Operations;
-  /** The message types of the service; undefined if they are not known. */
-  readonly ownTypes: readonly string[] | undefined;
   readonly tables: TablesConfig;
   /** Name of the service; empty when only an address was given. */
   readonly service: string;
@@ -56,7 +53,6 @@ export async function runOps(options: OpsOptions): Promise<ExitCode> {
         context,
         options,
         database,
-        ownTypes: findOwnTypes(context.workspace, service),
         tables,
         service: service?.name ?? '',
         signal: interrupt.signal,

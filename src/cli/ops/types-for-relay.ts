@@ -3,15 +3,13 @@ import { typesForRelay, type ProjectFacts } from '../../plan/facts.js';
 import { readSymfonyRoutes } from '../../scaffold/symfony/whitelist.js';
 import type { OpsRun } from './index.js';
 
-/** Types of events that the code of the service, or of all services, only stores: no copy of them comes by a legacy publish. */
+/** Types of events that the code of the service only stores: no copy of them comes by a legacy publish. */
 export async function readTypesForRelay(
   { context, service, database }: OpsRun,
   facts: ProjectFacts,
-  { ofAllServices = false } = {},
 ): Promise<readonly string[]> {
-  const names = ofAllServices ? facts.services.map(({ config }) => config.name) : [service];
-  const types = new Set(names.flatMap((name) => typesForRelay(facts, name)));
-  const symfony = facts.services.filter(({ config }) => config.orm === 'doctrine' && names.includes(config.name));
+  const types = new Set(typesForRelay(facts, service));
+  const symfony = facts.services.filter(({ config }) => config.orm === 'doctrine' && config.name === service);
   if (symfony.length === 0 || types.size === 0) return [...types];
   // The scan calls a PHP message by its short name, and a row by its full one.
   const classes = [

@@ -52,6 +52,14 @@ export function readSymfonyRoutes(workspace: Workspace, service: Placed): readon
   });
 }
 
+/** Whether `readSymfonyRoutes` leaves a route out. */
+export function hasUnreadableRoute(workspace: Workspace, service: Placed): boolean {
+  return filesIn(workspace, routeFolder(service))
+    .filter((file) => file.endsWith('.php'))
+    .map((file) => workspace.read(file) ?? '')
+    .some((text) => /\bfunction\s+type\s*\(/.test(text) && returnedClass(text, 'type') === null);
+}
+
 function routeFolder({ outbox }: Placed): string {
   return joinPath(outbox, 'Routes');
 }

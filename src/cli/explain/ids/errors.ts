@@ -109,6 +109,8 @@ export const errors: Readonly<Record<string, string>> = {
   'stage-missing': "'rewrite' needs '--to dual-publish' or '--to outbox-only'.",
   'statement-not-found':
     "The probe did not find one of the relay's statements in the generated code. 'outboxify relay --write' writes that file again.",
+  'types-unreadable':
+    "A route's message type is not a literal, so the cut-over cannot tell this service's rows from those of others.",
   'undo-unreadable': 'An undo record is damaged. Restore it from git.',
   'unknown-command': "outboxify has no such command. 'outboxify --help' lists them.",
   'unknown-event':
