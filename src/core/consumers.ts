@@ -2,6 +2,7 @@ const inboxCalls: readonly RegExp[] = [
   /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/g,
   /\bwithInbox(?:<[^]*?>)?\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/g,
   /->handleOnce\([^'";]*,\s*(['"])([^'"$\\]+)\1\s*,/g,
+  /->skipDuplicates\(\s*(['"])([^'"$\\]+)\1\s*,/g,
 ];
 
 /** Returns the consumer names that code passes to the inbox as string literals. */

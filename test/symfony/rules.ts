@@ -76,17 +76,19 @@ export function checkClosed(rule: Rule, handler = 'Subject.run'): Promise<void> 
   return check(rule, handler, 'dual-publish', closing(handler).answers);
 }
 
-/** Checks the outcome, and that the first choice of each question lets the rewrite through. */
+/** Checks the outcome, and that the first choice of each question lets the rewrite through. An inbox is a transaction. */
 export async function check(rule: Rule, handler: string, to: Target, given: Answers = {}): Promise<void> {
   const shop = open(rule, to);
-  const prepared = await shop.rewrite(handler, to, { answers: given });
+  const prepared = await shop.rewrite(handler, to, { answers: given, transaction: true });
   expect(outcomeOf(prepared), prepared.reasons[0]?.message).toBe(rule.outcome);
   expect(prepared.changes.length > 0).toBe(rule.outcome === '');
   if (!/^(?:[\w-]+\? ?)+$/.test(rule.outcome)) return;
   const answers = Object.fromEntries(
     (prepared.questions ?? []).map(({ id, choices }) => [id, choices[0]?.value ?? '']),
   );
-  expect((await shop.rewrite(handler, to, { answers: { ...given, ...answers } })).reasons).toEqual([]);
+  expect((await shop.rewrite(handler, to, { answers: { ...given, ...answers }, transaction: true })).reasons).toEqual(
+    [],
+  );
 }
 
 export const base = shopFiles([]);

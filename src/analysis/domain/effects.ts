@@ -198,7 +198,8 @@ export interface StagedEffect extends At {
 /** A call of the generated `isFirstDelivery`. */
 export interface GuardEffect extends At {
   readonly kind: 'guard';
-  readonly transaction: TransactionRef;
+  /** Null for a claim, which covers the writes of any transaction. */
+  readonly transaction: TransactionRef | null;
 }
 
 export type Effect = WriteEffect | StagedEffect | PublishEffect | StoreEffect | DoubtEffect | GuardEffect;

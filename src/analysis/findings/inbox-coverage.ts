@@ -15,7 +15,7 @@ import { transactionOf, type Context } from '../paths/walk-context.js';
 /** What may hold at a point of a subscriber. */
 interface State {
   readonly open: ReadonlySet<Transaction>;
-  /** Transactions in which the inbox was asked. Null stands for one that the analysis cannot identify. */
+  /** Transactions in which the inbox was asked. Null stands for a claim, or for one that the analysis cannot identify. */
   readonly asked: ReadonlySet<Transaction | null>;
   /** How the running function passes the inbox's answer on to its caller. */
   readonly passes: Signal | null;
@@ -75,8 +75,10 @@ export function findUnguardedWrites(
     const resolve = (ref: TransactionRef): Transaction | null =>
       transactionOf(ref, { open: state.open, ended: new Set() }, { ambient, begun: new Set(), stack: [] });
     switch (node.kind) {
-      case 'guard':
-        return useAnswer({ ...state, asked: new Set(state.asked).add(resolve(node.transaction)) }, node.span, 'false');
+      case 'guard': {
+        const asking = node.transaction === null ? null : resolve(node.transaction);
+        return useAnswer({ ...state, asked: new Set(state.asked).add(asking) }, node.span, 'false');
+      }
       case 'write':
         if (node.isGuess !== true && !(hasAsked(resolve(node.transaction), state) && isProtected(node.span, scope)))
           unguarded.add(node);

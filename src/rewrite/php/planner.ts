@@ -6,6 +6,7 @@
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
+import { chooseInbox, INBOX_CLAIM } from '../engine/inbox-kind.js';
 import { findHookObstacle } from '../engine/php-hooks.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
 import { guardOwnOutbox } from '../engine/own-outbox.js';
@@ -14,7 +15,9 @@ import { guardStage } from '../engine/stage-guard.js';
 import { questionId, Verdict } from '../engine/verdict.js';
 import { planExplicit } from './explicit/dual-publish.js';
 import { planTransaction } from './explicit/transaction.js';
+import { planInboxClaim } from './inbox/inbox-claim.js';
 import { planInboxScope } from './inbox/inbox-scope.js';
+import { isPlainWork } from './inbox/plain-work.js';
 import { isAfterFlush } from './one-transaction/flush-listener.js';
 import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { planOutboxOnly } from './outbox-only.js';
@@ -33,6 +36,7 @@ export const PLAIN_TRANSACTION = 'symfony-transaction';
  * The id of each rewrite to a scope, whether quiet or with one transaction. It has been released, so its value stays.
  */
 const SCOPE_CODEMOD = 'symfony-scoped';
+const INBOX_CODEMOD = 'symfony-inbox';
 
 export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, context: CodemodContext): Planned {
   if (to === 'dual-publish' && findPhpScopesWithoutOutcome(findings, context).length > 0)
@@ -45,17 +49,28 @@ export function planPhpRewrite(findings: HandlerFindings, to: RewriteStage, cont
 /** Plans the inbox of a PHP message handler. */
 export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): Planned {
   const { name, file, line, idempotent, inbox, unguardedWrites: [unguarded] = [] } = subscriber;
-  const result = guarded(() => {
+  const reason = findRefusal(() => {
     if (idempotent !== undefined) refuse('already-there', `'${name}' (${file}:${line}) is marked as idempotent.`);
     if (inbox) refuse('already-there', `'${name}' (${file}:${line}) goes through the inbox already.`);
     if (unguarded !== undefined && context.idempotent === null)
       refuse(
         'write-outside-inbox',
-        `'${name}' (${file}:${line}) calls 'handleOnce', but its write at ${unguarded.file}:${unguarded.line} is outside the closure. Move it there.`,
+        `'${name}' (${file}:${line}) calls the inbox, but its write at ${unguarded.file}:${unguarded.line} is outside the closure. Move it there.`,
       );
-    return planInboxScope(planFor(subscriber, context), subscriber);
   });
-  return { codemod: 'symfony-inbox', result };
+  if (reason !== null) return { codemod: INBOX_CODEMOD, result: { kind: 'skip', reason } };
+  const code = new PhpCode(context);
+  return chooseInbox(
+    {
+      transaction: () => ({
+        codemod: INBOX_CODEMOD,
+        result: guarded(() => planInboxScope(planFor(subscriber, context), subscriber)),
+      }),
+      isPlain: () => isPlainWork(code, subscriber),
+      claim: () => ({ codemod: INBOX_CLAIM, result: guarded(() => planInboxClaim(code, subscriber)) }),
+    },
+    context,
+  );
 }
 
 function planFor(subject: Plan['subject'], context: CodemodContext): Plan {

@@ -22,8 +22,8 @@ final class ClaimConnection implements EventSubscriberInterface
 
     private ?Connection $connection = null;
 
-    /** The parameters of the application's connection when this one was made. */
-    private array $params = [];
+    /** The driver's connection that the application had when this one was opened. */
+    private ?\WeakReference $followed = null;
 
     /** @var array<string, true> by name */
     private array $held = [];
@@ -45,6 +45,17 @@ final class ClaimConnection implements EventSubscriberInterface
     {
         if ($event->isWorkerIdle()) {
             $this->close();
+        }
+    }
+
+    /** Connects anew whenever the application does, since that may now reach the database of another tenant. */
+    public function followApplication(): void
+    {
+        $driver = (fn() => $this->_conn)->call($this->entityManager->getConnection());
+        $isSame = null !== $driver && $driver === $this->followed?->get();
+        if (!$isSame && [] === $this->held) {
+            $this->close();
+            $this->followed = null === $driver ? null : \WeakReference::create($driver);
         }
     }
 
@@ -115,11 +126,8 @@ final class ClaimConnection implements EventSubscriberInterface
         if (!$this->hasServer()) {
             return $main;
         }
-        // An application with a database for each tenant changes the parameters.
-        if (null === $this->connection || $main->getParams() !== $this->params) {
-            $this->close();
-            $this->params = $main->getParams();
-            $params = ['persistent' => false] + ($this->params['primary'] ?? []) + $this->params;
+        if (null === $this->connection) {
+            $params = ['persistent' => false] + ($main->getParams()['primary'] ?? []) + $main->getParams();
             if (\extension_loaded('pdo')) {
                 unset($params['driverOptions'][\PDO::ATTR_PERSISTENT]);
             }
@@ -149,6 +157,7 @@ final class ClaimConnection implements EventSubscriberInterface
     private function close(): void
     {
         $this->connection?->close();
+        $this->connection = null;
         $this->held = [];
     }
 

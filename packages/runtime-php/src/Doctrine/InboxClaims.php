@@ -33,6 +33,7 @@ final class InboxClaims
     /** Returns false for a copy of finished work. Otherwise the caller runs the work, and then calls free(). */
     public function claim(string $consumer, string $eventId): bool
     {
+        $this->connection->followApplication();
         $deadline = microtime(true) + $this->claimWaitSeconds;
         do {
             try {

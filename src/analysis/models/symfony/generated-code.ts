@@ -51,6 +51,9 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
       const guard: Node = { kind: 'guard', ...siteOf(frame, call), transaction: { kind: 'connection' } };
       return runScope(state, frame, { work: third, capture: { stage: null, classes: [] }, before: [guard] }, call);
     }
+    case 'skipDuplicates':
+      frame.nodes.push({ kind: 'guard', ...siteOf(frame, call), transaction: null });
+      return runCallable(state, frame, third, { ...call, args: [] });
     case 'transactional':
       return runScope(
         state,

@@ -10,27 +10,19 @@ import { isStorable, type Finding, type Subscriber } from '../../../core/finding
 import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isSameSpan } from '../../../core/place.js';
-import { fieldOf, sourceOf } from '../../../frontends/php/syntax.js';
-import { consumerOf } from '../../engine/consumer.js';
-import {
-  PHP_IDEMPOTENT,
-  PHP_RECORD_AFTER,
-  mailQuestion,
-  phpEffectText,
-  sharedMethodQuestion,
-} from '../../engine/questions/subscribers.js';
+import { fieldOf } from '../../../frontends/php/syntax.js';
+import { PHP_IDEMPOTENT, PHP_RECORD_AFTER, mailQuestion, phpEffectText } from '../../engine/questions/subscribers.js';
 import { rewriteClientCalls } from '../shared/capture/client-edits.js';
 import { blocked, isBlocked, readFunction, toResult, DEPLOY_FIRST } from '../shared/capture/scope.js';
 import { Injector } from '../shared/edits/injection.js';
 import { findFlushAfterInbox } from '../shared/rules/late-flushes.js';
-import { checkEventId } from '../shared/rules/messages.js';
-import { answerTo, ask, describeSubject, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
+import { answerTo, ask, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { planCaptures, wrapRegion } from '../shared/source/closure.js';
 import { Imports } from '../shared/source/imports.js';
 import { indentAt, insert, quote, startsLine, withComments } from '../shared/source/layout.js';
 import { bodyOf, describe, nameOf, parametersOf, spanOf, type Located } from '../shared/source/nodes.js';
-import { classAround, declaredClass, traitsOf } from '../shared/source/project.js';
+import { classAround, declaredClass } from '../shared/source/project.js';
 import { referenceTakers } from '../shared/source/references.js';
 import { toRegion } from '../shared/source/region.js';
 import { messageClass } from '../shared/trace/message-class.js';
@@ -38,6 +30,7 @@ import { hasTransactionMiddleware } from '../shared/trace/routing.js';
 import { isWrite, levelsOf, type TraceStep } from '../shared/trace/steps.js';
 import { traceRegion } from '../shared/trace/traces.js';
 import { checkScope, READ_COMMITTED_ARGUMENT, renderScope } from '../shared/transaction-rules/scope-checks.js';
+import { checkSignature, consumerName } from './signature.js';
 
 const ONCE = note(
   'task',
@@ -49,9 +42,6 @@ const SNIPPET = `// Inject the generated Inbox.
 $this->inbox->handleOnce($message, 'service.name', function () use ($message): void {
     // The work, with its flush.
 });`;
-
-/** The longest name that the inbox's key takes. */
-const CONSUMER_LENGTH = 190;
 
 /** Moves the body of a message handler into `handleOnce`. */
 export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResult {
@@ -71,7 +61,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   if (isAsked && askAboutEffect(plan, region !== null && !publishes) === 'idempotent')
     return isBlocked(plan) ? blocked(plan, SNIPPET) : markIdempotent(plan, handler, 'a second delivery does no harm');
   if (lateFlush !== null) verdict.refuse('transaction-handed-in', lateFlush);
-  const message = checkSignature(plan, handler, subscriber);
+  const message = checkSignature(plan, handler, subscriber, 'handleOnce');
   if (region === null || message === null) return blocked(plan, SNIPPET);
 
   checkMails(plan, steps);
@@ -115,62 +105,6 @@ function askAboutEffect(plan: Plan, canRecord: boolean): string {
 function checkMails(plan: Plan, steps: readonly TraceStep[]): void {
   const mail = steps.find(({ kind }) => kind === 'mail');
   if (mail !== undefined) ask(plan, ['mail'], mailQuestion(describe(mail)));
-}
-
-/**
- * Checks that the handler's signature allows an inbox. Returns its message parameter, or null if it has none or no
- * body.
- */
-function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): string | null {
-  const { code, verdict } = plan;
-  const { file, node } = handler;
-  const [parameter, ...more] = parametersOf(node);
-  const owner = classAround(handler);
-  const who = describeSubject(plan);
-  const isBatch =
-    more.some((each) => declaredClass({ file, node: each })?.endsWith('\\Acknowledger')) ||
-    (owner !== null && traitsOf(owner).some((name) => name.endsWith('\\BatchHandlerTrait')));
-  if (isBatch)
-    verdict.refuse(
-      'acknowledge-in-span',
-      `${who} handles messages in batches. Call 'handleOnce' for each job in 'process', by hand.`,
-    );
-  if (subscriber.bus !== 'messenger')
-    verdict.refuse(
-      'no-codemod',
-      `${who} gets its messages from '${subscriber.bus}'. Call 'handleOnce' by hand with the decoded event, and acknowledge after it.`,
-    );
-  const type = sourceOf(file, fieldOf(node, 'return_type'));
-  if (type !== '' && !/^(?:void|mixed|\?.*)$|\bnull\b/i.test(type))
-    verdict.refuse(
-      'subscriber-result-used',
-      `${who} has to return '${type}', and a duplicate has no result. Make the type nullable.`,
-    );
-  if (parameter?.type !== 'simple_parameter' || bodyOf(node).length === 0) {
-    verdict.refuse('subscriber-shape', `${who} has no body, or no parameter for its message.`);
-    return null;
-  }
-  const message = declaredClass({ file, node: parameter });
-  if (message !== null) checkEventId(plan, message);
-  // An abstract class or a trait is shared only from its second user on.
-  if (owner !== null && code.project.descendants(owner.name).length > Number(isAbstract(owner)))
-    ask(plan, ['subscriptions'], sharedMethodQuestion(who));
-  return nameOf(file, parameter);
-}
-
-function isAbstract({ node }: Located): boolean {
-  return node.type === 'trait_declaration' || node.children.some(({ type }) => type === 'abstract_modifier');
-}
-
-/** Returns the name under which the inbox records this handler's messages. Refuses if there is no usable one. */
-function consumerName(plan: Plan, subscriber: Subscriber): string {
-  const name = consumerOf(subscriber, plan.code.context)?.replace(/\.__invoke$/, '') ?? '';
-  if (name === '' || name.length > CONSUMER_LENGTH)
-    plan.verdict.refuse(
-      'subscriber-shape',
-      `${describeSubject(plan)} has no name of up to ${CONSUMER_LENGTH} characters that tells it from other handlers. Rename its class.`,
-    );
-  return name;
 }
 
 /** Whether each bus that may bring the handler a message runs it in `doctrine_transaction`. */

@@ -28,7 +28,7 @@ interface Method extends Located {
   readonly owner: PhpClass;
   readonly type: PhpNode;
   readonly variable: string;
-  /** The closure of `handleOnce`, or the method itself if it is marked as idempotent and so has no inbox. */
+  /** The closure of the inbox, or the method itself if it is marked as idempotent and so has no inbox. */
   readonly work: PhpNode;
   /** Where it uses the message, apart from handing it to the inbox and to closures. */
   readonly uses: readonly PhpNode[];
@@ -98,12 +98,15 @@ function readMethod(old: Located, edits: readonly Edit[]): Method | null {
   const type = fieldOf(parameter, 'type');
   if (type === undefined) return null;
   const variable = nameOf(file, parameter);
-  const [inbox] = findAll([node], (each) => isMethodCall(each) && nameOf(file, each) === 'handleOnce');
-  const [given, , work = node] = inbox === undefined ? [] : argumentValues(inbox);
+  const [inbox] = findAll(
+    [node],
+    (each) => isMethodCall(each) && /^(?:handleOnce|skipDuplicates)$/.test(nameOf(file, each)),
+  );
+  const [first, second, work = node] = inbox === undefined ? [] : argumentValues(inbox);
   const uses = findAll(
     bodyOf(node),
     (each) => each.type === 'variable_name' && sourceOf(file, each) === variable,
-  ).filter((each) => each !== given && each.parent?.type !== 'anonymous_function_use_clause');
+  ).filter((each) => each !== first && each !== second && each.parent?.type !== 'anonymous_function_use_clause');
   return { file, node, owner, type, variable, work, uses };
 }
 
@@ -118,7 +121,7 @@ function findObstacle({ project, settings }: PhpCode, { file, owner, type, work,
   if (/[?&]/.test(sourceOf(file, type))) return 'the type of its parameter cannot be extended';
   const isInside = fieldOf(work, 'body')?.type === 'compound_statement' && uses.every((each) => contains(work, each));
   if (isInside) return null;
-  return "it uses the message outside a function body in 'handleOnce'";
+  return 'it uses the message outside the function body that the inbox runs';
 }
 
 /**

@@ -17,13 +17,18 @@ export function hasCurrentScopes({ code: { context } }: Plan): boolean {
 }
 
 /**
- * Returns a file whose class implements `OutboxInterface` without a method. The interface does not require every
+ * Returns a file whose class implements `contract` without a method. The interface does not require every
  * method, so a team's own implementation may lack one.
  */
-function findImplementationWithout({ code: { project, context } }: Plan, method: string): string | undefined {
-  return project.filesMentioning('OutboxInterface').find((file) => {
+function findImplementationWithout(
+  { code: { project, context } }: Plan,
+  method: string,
+  contract = 'OutboxInterface',
+): string | undefined {
+  const clause = new RegExp(String.raw`\bimplements\s[\w\s\\,]*\b${contract}\b`);
+  return project.filesMentioning(contract).find((file) => {
     const text = context.workspace.read(file) ?? '';
-    return /\bimplements\s[\w\s\\,]*\bOutboxInterface\b/.test(text) && !text.includes(`function ${method}(`);
+    return clause.test(text) && !text.includes(`function ${method}(`);
   });
 }
 
@@ -61,6 +66,19 @@ export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcom
     plan.verdict.refuse(
       'no-outbox',
       `'${lacking}' implements 'OutboxInterface' without the method 'quiet', which this rewrite calls. Add it, and run this again.`,
+    );
+}
+
+/** Refuses if the generated inbox, or the project's own implementation of its interface, has no `skipDuplicates`. */
+export function requireClaims(plan: Plan): void {
+  const { workspace, service, advise } = plan.code.context;
+  const lacking = findImplementationWithout(plan, 'skipDuplicates', 'InboxInterface');
+  if (!supports(workspace, service, 'claims') || (lacking !== undefined && plan.code.isGenerated(lacking)))
+    plan.verdict.refuse('no-inbox', `The code in '${service.outbox}' lacks 'skipDuplicates'. ${advise('update')}`);
+  else if (lacking !== undefined)
+    plan.verdict.refuse(
+      'no-inbox',
+      `'${lacking}' implements 'InboxInterface' without the method 'skipDuplicates', which this rewrite calls. Add it, or use '--transaction'.`,
     );
 }
 

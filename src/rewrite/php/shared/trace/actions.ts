@@ -142,6 +142,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
     return ['flush-and-listeners'];
   if (functions.length > 0) return mayBeOfPackage(code, call) ? ['external', 'call'] : ['call'];
   if (name === 'commitSoFar') return [];
+  if (name === 'skipDuplicates' && /inbox/i.test(receiverClass(code, call, resolved) ?? '')) return [];
   if (name === 'afterCommit' && isOnOutbox()) return [];
   if (resolved?.deliveries !== undefined || code.isPublish(call)) return ['dispatch'];
   if (findCountedEntities(code, call).length > 0) return ['read'];

@@ -1,0 +1,54 @@
+/** Decides whether a handler is known to only query and publish. When in doubt it is not, and gets a claim. */
+import type { Subscriber } from '../../../core/finding.js';
+import { Refusal } from '../../../editing/refusal.js';
+import type { PhpNode } from '../../../frontends/php/syntax.js';
+import { findAll, isCall, nameOf, type Located } from '../shared/source/nodes.js';
+import type { PhpCode } from '../shared/trace/code.js';
+import { receiverClass } from '../shared/trace/external-calls.js';
+import { levelsOf, type StepKind } from '../shared/trace/steps.js';
+import { traceBody } from '../shared/trace/traces.js';
+
+const PLAIN_STEPS: readonly StepKind[] = ['flush', 'statement', 'read', 'change', 'publish', 'library', 'throw'];
+
+const PLAIN_CLASSES =
+  /^(?:Date(?:Time(?:Immutable|Interface|Zone)?|Interval)$|\w*Exception$|Doctrine\\(?!ODM)|Psr\\Log\\|Ramsey\\Uuid\\|Symfony\\Component\\(?:Messenger|String|Uid)\\)/;
+
+const PLAIN_FUNCTIONS =
+  /^\\?(?:(?:array|str|json|preg)_\w+|is_(?:array|bool|float|int|null|numeric|string)|(?:mb_)?(?:substr|str(?:len|pos|tolower|toupper))|[lr]?trim|sprintf|(?:ex|im)plode|count|in_array|isset|empty|assert|min|max|abs|round|floor|ceil|intdiv|(?:int|float|str)val|date|time)$/;
+
+export function isPlainWork(code: PhpCode, { span }: Subscriber): boolean {
+  const handler = code.project.functionAt(span);
+  if (handler === null) return false;
+  try {
+    const steps = traceBody(code, handler);
+    if (!steps.every(({ kind }) => PLAIN_STEPS.includes(kind))) return false;
+    // The trace also reaches listeners and the handlers of in-process messages.
+    const reached = steps.flatMap(levelsOf).map(({ frame }) => ({ file: frame.file, node: frame.fn }));
+    const seen = new Set<PhpNode>();
+    return [handler, ...reached].every((fn) => hasOnlyKnownCalls(code, fn, seen));
+  } catch (error) {
+    // There is too much code to trace.
+    if (error instanceof Refusal) return false;
+    throw error;
+  }
+}
+
+/** The trace leaves out calls whose names look harmless, so each call is checked here by what it resolves to. */
+function hasOnlyKnownCalls(code: PhpCode, { file, node: fn }: Located, seen: Set<PhpNode>): boolean {
+  if (seen.has(fn) || code.isGenerated(file.path)) return true;
+  seen.add(fn);
+  return findAll([fn], isCall).every((node) => isKnownCall(code, { file, node }, seen));
+}
+
+function isKnownCall(code: PhpCode, call: Located, seen: Set<PhpNode>): boolean {
+  const resolved = code.resolved(call);
+  if (resolved?.callee.kind === 'project')
+    return resolved.callee.functions.every(({ span }) => {
+      const callee = code.project.functionAt(span);
+      return callee !== null && hasOnlyKnownCalls(code, callee, seen);
+    });
+  if (call.node.type === 'object_creation_expression' || code.isPublish(call)) return true;
+  if (call.node.type === 'function_call_expression') return PLAIN_FUNCTIONS.test(nameOf(call.file, call.node));
+  const type = receiverClass(code, call, resolved) ?? '';
+  return PLAIN_CLASSES.test(type) || code.isGenerated(code.project.findClass(type)?.file.path ?? '');
+}
