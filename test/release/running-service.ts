@@ -71,8 +71,11 @@ export async function startService(folder: string, databaseUrl: string, hasHeade
 
   async function relayUntil(assertDone: () => Promise<void>): Promise<void> {
     const runtime = existsSync(path.join(folder, 'src/outbox/runtime')) ? './outbox/runtime' : './outbox';
-    const { RelayMetrics } = load(`${runtime}/relay/metrics`);
-    const { readRelayOptions } = load(`${runtime}/relay/options`);
+    // A copy that began with 0.7.0 has only the new paths.
+    const loadRuntime = (old: string, moved: string) =>
+      load(`${runtime}/${existsSync(path.join(folder, 'dist', runtime, `${old}.js`)) ? old : moved}`);
+    const { RelayMetrics } = loadRuntime('relay/metrics', 'telemetry/relay-metrics');
+    const { readRelayOptions } = loadRuntime('relay/options', 'dispatch/relay/read-options');
     const providers = new Map<unknown, unknown>([
       [typeorm.DataSource, dataSource],
       ['EVENTS', client],
@@ -83,7 +86,7 @@ export async function startService(folder: string, databaseUrl: string, hasHeade
     // Since 0.4.0, the relay's entry passes its parts to the runtime.
     const { relay } = existsSync(path.join(folder, 'src/outbox/relay/create-relay.ts'))
       ? load('./outbox/relay/create-relay').createRelay(find, options, metrics)
-      : load(`${runtime}/relay/setup`).buildRelay(
+      : loadRuntime('relay/setup', 'dispatch/relay/process/setup').buildRelay(
           { ...load('./outbox/routes'), ...load('./outbox/relay/captured-routes') },
           {
             database: dataSource,
