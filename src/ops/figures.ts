@@ -177,7 +177,7 @@ async function readInbox({ connection, name, words }: OperatedTable): Promise<In
     Numbers<'messages' | 'duplicates'> & { readonly consumer: string | Buffer; readonly since: number | string }
   >(`SELECT consumer, COUNT(*) AS messages,
       SUM(duplicates) AS duplicates, ${words.milliseconds('MIN(processed_at)')} AS since
-    FROM (SELECT consumer, duplicates, processed_at FROM ${name} LIMIT ${inboxLimit}) AS part GROUP BY consumer ORDER BY consumer`);
+    FROM (SELECT consumer, duplicates, processed_at FROM ${name} WHERE duplicates >= 0 LIMIT ${inboxLimit}) AS part GROUP BY consumer ORDER BY consumer`);
   const consumers = rows.map(({ consumer, messages, duplicates, since }) => ({
     consumer: String(consumer),
     messages: Number(messages),

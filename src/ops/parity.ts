@@ -105,7 +105,7 @@ export async function readSightings(
       readonly duplicates: number;
       readonly at: number;
     }>(
-      `SELECT event_id AS id, consumer, duplicates, ${words.milliseconds('COALESCE(last_duplicate_at, processed_at)')} AS at FROM ${name} WHERE event_id IN (${placeholders(ids)})`,
+      `SELECT event_id AS id, consumer, duplicates, ${words.milliseconds('COALESCE(last_duplicate_at, processed_at)')} AS at FROM ${name} WHERE duplicates >= 0 AND event_id IN (${placeholders(ids)})`,
       ids,
     );
     sightings.push(

@@ -48,7 +48,7 @@ export async function readMessage(table: OperatedTable, id: string): Promise<Sto
 export async function readReceipts(table: OperatedTable, id: string): Promise<readonly Receipt[]> {
   const { connection, name } = table;
   const rows = await connection.query<Omit<Receipt, 'consumer'> & { readonly consumer: string | Buffer }>(
-    `SELECT consumer, duplicates, ${times(table, { processed_at: 'processedAt', last_duplicate_at: 'lastDuplicateAt' })} FROM ${name} WHERE event_id = ? ORDER BY consumer`,
+    `SELECT consumer, duplicates, ${times(table, { processed_at: 'processedAt', last_duplicate_at: 'lastDuplicateAt' })} FROM ${name} WHERE event_id = ? AND duplicates >= 0 ORDER BY consumer`,
     [fromUuid(table, id)],
   );
   return rows.map(({ consumer, processedAt, duplicates, lastDuplicateAt }) => ({

@@ -55,6 +55,25 @@ export function describeInbox(kit: () => Kit, hasSavepoints: boolean): void {
       await expectItems('a', 'b');
     });
 
+    it('runs a job again that is started on purpose, but not after a stall, a late failure, or as a copy', async () => {
+      const job = {
+        id: '1',
+        name: 'warn',
+        timestamp: 1,
+        opts: { ...message, eventFor: 'bills/warn' },
+        stalledCounter: 0,
+      };
+      const start = (processedOn: number, changes: object, work: () => Promise<string>) =>
+        deliver(work, { message: { ...job, processedOn, ...changes } });
+      await start(1, {}, insert('a'));
+      await start(2, { id: '2' }, insert('copy'));
+      await start(3, { stalledCounter: 1 }, insert('stalled'));
+      await start(4, { failedReason: 'late' }, insert('retried'));
+      await expect(start(5, {}, failAfter(insert('failed')))).rejects.toBe(failure);
+      await start(6, { failedReason: 'no stock' }, insert('b'));
+      await expectItems('a', 'b');
+    });
+
     it('tells jobs with one id apart by their data, unless that id was recorded by itself', async () => {
       const job = (at: string) => ({ id: at, name: 'warn', timestamp: 1, opts: {}, data: { ...message, at } });
       for (const at of ['a', 'b', 'a']) await deliver(insert(at), { message: job(at) });

@@ -85,7 +85,15 @@ export function placeRuntime(
   const folder = createFolder(tool);
   const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
   const style = { importExtension: '', quotes: 'single', language: 'cjs', hasPostgresJs, hasOldTypeorm } as const;
-  const names = ['scope.ts', 'enlist.ts', 'capture.ts', 'with-inbox.ts', 'join.ts', 'recovery/start.ts'];
+  const names = [
+    'scope.ts',
+    'enlist.ts',
+    'capture.ts',
+    'with-inbox.ts',
+    'skip-duplicates.ts',
+    'join.ts',
+    'recovery/start.ts',
+  ];
   for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {
     const text = cachedText([converter, content], () => inLanguage([{ file, content }], style)[0]?.content ?? '');
     mkdirSync(path.join(folder, file, '..'), { recursive: true });
@@ -98,6 +106,7 @@ export function placeRuntime(
     ...load('./enlist.js'),
     ...load('./capture.js'),
     ...load('./with-inbox.js'),
+    ...load('./skip-duplicates.js'),
     ...load('./send-notes.js'),
     ...load('./scope-metrics.js'),
     ...load('./pool/pool.js'),

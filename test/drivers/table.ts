@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { Bus } from '../../packages/runtime/src/scope/capture/capture.js';
 import type { ScopeOptions } from '../../packages/runtime/src/scope/api.js';
+import { describeClaims } from './claim-table.js';
 import { describeInbox, type Kit } from './inbox-table.js';
 import { describeSwitches } from './trace-table.js';
 import { describeJoin } from './join-table.js';
@@ -353,6 +354,7 @@ export function describeDriver(
       if (isJoined) describeJoin(kit, hasSavepoints);
       if (isJoined) describeSwitches(kit);
       if (isJoined) describePartialInbox(kit);
+      if (isJoined) describeClaims(kit);
 
       // MikroORM 7 does not return a connection to the pool if its ROLLBACK fails.
       it.skipIf(engine === 'mongodb' || stack.tool === 'mikro-orm-7')(

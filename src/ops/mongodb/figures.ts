@@ -83,6 +83,8 @@ export async function readInboxFigures(inbox: Collection): Promise<InboxFigures>
     readonly since: Date;
   }>(inbox, [
     { $limit: inboxLimit },
+    // A claim is no record yet.
+    { $match: { duplicates: { $gte: 0 } } },
     {
       $group: {
         _id: '$consumer',

@@ -29,6 +29,8 @@ const NODE: readonly Sign[] = [
   [6, ['scope'], /findRecoveredSends|dualPublish/],
   [7, ['scope'], /\bdualPublish\b/],
   [7, ['capture'], /'withdrawn'/],
+  [8, ['capture'], /findUnscoped/],
+  [8, ['rows'], /readDeliveryNote/],
 ];
 
 const FLAT_NODE: readonly Sign[] = [

@@ -25,6 +25,8 @@ export const capturedExports: Readonly<Record<TableRole, readonly Exported[]>> =
   inbox: [{ stem: 'with-inbox', names: ['withInbox'] }],
 };
 
+const claimExport: Exported = { stem: 'skip-duplicates', names: ['skipDuplicates'] };
+
 export const explicitExports: Readonly<Record<TableRole, readonly Exported[]>> = {
   outbox: [
     { stem: 'store', names: ['store', 'storeAll'] },
@@ -48,6 +50,7 @@ export function tableExports(
   const enlist = isManual && isCaptured ? [{ stem: 'enlist', names: ['enlist'] }] : [];
   return [
     ...(isCaptured ? capturedExports[role] : []),
+    ...(isCaptured && role === 'inbox' && service.database !== 'sqlite' ? [claimExport] : []),
     ...enlist,
     ...(isManual || isExplicit || !isCaptured ? byHand : []),
   ];

@@ -61,6 +61,8 @@ export function variantOf(name: string, stack: Stack): string {
       return `recovery/${byDatabase[database ?? 'postgresql']}`;
     case 'note-rows.ts':
       return `note-${byDatabase[database ?? 'postgresql']}`;
+    case 'claim-rows.ts':
+      return database === 'sqlite' ? name : `claim-${byDatabase[database ?? 'postgresql']}`;
     case 'read-back.ts':
     case 'stored-events.ts':
       return database === 'sqlite' ? name : byDatabase[database ?? 'postgresql'].replace('rows', name.slice(0, -3));

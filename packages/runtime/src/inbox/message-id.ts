@@ -1,8 +1,8 @@
-// Finds the id of a received message in its headers, its body or the broker's fields. `withInbox` detects duplicates by
-// it.
+// Finds the id of a received message in its headers, its body or the broker's fields. An inbox detects duplicates by it.
 
 import { createHash } from 'crypto';
 import { hashBody } from '../message/body-hash.js';
+import { callMethod, has, isRecord, read } from './fields.js';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -13,6 +13,11 @@ interface Candidates {
   readonly brokers: unknown[];
   /** For each id that other messages may share: the value that distinguishes this message. */
   readonly shared: Map<string, Sharing>;
+  /** Headers and job options. */
+  readonly carriers: unknown[];
+  job?: MessageIds['job'];
+  /** The `messageId` of an AMQP message. */
+  amqpId?: unknown;
 }
 
 interface Sharing {
@@ -28,6 +33,12 @@ export interface MessageIds {
   readonly eventId: string;
   /** Whether an earlier runtime may have recorded this message under `eventId`. */
   readonly hasFormerId: boolean;
+  /** The headers or job options to which an outbox has added the id. */
+  readonly carriers: readonly object[];
+  /** True if an outbox's id is only in AMQP's `messageId`. No outbox sends it so: code has copied the properties. */
+  readonly isPassedOn: boolean;
+  /** Set for a job. No other job has this `id`, not even a copy. */
+  readonly job: { readonly id: string; readonly value: unknown } | undefined;
 }
 
 /** The client's message that each parsed body came from. There is one map for all copies of the runtime. */
@@ -72,14 +83,22 @@ export function messageIdOf(message: unknown): string | null {
 
 /** Like `messageIdOf`. A message that may have its id from another one gets an id that is derived from both. */
 export function identify(message: unknown): MessageIds | null {
-  const found: Candidates = { headers: [], bodies: [], brokers: [], shared: new Map() };
+  const found: Candidates = { headers: [], bodies: [], brokers: [], shared: new Map(), carriers: [] };
   collect(message, found, 0);
   const eventId = [...found.headers, ...found.bodies, ...found.brokers].map(uuidOf).find((id) => id !== null) ?? null;
   if (eventId === null) return null;
   const sharing = found.shared.get(eventId);
-  return sharing === undefined
-    ? { id: eventId, eventId, hasFormerId: false }
-    : { id: toUuid(`${eventId} ${sharing.difference}`), eventId, hasFormerId: sharing.mayBeOriginal };
+  const isGenerated = generated.test(eventId);
+  const hasIdField = [...found.headers, ...found.bodies].some((each) => each !== undefined);
+  const carries = (each: unknown): each is object => uuidOf(headerOf(each, 'eventId')) === eventId;
+  return {
+    id: sharing === undefined ? eventId : toUuid(`${eventId} ${sharing.difference}`),
+    eventId,
+    hasFormerId: sharing?.mayBeOriginal === true,
+    carriers: isGenerated ? found.carriers.filter(carries) : [],
+    isPassedOn: isGenerated && !hasIdField && found.amqpId !== undefined,
+    job: found.job,
+  };
 }
 
 /** Records the client's message of a parsed body, so that an inbox that gets only the body finds the id in its headers. */
@@ -118,13 +137,15 @@ function collect(value: unknown, found: Candidates, depth: number): void {
       ...headerFields.map((name) => read(value, name)),
       read(properties, 'headers'),
       read(properties, 'userProperties'),
-      call(value, 'getHeaders'),
+      callMethod(value, 'getHeaders'),
     ];
     found.headers.push(...headers.map((each) => headerOf(each, 'eventId')));
+    found.carriers.push(...headers);
+    found.amqpId ??= read(properties, 'messageId');
     for (const each of headers) checkHash(value, each, found);
-    checkHash(value, call(read(value, 'context'), 'getHeaders'), found);
+    checkHash(value, callMethod(read(value, 'context'), 'getHeaders'), found);
     for (const name of partFields) next(read(value, name));
-    next(call(value, 'getMessage') ?? call(value, 'getPacket'));
+    next(callMethod(value, 'getMessage') ?? callMethod(value, 'getPacket'));
     // After the parts: the id that SNS gave a message outlasts that of SQS.
     found.brokers.push(brokerIdOf(value), ...headers.map((each) => headerOf(each, 'Nats-Msg-Id')));
   }
@@ -164,7 +185,7 @@ function brokerIdOf(message: unknown): unknown {
 /** Headers are an object, a list of objects (node-rdkafka), or have `get` (NATS). AWS wraps each value. */
 function headerOf(headers: unknown, name: string): unknown {
   if (Array.isArray(headers)) return headers.map((each) => read(each, name)).find((each) => each !== undefined);
-  const value = read(headers, name) ?? call(headers, 'get', name);
+  const value = read(headers, name) ?? callMethod(headers, 'get', name);
   if (Array.isArray(value)) return value[0];
   return read(value, 'StringValue') ?? read(value, 'stringValue') ?? read(value, 'Value') ?? value;
 }
@@ -193,6 +214,8 @@ function collectJob(job: unknown, found: Candidates): void {
   const [id, data] = [read(job, 'id'), read(job, 'data')];
   const parts = [queueOf(job), id, read(job, 'timestamp')];
   const own = toUuid(JSON.stringify(parts.map((each) => (typeof each === 'number' ? String(each) : textOf(each)))));
+  found.job ??= { id: own, value: job };
+  found.carriers.push(read(job, 'opts'));
   // All runs of a repeatable job have the same data.
   if (!has(read(job, 'opts'), 'repeat') && !has(job, 'repeatJobKey')) {
     const body = typeof data === 'string' ? parse(data) : data;
@@ -234,7 +257,7 @@ function findSharing(job: unknown, body: unknown, eventId: string, own: string):
 }
 
 /** A UUID of version 8 (RFC 9562), from the hash of a name. */
-function toUuid(name: string): string {
+export function toUuid(name: string): string {
   const hex = createHash('sha256').update(name).digest('hex');
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-8${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
@@ -252,32 +275,6 @@ function parse(text: string): unknown {
   try {
     const value: unknown = JSON.parse(json);
     return typeof value === 'string' ? parse(value) : value;
-  } catch {
-    return undefined;
-  }
-}
-
-function isRecord(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
-function has(value: unknown, ...names: string[]): boolean {
-  return names.every((name) => read(value, name) !== undefined);
-}
-
-/** Returns undefined for null, too, and where a getter throws. */
-function read(value: unknown, name: string): unknown {
-  try {
-    return isRecord(value) ? ((value as Fields)[name] ?? undefined) : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-function call(value: unknown, name: string, ...args: unknown[]): unknown {
-  const method = read(value, name);
-  try {
-    return typeof method === 'function' ? Reflect.apply(method, value, args) : undefined;
   } catch {
     return undefined;
   }

@@ -13,9 +13,12 @@ import { findSharedFunction } from '../scope/state/shared-functions.js';
 import * as rows from '../store/rows.js';
 import { isCopyAtOnce, repeat } from '../store/shared/database-errors.js';
 import type { Transaction } from '../store/shared/database.js';
-import { countDelivery } from '../telemetry/inbox-metrics.js';
+import { read } from './fields.js';
+import { countFailures, explainRepeat, noteRun, readJobRun } from './job-runs.js';
+import type { JobRun } from './job-runs.js';
 import { identify, noteSource } from './message-id.js';
 import type { MessageIds } from './message-id.js';
+import { reportDelivery } from './reports.js';
 
 /** The options of `withInbox`. */
 export interface InboxOptions {
@@ -53,10 +56,51 @@ export interface InboxOptions {
  */
 export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>): Promise<T | undefined> {
   if (openFrame()?.scope.quiet !== undefined) return leaveQuiet(() => withInbox(options, work));
-  const scope: LevelOptions = { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
   const ids = identify(options.message);
-  if (ids === null) return openScope(scope, work);
-  const { id, eventId } = ids;
+  if (ids === null) return openScope(toScope(options), work);
+  let hasStarted = false;
+  const start = (): Promise<T> => {
+    hasStarted = true;
+    return work();
+  };
+  try {
+    const { owner } = await ownerOf(options);
+    const delivery: Delivery = { ...ids, options, owner, run: await readJobRun(ids), isReopened: false };
+    const first = await deliver(delivery, start);
+    const result = delivery.isReopened ? await deliver({ ...delivery, isReopened: false }, start) : first;
+    if (hasStarted && isRejected(delivery, result))
+      await driver.transaction(owner, async (handle) => inbox.forgetDelivery?.(handle, ids.id, options.consumer));
+    return result;
+  } catch (error) {
+    if (!hasStarted && isObject(error)) ownErrors.add(error);
+    throw error;
+  }
+}
+
+/** The errors that have kept work from starting. */
+const ownErrors = new WeakSet<object>();
+
+/**
+ * Throws the error again if it has kept `withInbox` from starting the work, as when the table is missing. Call it first
+ * in a `catch` that would swallow it, so that the message is not acknowledged unhandled.
+ */
+export function rethrowInboxError(error: unknown): void {
+  if (ownErrors.has(error as object)) throw error;
+}
+
+/** True if the work has returned golevelup's `Nack`, or called its job's `moveToFailed`. */
+function isRejected({ job, run, options }: Delivery, result: unknown): boolean {
+  if (options.record === 'before') return false;
+  return run === null ? typeof read(result, 'requeue') === 'boolean' : countFailures(job?.value) > run.failures;
+}
+
+function toScope(options: InboxOptions): LevelOptions {
+  return { ...options, stage: 'dual-publish', events: [], inbox: 'unrecorded' };
+}
+
+async function deliver<T>(delivery: Delivery, work: () => Promise<T>): Promise<T | undefined> {
+  const { id, eventId, options } = delivery;
+  const scope = toScope(options);
   let recorded: RecordedDelivery | undefined;
   const run = async (): Promise<T> => {
     const open = openFrame()?.scope;
@@ -69,7 +113,6 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
       throw error;
     }
   };
-  const delivery = { ...ids, options, owner: (await ownerOf(options)).owner };
   if (options.record !== 'before' && openFrame() !== null) return openScope(scope, () => joinWith(delivery, run));
   if (options.record !== 'before' && mayBeJoined(delivery)) {
     const { isFirst, result } = await openScope({ ...scope, inbox: 'recorded' }, async () => {
@@ -77,10 +120,10 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
       return { isFirst: answer, result: answer === true ? await run() : undefined };
     }).catch((error: unknown) => {
       if (recorded?.isOvertaken !== true) throw error;
-      countDelivery(options.consumer, false);
+      report(delivery, false);
       return { isFirst: false, result: undefined as T | undefined };
     });
-    if (isFirst === false) await options.onDuplicate?.();
+    if (isFirst === false && !delivery.isReopened) await options.onDuplicate?.();
     if (isFirst !== null) return result;
     unjoined.add(delivery.owner);
   }
@@ -88,13 +131,13 @@ export async function withInbox<T>(options: InboxOptions, work: () => Promise<T>
   if (isFirst && options.record !== 'before') return runScope({ ...scope, inbox: 'recorded' }, run, transaction);
   await transaction.commit(() => Promise.resolve());
   if (isFirst) return openScope(scope, run);
-  await options.onDuplicate?.();
+  if (!delivery.isReopened) await options.onDuplicate?.();
   return undefined;
 }
 
 /**
  * Links a parsed `body` to the `message` that it came from, and returns `body`. Use it in a wrapper that passes only
- * the body to its subscribers, so that `withInbox` still finds the id in the message's headers or options.
+ * the body to its subscribers, so that the inbox still finds the id in the message's headers or options.
  */
 export function fromMessage<Body>(message: unknown, body: Body): Body {
   noteSource(body, message);
@@ -105,24 +148,43 @@ interface Delivery extends MessageIds {
   readonly options: InboxOptions;
   /** The connection pool. */
   readonly owner: object;
+  readonly run: JobRun | null;
+  /**
+   * Set when the record of an earlier run of this job has been deleted. That commits before the work starts, since a
+   * rollback would bring the record back, and the job's retry would then be skipped.
+   */
+  isReopened: boolean;
 }
 
 /** An older `rows` file takes no type, and cannot look a record up. */
 const inbox: {
   recordDelivery(transaction: Transaction, id: string, consumer: string, type?: string): Promise<boolean>;
   hasDelivery?(transaction: Transaction, id: string, consumer: string): Promise<boolean>;
+  readDeliveryNote?(transaction: Transaction, id: string, consumer: string): Promise<string>;
+  forgetDelivery?(transaction: Transaction, id: string, consumer: string): Promise<void>;
 } = rows;
 
 /** Returns whether the delivery is the first. */
-async function recordIn(handle: Transaction, { id, eventId, hasFormerId, options }: Delivery): Promise<boolean> {
-  const isNew = await inbox.recordDelivery(handle, id, options.consumer, options.type?.slice(0, 255));
-  return isNew && !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, options.consumer)) === true);
+async function recordIn(handle: Transaction, delivery: Delivery): Promise<boolean> {
+  const { id, eventId, hasFormerId, options, run } = delivery;
+  const { consumer, type } = options;
+  const isNew = await inbox.recordDelivery(handle, id, consumer, noteRun(type ?? '', run) || undefined);
+  if (isNew) return !(hasFormerId && (await inbox.hasDelivery?.(handle, eventId, consumer)) === true);
+  // The queue's own retry stays a duplicate: the writes have committed, and only something after them has failed.
+  const note = run === null ? '' : await inbox.readDeliveryNote?.(handle, id, consumer);
+  delivery.isReopened = explainRepeat(note ?? '', run) === 'asked';
+  if (delivery.isReopened) await inbox.forgetDelivery?.(handle, id, consumer);
+  return false;
+}
+
+function report({ options, eventId, isReopened }: Delivery, isFirst: boolean): void {
+  if (!isReopened) reportDelivery(options.consumer, eventId, isFirst);
 }
 
 async function record(delivery: Delivery, transaction: ScopeTransaction): Promise<boolean> {
   const { handle } = await transaction.open(delivery.owner);
   const isFirst = await recordIn(handle, delivery);
-  countDelivery(delivery.options.consumer, isFirst);
+  report(delivery, isFirst);
   return isFirst;
 }
 
@@ -151,7 +213,7 @@ async function recordThroughPool(delivery: Delivery): Promise<boolean | null> {
   const { consumer } = delivery.options;
   const recordInScope = findSharedFunction('recordInScope');
   const isFirst = (await recordInScope?.({ id, consumer, owner }, (handle) => recordIn(handle, delivery))) ?? null;
-  if (isFirst !== null) countDelivery(consumer, isFirst);
+  if (isFirst !== null) report(delivery, isFirst);
   return isFirst;
 }
 
@@ -179,7 +241,7 @@ async function joinWith<T>(delivery: Delivery, work: () => Promise<T>): Promise<
       return record(delivery, transaction);
     }));
   if (isFirst) return work();
-  if (onDuplicate !== undefined) afterCommit(onDuplicate);
+  if (onDuplicate !== undefined && !delivery.isReopened) afterCommit(onDuplicate);
   return undefined;
 }
 

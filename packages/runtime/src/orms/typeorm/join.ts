@@ -2,6 +2,7 @@
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import { isJoinable, joined, requireMember } from '../../scope/connection/pool.js';
+import { lateJoins } from '../../scope/connection/separate-connection.js';
 import { activate } from '../../scope/join/activate.js';
 import { isWriting } from '../../scope/join/current-scope.js';
 import { tryBeforeFirstScope } from '../../scope/join/join-check.js';
@@ -33,6 +34,7 @@ export function joinPool<DataSource>(dataSource: DataSource): DataSource {
     if (pool !== undefined) joinDriverPool(pool);
   };
   joinCurrentPool();
+  lateJoins.push(joinCurrentPool);
   driver.obtainMasterConnection = () => {
     joinCurrentPool();
     return master();

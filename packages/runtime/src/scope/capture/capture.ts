@@ -16,7 +16,7 @@ import { reportUnknownClient, reportUnstored } from '../../telemetry/scope-repor
 import { commitScope } from '../one-transaction/run.js';
 import type { PublisherCall } from '../sends/recovered-send.js';
 import { findRecovery } from '../sends/recovery-link.js';
-import { currentEventIds, frames, outside, switchedOff } from '../state/frames.js';
+import { currentEventIds, findUnscoped, frames, outside } from '../state/frames.js';
 import type { SendMode } from '../state/options.js';
 import { isQuiet, nameOf, track } from '../state/scope.js';
 import type { Frame } from '../state/scope.js';
@@ -35,7 +35,7 @@ export type { Bus, ClientCall };
  */
 export function capture<Client>(bus: Bus, client: Client): Client {
   const frame = frameFor(bus);
-  const isWatched = frame !== null || traceFor(bus) !== null || (switchedOff.getStore() ?? findPreload()) !== undefined;
+  const isWatched = frame !== null || traceFor(bus) !== null || (findUnscoped() ?? findPreload()) !== undefined;
   if (!isWatched) return client;
   if (client === null || client === undefined)
     return storesWithoutClient(frame, bus) ? unconnected(frame, bus) : client;
@@ -158,7 +158,7 @@ function publish(frame: Frame | null, bus: Bus, written: Call, sendWritten: Send
   const trace = traceFor(bus);
   const given = { bus, call: written, send: sendWritten, routes: trace?.routes ?? [], marks: {} };
   const { call, send, marks } = findPreload()?.adapt(given) ?? given;
-  const sendAtOnce = (): unknown => send(switchedOff.getStore() === undefined ? call.args : withOwnIds(bus, call));
+  const sendAtOnce = (): unknown => send(findUnscoped() === undefined ? call.args : withOwnIds(bus, call));
   if (trace === null) return frame === null ? sendAtOnce() : defer(frame, bus, call, send);
   const isMocked = findMock(call.client, call.method) !== null || lacksSettings(call.client, bus.clientFields);
   const traced = traceMessages(trace, previewRows(trace.routes, bus, call), { isMocked, ...marks });

@@ -50,12 +50,12 @@ export async function runAlone(pool: Pool, work: Work, isOneStatement = false): 
 }
 
 /** Opens an extra connection if the pool has none within `waitMs`. The service's own statements may hold them all for long. */
-export async function runUrgently(pool: Pool, work: Work, waitMs: number): Promise<void> {
+export async function runUrgently(pool: Pool, work: Work, waitMs: number, isOneStatement = false): Promise<void> {
   const usual = pool.acquire();
   const isInTime = await endsInTime(usual, waitMs).catch(() => false);
   const extra = isInTime ? null : await pool.acquireExtra?.()?.catch((): null => null);
   if (extra) usual.then((connection) => connection.release(false), ignore);
-  return runOn(extra ?? (await usual), pool, work, false);
+  return runOn(extra ?? (await usual), pool, work, isOneStatement);
 }
 
 async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatement: boolean): Promise<void> {

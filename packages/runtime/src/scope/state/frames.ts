@@ -14,6 +14,19 @@ export const frames = processWide('frames', new AsyncLocalStorage<Frame>());
  */
 export const switchedOff = processWide('switchedOff', new AsyncLocalStorage<Pick<Scope, 'options' | 'eventIds'>>());
 
+/** What `capture` knows of work that runs in no scope. */
+interface Unscoped {
+  readonly options: Pick<Scope['options'], 'quiet'>;
+  readonly eventIds: EventIds;
+}
+
+/** Set for the work of `skipDuplicates`, for the same purpose. */
+export const claimed = processWide('claimed', new AsyncLocalStorage<Unscoped & { readonly claimKey: string }>());
+
+export function findUnscoped(): Unscoped | undefined {
+  return switchedOff.getStore() ?? claimed.getStore();
+}
+
 /** A quiet scope also stores the messages of work that outlives it. */
 function sendingFrame(): Frame | null {
   const frame = frames.getStore();
@@ -21,7 +34,9 @@ function sendingFrame(): Frame | null {
 }
 
 export function currentEventIds(): EventIds | undefined {
-  return (sendingFrame()?.scope ?? switchedOff.getStore())?.eventIds;
+  const ids = (sendingFrame()?.scope ?? findUnscoped())?.eventIds;
+  claimed.getStore()?.eventIds.received.forEach((id) => ids?.received.add(id));
+  return ids;
 }
 
 export function runIn<T>(frame: Frame, work: () => T): T {
@@ -52,7 +67,7 @@ export function openFrame(): Frame | null {
 /** Tells a bus whether its call is in a quiet scope, and whether the code gets the client's own answer. */
 function describeSending(): { readonly isQuiet: boolean; readonly isAnswered: boolean } {
   const frame = sendingFrame();
-  const isQuiet = (frame ?? switchedOff.getStore())?.options.quiet === true;
+  const isQuiet = (frame ?? findUnscoped())?.options.quiet === true;
   // In place means that the message is sent where the code publishes it, and is neither deferred nor only stored.
   const isInPlace = frame === null || (frame.scope.options.quiet === true && frame.options.stage === 'dual-publish');
   return { isQuiet, isAnswered: isQuiet && isInPlace };

@@ -25,7 +25,7 @@ export interface OutboxDocument {
   readonly lease?: string;
 }
 
-interface InboxDocument {
+export interface InboxDocument {
   readonly event_id: string;
   readonly consumer: string;
   readonly message_type: string | null;
@@ -127,4 +127,11 @@ export async function hasDelivery(transaction: Transaction, eventId: string, con
   const delivery = { event_id: eventId.toLowerCase(), consumer };
   const inbox = collectionOf<InboxDocument>(transaction, settings.inbox);
   return (await inbox.findOne(delivery, { session: transaction })) !== null;
+}
+
+/** Returns the `message_type` of a record, or an empty string. */
+export async function readDeliveryNote(transaction: Transaction, eventId: string, consumer: string): Promise<string> {
+  const delivery = { event_id: eventId.toLowerCase(), consumer };
+  const inbox = collectionOf<InboxDocument>(transaction, settings.inbox);
+  return (await inbox.findOne(delivery, { session: transaction }))?.message_type ?? '';
 }

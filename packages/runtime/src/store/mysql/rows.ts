@@ -89,3 +89,10 @@ export async function hasDelivery(transaction: Handle, eventId: string, consumer
   const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`;
   return (await run(transaction, find, [eventId, consumer])).rows.length > 0;
 }
+
+/** Returns the `message_type` of a record, or an empty string. */
+export async function readDeliveryNote(transaction: Handle, eventId: string, consumer: string): Promise<string> {
+  const find = `SELECT HEX(message_type) AS note FROM ${names.inbox} WHERE event_id = UNHEX(REPLACE(?, '-', '')) AND consumer = ?`;
+  const { rows } = await run<{ readonly note: string | null }>(transaction, find, [eventId, consumer]);
+  return Buffer.from(String(rows[0]?.note ?? ''), 'hex').toString();
+}

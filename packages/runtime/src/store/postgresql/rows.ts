@@ -95,6 +95,12 @@ export async function forgetDelivery(transaction: Handle, eventId: string, consu
 }
 
 export async function hasDelivery(transaction: Handle, eventId: string, consumer: string): Promise<boolean> {
-  const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = $1::uuid AND consumer = $2`;
+  const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = $1::uuid AND consumer = $2 AND duplicates >= 0`;
   return (await run(transaction, find, [eventId, consumer])).rows.length > 0;
+}
+
+/** Returns the `message_type` of a record, or an empty string. */
+export async function readDeliveryNote(transaction: Handle, eventId: string, consumer: string): Promise<string> {
+  const find = `SELECT message_type AS note FROM ${names.inbox} WHERE event_id = $1::uuid AND consumer = $2`;
+  return (await run<{ readonly note: string | null }>(transaction, find, [eventId, consumer])).rows[0]?.note ?? '';
 }

@@ -68,3 +68,17 @@ export async function hasDelivery(transaction: Transaction, eventId: string, con
   const find = `SELECT 1 AS found FROM ${names.inbox} WHERE event_id = ? AND consumer = ?`;
   return (await run(transaction, find, [toBytes(eventId), consumer])).rows.length > 0;
 }
+
+export async function forgetDelivery(transaction: Transaction, eventId: string, consumer: string): Promise<void> {
+  await run(transaction, `DELETE FROM ${names.inbox} WHERE event_id = ? AND consumer = ?`, [
+    toBytes(eventId),
+    consumer,
+  ]);
+}
+
+/** Returns the `message_type` of a record, or an empty string. */
+export async function readDeliveryNote(transaction: Transaction, eventId: string, consumer: string): Promise<string> {
+  const find = `SELECT message_type AS note FROM ${names.inbox} WHERE event_id = ? AND consumer = ?`;
+  const { rows } = await run<{ readonly note: string | null }>(transaction, find, [toBytes(eventId), consumer]);
+  return rows[0]?.note ?? '';
+}

@@ -1,0 +1,52 @@
+// Runs the statements of claims on the joined pool. A connection goes back as soon as they have answered.
+
+import { isTestRun } from '../common/mocks.js';
+import type { Pool } from '../scope/connection/pool.js';
+import { endsInTime, findProcessPool, runAlone } from '../scope/connection/separate-connection.js';
+import { frames, outside } from '../scope/state/frames.js';
+import { findJoin } from '../scope/state/join-link.js';
+import type { Handle } from '../store/run.js';
+import { isConflict, repeat } from '../store/shared/database-errors.js';
+
+/** Times are in milliseconds. */
+export const claimLimits = {
+  /** A claim expires this long after its last renewal. */
+  leaseMs: 20_000,
+  renewMs: 5_000,
+  /** How long a subscriber waits for a connection and its answer. */
+  patienceMs: 10_000,
+  /** The longest pause of a copy that waits for a claim. */
+  pollMs: 1_000,
+};
+
+/** A unit test must not be the first to connect. */
+export function isUnitTest(): boolean {
+  return isTestRun && findProcessPool() === null;
+}
+
+/** The pools take turns with each failure, since some may lead to replicas. */
+let failures = 0;
+
+export function choosePool(): Pool {
+  const pools = (findJoin()?.findPools?.() ?? []) as readonly Pool[];
+  const pool = pools[failures % pools.length];
+  if (pool !== undefined) return pool;
+  throw new Error('This process has no open joined pool. Call joinPool, and connect, before it takes messages.');
+}
+
+export function notePoolFailure(): void {
+  failures += 1;
+}
+
+/** Runs statements outside the caller's scope, again after a deadlock, and rejects if they take too long. */
+export async function query<T>(pool: Pool, statements: (handle: Handle) => Promise<T>): Promise<T> {
+  let result: T | undefined;
+  let isLate = false;
+  const keep = async (handle: Handle): Promise<void> => {
+    if (!isLate) result = await repeat(() => statements(handle), isConflict);
+  };
+  const run = (): Promise<void> => runAlone(pool, keep, true);
+  isLate = !(await endsInTime(frames.getStore() === undefined ? run() : outside(run), claimLimits.patienceMs));
+  if (isLate) throw new Error(`The database had no connection or no answer within ${claimLimits.patienceMs} ms.`);
+  return result as T;
+}

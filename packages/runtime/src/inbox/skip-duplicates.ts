@@ -1,0 +1,139 @@
+// Implements `skipDuplicates`, which claims a message before the subscriber's work and marks it as done afterwards.
+
+import { hasMethod } from '../common/reflection.js';
+import { ignore } from '../scope/connection/pool.js';
+import { openFrame } from '../scope/state/frames.js';
+import { isUnitTest } from './claim-database.js';
+import { read } from './fields.js';
+import type { HeldClaim } from './held-claims.js';
+import { identify } from './message-id.js';
+import type { MessageIds } from './message-id.js';
+import { hideIds, isCalledByOwnWork, leaveClaim, runClaimed } from './passed-on-ids.js';
+import { reportDelivery, reportUnrecorded } from './reports.js';
+import { takeClaim } from './take-claim.js';
+
+type Callback = (...args: unknown[]) => unknown;
+type Work = (answer?: Callback) => unknown;
+type Options = Partial<Record<'ack' | 'done', Callback>>;
+type End = HeldClaim['end'];
+
+/**
+ * Runs `work`, unless `consumer` has already handled this message: then it resolves to undefined. A copy that arrives
+ * meanwhile waits. The work runs in no transaction, so after an error or a crash the next delivery runs all of it again.
+ * It also runs if the message has no id, or if the inbox cannot be written. Keep the `consumer` name when you move the code.
+ */
+export function skipDuplicates<T>(
+  consumer: string,
+  message: unknown,
+  work: () => T | PromiseLike<T>,
+): Promise<T | undefined>;
+/**
+ * For work that answers the broker itself, through the function that it is passed. With `ack`, the message is done only
+ * if the work has called that. With `done`, the work lasts until it calls that callback, and has failed if it passes
+ * an error. For a duplicate, the inbox makes the call.
+ */
+export function skipDuplicates<T, Answer>(
+  consumer: string,
+  message: unknown,
+  options: { readonly ack: Answer } | { readonly done: Answer },
+  work: (answer: Answer) => T | PromiseLike<T>,
+): Promise<T | undefined>;
+export async function skipDuplicates(consumer: string, message: unknown, ...rest: unknown[]): Promise<unknown> {
+  const [options, work] = (rest.length > 1 ? rest : [{}, ...rest]) as [Options, Work];
+  const ids = findIdsToClaim(consumer, message);
+  const canStartAtOnce = ids === null && !lastStarts.has(consumer);
+  const claim = canStartAtOnce ? 'unrecorded' : await claimInOrder(consumer, ids);
+  if (ids === null) return runWork(work, options, () => Promise.resolve());
+  reportDelivery(consumer, ids.eventId, claim !== 'duplicate');
+  if (claim === 'duplicate') {
+    await (options.ack ?? options.done)?.();
+    return undefined;
+  }
+  const showIds = hideIds(ids);
+  const end: End = (isDone) => {
+    // After a success, a timer of the work may still dispatch the message again.
+    if (!isDone) showIds();
+    return claim === 'unrecorded' ? Promise.resolve() : claim.end(isDone);
+  };
+  return runWork((answer) => runClaimed(consumer, ids, () => work(answer)), options, end);
+}
+
+/** Returns null if the work has to run without a claim. */
+function findIdsToClaim(consumer: string, message: unknown): MessageIds | null {
+  const ids = isUnitTest() ? null : identify(message);
+  if (ids === null || ids.isPassedOn || isCalledByOwnWork(consumer, ids)) return null;
+  const scope = openFrame()?.scope;
+  if (scope === undefined || scope.quiet !== undefined) return ids;
+  reportUnrecorded(
+    consumer,
+    ids.eventId,
+    'The scope around it could roll the work back. Put the inbox around that scope.',
+  );
+  return null;
+}
+
+/** For each consumer, resolves when its latest delivery has started or stepped aside. */
+const lastStarts = new Map<string, Promise<void>>();
+
+/** Claims are written side by side, but the work starts in the order in which the messages arrived. */
+async function claimInOrder(consumer: string, ids: MessageIds | null): Promise<HeldClaim | 'duplicate' | 'unrecorded'> {
+  const previous = lastStarts.get(consumer);
+  let resolveStart: (after?: Promise<void>) => void = ignore;
+  const start = new Promise<void>((resolve) => (resolveStart = resolve));
+  lastStarts.set(consumer, start);
+  void start.then(() => lastStarts.get(consumer) === start && lastStarts.delete(consumer));
+  const claim = ids === null ? 'unrecorded' : await takeClaim(consumer, ids, () => resolveStart(previous));
+  await previous;
+  resolveStart();
+  return claim;
+}
+
+async function runWork(work: Work, { ack, done }: Options, end: End): Promise<unknown> {
+  if (done !== undefined) return runWithCallback(work, done, end);
+  let isAcknowledged = ack === undefined;
+  let isDone = false;
+  try {
+    const result = await work(
+      ack &&
+        ((...args) => {
+          isAcknowledged = true;
+          return leaveClaim(() => ack(...args));
+        }),
+    );
+    // A quiet scope around the subscriber may still hold its last write.
+    await openFrame()?.scope.quiet?.transaction?.commitSoFar();
+    isDone = isAcknowledged && !isUnfinished(result);
+    return result;
+  } finally {
+    await end(isDone);
+  }
+}
+
+/** True for golevelup's `Nack`, and for an observable, whose work has not run yet. */
+function isUnfinished(result: unknown): boolean {
+  return typeof read(result, 'requeue') === 'boolean' || hasMethod(result, 'subscribe');
+}
+
+/** As in Bull, an error that the work throws at once goes to the callback, and a rejection does not. */
+async function runWithCallback(work: Work, done: Callback, end: End): Promise<unknown> {
+  let ending: Promise<void> | undefined;
+  let answering: Promise<unknown> | undefined;
+  const answer: Callback = (...args) => {
+    ending ??= end(!args[0]);
+    answering = ending.then(() => leaveClaim(() => done(...args)));
+  };
+  let result: unknown;
+  try {
+    result = work(answer);
+  } catch (error) {
+    answer(error);
+  }
+  try {
+    return await result;
+  } catch (error) {
+    await (ending ??= end(false));
+    throw error;
+  } finally {
+    await answering;
+  }
+}

@@ -1,0 +1,40 @@
+import { randomUUID } from 'node:crypto';
+import { describe, expect, it } from 'vitest';
+
+/** The tests of `skipDuplicates` that the join of every ORM has to pass. */
+export function describeClaims(kit) {
+  const message = { eventId: randomUUID() };
+  const claim = (work) => kit().runtime.skipDuplicates('billing', message, work);
+  const record = (work) =>
+    kit().runtime.withInbox({ consumer: 'billing', message, database: () => kit().queries.roots[0] }, work);
+  const duplicates = async () => (await kit().database.rows('inbox')).map((row) => Number(row.duplicates));
+
+  describe('skipDuplicates', () => {
+    it('keeps the writes of failed work, runs the copy that has waited, and skips the next', async () => {
+      await kit().queries.insert('a');
+      const job = { id: '1', name: 'warn', timestamp: 1, opts: { ...message, eventFor: 'bills/warn' } };
+      const start = (changes, work) => kit().runtime.skipDuplicates('billing', { ...job, ...changes }, work);
+      let fail;
+      const failed = claim(async () => {
+        await kit().queries.insert('b');
+        await new Promise((_, reject) => (fail = reject));
+      }).catch((error) => error);
+      await expect.poll(() => fail, { interval: 5, timeout: 15_000 }).toBeDefined();
+      const copy = start({ processedOn: 1 }, async () => (await kit().state()).items);
+      fail('no stock');
+      expect([await failed, await copy]).toEqual(['no stock', ['a', 'b']]);
+      expect(await start({ processedOn: 2 }, () => 'by hand')).toBe('by hand');
+      expect(await claim(() => 'ran')).toBeUndefined();
+      expect(await record(async () => 'ran')).toBeUndefined();
+      expect(await duplicates()).toEqual([2]);
+    });
+
+    it('is no record for withInbox, whose own record it respects', async () => {
+      await kit().queries.insert('a');
+      const inner = claim(async () => Promise.reject(await record(async () => 'ran')));
+      await expect(inner).rejects.toBe('ran');
+      expect(await claim(() => 'ran')).toBeUndefined();
+      expect(await duplicates()).toEqual([1]);
+    });
+  });
+}
