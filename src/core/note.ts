@@ -2,6 +2,8 @@
 export interface Note {
   readonly kind: NoteKind;
   readonly text: string;
+  /** For the kind `default`: the question whose answer would change it. */
+  readonly questionId?: string;
   /** For the kind `answer`: the question and the choice in words, without ids. `meaning` says what follows from a yes or a no. */
   readonly answer?: {
     readonly id: string;
@@ -31,6 +33,8 @@ export type NoteKind =
   /** Anything else that the owner has to do. */
   | 'task'
   | 'warning'
+  /** An answer of the command line that has matched no question. */
+  | 'unused'
   /** A check that could not be run. */
   | 'unchecked'
   /** What `prove` has seen. */

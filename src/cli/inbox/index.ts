@@ -15,7 +15,8 @@ import { assertProject, assertServices, openContext } from '../context.js';
 import { projectFacts, readProject } from '../facts.js';
 import type { InboxOptions } from '../options.js';
 import { assertSelection, runAll } from '../rewrite/all.js';
-import { parseAnswers, prepareAnswered } from '../rewrite/answers.js';
+import { checkMatch, parseAnswers } from '../rewrite/answers.js';
+import { countUnused, matchAnswers, type Match } from '../rewrite/match-answers.js';
 import { nameAndOptions, runJob, undoChange } from '../rewrite/change.js';
 import { asIntegrationJob, integrationStages } from '../rewrite/integration-events.js';
 import type { Analysed, Job } from '../rewrite/job.js';
@@ -30,7 +31,7 @@ import { didYouMean, lookUp } from '../../core/look-up.js';
 import { adviseNext } from '../embedding.js';
 
 const NEXT =
-  "Next: deploy the subscriber, before any relay that sends to it. Then run 'outboxify status' to see what is left.";
+  "Next: deploy the subscriber, before any relay repeats events to it. Then run 'outboxify status' to see what is left.";
 
 /** `outboxify inbox <subscriber>` and `outboxify inbox --all` */
 export async function runInbox(given: InboxOptions): Promise<ExitCode> {
@@ -93,12 +94,14 @@ interface Request {
   readonly answers: Readonly<Record<string, string>>;
   /** The answers of an earlier attempt. On another branch, some of its risks may be settled, which changes their list's id. */
   readonly accepted?: Readonly<Record<string, string>>;
+  /** True if an earlier attempt has found that the answers ask for the transaction. */
+  readonly isTransaction?: boolean | undefined;
 }
 
 function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, request: Request): Job {
   const { workspace, config } = context;
   const { options, answers } = request;
-  let { accepted = {} } = request;
+  let { accepted = {}, isTransaction = options.transaction } = request;
   const { idempotent } = options;
   const { file, destination } = subscriber;
   const name = subscriberSubject(subscriber, analysis.result.subscribers);
@@ -128,16 +131,18 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
         ? `inbox: ${title}`
         : `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
     async prepare(onProgress) {
-      const prepared = await prepareAnswered(answers, options, (all) => {
-        accepted = { ...accepted, ...all };
-        const wishes = {
-          answers: accepted,
-          transaction: options.transaction,
-          ...(idempotent === undefined ? {} : { idempotent }),
-        };
-        const advise = adviserOf(context, { commits: wantsCommit(options) });
-        return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, subscriber, wishes);
-      });
+      const match = (transaction: boolean | undefined): Promise<Match> =>
+        matchAnswers(answers, options, (all) => {
+          accepted = { ...accepted, ...all };
+          const wishes = { answers: accepted, transaction, ...(idempotent === undefined ? {} : { idempotent }) };
+          const advise = adviserOf(context, { commits: wantsCommit(options) });
+          return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, subscriber, wishes);
+        });
+      const usual = await match(isTransaction);
+      // A command that answers the questions of the transaction gets the transaction.
+      const other = isTransaction === undefined && countUnused(usual) > 0 ? await match(true) : usual;
+      if (countUnused(other) < countUnused(usual)) isTransaction = true;
+      const prepared = checkMatch(isTransaction === true ? other : usual, options);
       if (
         prepared.changes.length === 0 ||
         idempotent !== undefined ||
@@ -170,7 +175,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     },
     again(project) {
       const same = alikeIn(project.analysis)[alikeIn(analysis).indexOf(subscriber)];
-      return same === undefined ? null : subscriberJob(project, same, { ...request, accepted });
+      return same === undefined ? null : subscriberJob(project, same, { ...request, accepted, isTransaction });
     },
   };
   return isPhp(file) && bearsCopies(subscriber) ? asIntegrationJob(workspace, 'inbox', job) : job;

@@ -12,6 +12,7 @@ import { assertCanSave } from '../git/save.js';
 import type { ChangeOptions } from '../options.js';
 import { serviceNamed } from '../service.js';
 import { printRows, toRow, type Row } from './all-table.js';
+import { describeUnusedByAll } from './answers.js';
 import { draftOf } from './draft.js';
 import type { Job } from './job.js';
 import { branchInFlight, branchOff, saveDraft, tableBranches, withInterrupt } from './stack.js';
@@ -88,6 +89,7 @@ export async function runAll(
     throw error;
   }
   print();
+  for (const line of describeUnusedByAll(options)) context.out.note(line);
   return rows.length > 0 && count('asks', 'refused') === rows.length ? exitCode.findings : exitCode.ok;
 }
 

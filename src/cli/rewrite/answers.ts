@@ -2,16 +2,16 @@ import { note } from '../../core/note.js';
 import { applyEdits, modify } from 'jsonc-parser';
 import { UsageError } from '../../core/errors.js';
 import type { Handler } from '../../core/finding.js';
+import { oncePerObject } from '../../core/memo.js';
 import { kindOf, questionKinds } from '../../rewrite/engine/questions/kinds.js';
 import { isHarmless } from '../../rewrite/engine/questions/protection.js';
-import { answersAccepting, idsOf, listRisks } from '../../rewrite/engine/risks.js';
+import { listRisks } from '../../rewrite/engine/risks.js';
 import { questionId } from '../../rewrite/engine/verdict.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { keepAnswerApart, readKeptAnswers } from '../../workspace/answers.js';
 import type { Change } from '../../workspace/sink.js';
 import type { CommandContext } from '../context.js';
-
-type Answers = Readonly<Record<string, string>>;
+import type { AnswerFlags, Answers, Match } from './match-answers.js';
 
 /** Reads the values of `--answer`. */
 export function parseAnswers(given: readonly string[] = []): Answers {
@@ -36,34 +36,41 @@ export function withOwnGap({ gap, ...others }: Answers, { file, name }: Pick<Han
 const MAY_BE_SETTLED =
   /^(?:database|conflict|kysely-object|extension|throw|wiring|external|connection|model|deadlock|time|visibility|order|failure|hook|hook-publish|background|unawaited|cache|callback|closed|send|commit|result|confirm|send-mode|loader|table-lock|collection|skip|event-id|return)(?::|$)|^gap(?::|$)/;
 
-interface AnswerFlags {
-  readonly all?: boolean;
-  readonly accept?: readonly string[];
+/** For each run of `--all`, by its options: the ids, kinds and lists of risks that some rewrite has had. */
+const usedBy = oncePerObject((_: AnswerFlags) => new Set<string>());
+
+/** Returns the prepared rewrite. Throws for a flag that cannot be right, and adds a note for one that was not used. */
+export function checkMatch({ prepared, given, unmatched, unaccepted }: Match, flags: AnswerFlags): Prepared {
+  const { all = false, accept = [] } = flags;
+  assertAnswersFit(given, prepared, all);
+  if (all) {
+    const used = [...Object.keys(given), ...accept].filter((id) => ![...unmatched, ...unaccepted].includes(id));
+    for (const id of used) usedBy(flags).add(id).add(kindOf(id));
+    return prepared;
+  }
+  if (unaccepted[0] !== undefined && listRisks(prepared.questions) !== undefined)
+    throw new UsageError(`'${unaccepted[0]}' is not the id of this rewrite's risks. They may have changed.`, {
+      code: 'answer-invalid',
+      hint: 'Run the command without that --accept, and read the list again.',
+    });
+  // An answer with a mistyped id would otherwise leave a default in place, and nobody would notice.
+  const unused =
+    prepared.changes.length > 0 ? Object.keys(given).filter((id) => prepared.answers?.[id] === undefined) : unmatched;
+  const notes = [
+    ...unused.map(
+      (id) =>
+        `Answer ${id}=${given[id] ?? ''} was not used: this rewrite has no such question, or does not offer that choice for it.`,
+    ),
+    ...unaccepted.map((id) => `--accept ${id} was not used: this rewrite has no open risks.`),
+  ];
+  return { ...prepared, followUps: [...prepared.followUps, ...notes.map((text) => note('unused', text))] };
 }
 
-/** Prepares a rewrite with the given answers, and with those of each list of risks that `--accept` names. */
-export async function prepareAnswered(
-  given: Answers,
-  { all = false, accept = [] }: AnswerFlags,
-  prepare: (answers: Answers) => Promise<Prepared>,
-): Promise<Prepared> {
-  const unused = new Set(accept);
-  let answers = given;
-  for (;;) {
-    const prepared = await prepare(answers);
-    assertAnswersFit(given, prepared, all);
-    const risks = listRisks(prepared.questions);
-    if (risks === undefined) return all ? prepared : noteUnused(given, prepared);
-    if (!idsOf(risks).some((id) => unused.delete(id))) {
-      const [stale] = all ? [] : unused;
-      if (stale === undefined) return prepared;
-      throw new UsageError(`'${stale}' is not the id of this rewrite's risks. They may have changed.`, {
-        code: 'answer-invalid',
-        hint: 'Run the command without that --accept, and read the list again.',
-      });
-    }
-    answers = { ...answers, ...answersAccepting(risks) };
-  }
+/** Names the answers that no rewrite of `--all` has had a question for. */
+export function describeUnusedByAll(flags: AnswerFlags & { readonly answer?: readonly string[] }): readonly string[] {
+  return [...Object.keys(parseAnswers(flags.answer)), ...(flags.accept ?? [])]
+    .filter((id) => !usedBy(flags).has(id))
+    .map((id) => `'${id}' was not used: in none of these rewrites does it name one question or list of risks.`);
 }
 
 /** Throws if an answer fits no question of this rewrite, so that a typing error is not ignored. With `--all` it may be meant for another. */
@@ -93,20 +100,6 @@ function assertAnswersFit(
         hint: 'Leave that answer out.',
       });
   }
-}
-
-/** An answer with a mistyped id would otherwise leave a default in place, and nobody would notice. */
-function noteUnused(given: Answers, prepared: Prepared): Prepared {
-  const notes = Object.entries(given)
-    .filter(([id]) => prepared.changes.length > 0 && prepared.answers?.[id] === undefined)
-    .filter(([id, value]) => kindOf(id) !== 'gap' || value === 'close')
-    .map(([id, value]) =>
-      note(
-        'task',
-        `Answer ${id}=${value} was not used: this rewrite has no such id, or does not offer that choice for it. Check it against the defaults taken.`,
-      ),
-    );
-  return { ...prepared, followUps: [...prepared.followUps, ...notes] };
 }
 
 /** Returns the changes that keep new answers: in the configuration, or in files of their own for a branch. */

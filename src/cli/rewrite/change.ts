@@ -77,10 +77,7 @@ export async function undoChange(
   const notes = typeNotes(verification.typesChecked, changes);
   if (record.stage === 'inbox')
     notes.push(
-      note(
-        'task',
-        `'${record.name}' no longer drops duplicates. Do not deploy this while a relay delivers its messages.`,
-      ),
+      note('task', `'${record.name}' no longer drops duplicates. Do not deploy this while a relay repeats its events.`),
       ...removedConsumerNotes(plan.changes, record.file).map(toNote),
     );
   if (plan.kept.length > 0)

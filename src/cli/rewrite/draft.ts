@@ -71,7 +71,10 @@ export async function draftOf(context: CommandContext, options: ChangeOptions, j
       changes: [],
       notes:
         (prepared.questions ?? []).length > 0
-          ? observedLines(job.lastProof?.()).map((line) => note('observed', printable(line)))
+          ? [
+              ...observedLines(job.lastProof?.()).map((line) => note('observed', printable(line))),
+              ...prepared.followUps.filter(({ kind }) => kind === 'unused'),
+            ]
           : [],
       description,
     };

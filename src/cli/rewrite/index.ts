@@ -15,7 +15,8 @@ import { projectFacts, readProject } from '../facts.js';
 import type { RewriteOptions } from '../options.js';
 import { findReleasedHandlers } from '../status/released.js';
 import { assertSelection, runAll } from './all.js';
-import { parseAnswers, prepareAnswered, withOwnGap } from './answers.js';
+import { checkMatch, parseAnswers, withOwnGap } from './answers.js';
+import { matchAnswers } from './match-answers.js';
 import { nameAndOptions, report, runJob, undoChange } from './change.js';
 import { checkAgainstConnector } from './connector.js';
 import { gateReasons, refusedBy } from './gate.js';
@@ -139,7 +140,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
       const isGated = options.force === undefined && findings.every(hasCodemod);
       const closed = isGated ? await gateReasons(context, options, { analysis, finding, to }) : [];
       if (closed.length > 0) return refusedBy(closed);
-      const prepared = await prepareAnswered(answers, options, (all) => {
+      const match = await matchAnswers(answers, options, (all) => {
         accepted = { ...accepted, ...all };
         const wishes = { ...options, answers: accepted, gate: [] };
         const advise = adviserOf(context, { commits: wantsCommit(options) });
@@ -150,6 +151,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
           wishes,
         );
       });
+      const prepared = checkMatch(match, options);
       return checkAgainstConnector(context, prepared, {
         service,
         isForced: options.force !== undefined,

@@ -154,7 +154,7 @@ export class Verdict {
     if (this.answers[id] !== undefined || !this.options.takesDefaults) return this.decide(question);
     const others = choices.filter((each) => each.value !== value).map((each) => `--answer ${id}=${each.value}`);
     const change = others.length === 0 ? '' : ` To change that: ${others.join(' or ')}`;
-    if (effect !== null) this.notes.add(note('default', `${effect}${change}`));
+    if (effect !== null) this.notes.add({ ...note('default', `${effect}${change}`), questionId: id });
     return value;
   }
 

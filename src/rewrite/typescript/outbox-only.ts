@@ -29,7 +29,8 @@ function plan(findings: HandlerFindings, context: CodemodContext): CodemodResult
     refuse('gate-not-met', `${unmet.message} Pass it with '--force <why>'; the commit will say why.`);
   checkExpectations(findings, new Code(context));
   const { reasons, questions, answered: answers, notes } = checkStandIns(findings, context);
-  if (reasons.length > 0 || questions.length > 0) return { kind: 'blocked', reasons, questions, snippet: null };
+  if (reasons.length > 0 || questions.length > 0)
+    return { kind: 'blocked', reasons, questions, answers, snippet: null };
   const stages = findStages(findings, context);
   const result = stages.length > 0 ? toOutboxOnly(stages, context) : removePublishes(findings, context);
   if (result.kind !== 'edits') return result;

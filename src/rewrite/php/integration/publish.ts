@@ -47,7 +47,9 @@ function addIntegrationEvents(plan: Plan, findings: HandlerFindings, result: Cod
   const protection = 'protection' in result ? { protection: result.protection, protections: result.protections } : {};
   const asked = result.kind === 'blocked' ? result.questions : [];
   const questions = [...asked, ...verdict.questions];
-  if (questions.length > 0) return { kind: 'blocked', reasons: [], questions, snippet: null, ...protection };
+  const used = { ...('answers' in result ? result.answers : {}), ...verdict.answered };
+  if (questions.length > 0)
+    return { kind: 'blocked', reasons: [], questions, answers: used, snippet: null, ...protection };
   const edits = [
     ...decorateLocators(code),
     ...mappings.flatMap(({ file }) => switchOn(file, workspace.read(file) ?? '')),

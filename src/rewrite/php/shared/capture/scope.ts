@@ -120,10 +120,10 @@ export function isBlocked({ verdict }: Plan): boolean {
 }
 
 /** Returns the result of a plan that cannot go ahead. Only a refusal comes with the snippet to write by hand. */
-export function blocked({ verdict: { reasons, questions }, code }: Plan, snippet: string): CodemodResult {
+export function blocked({ verdict: { reasons, questions, answered }, code }: Plan, snippet: string): CodemodResult {
   // The snippet calls generated code, which an old application cannot have.
   const hasSnippet = reasons.length > 0 && findSymfonyObstacle(code.context.workspace, code.context.service) === null;
-  return { kind: 'blocked', reasons, questions, snippet: hasSnippet ? snippet : null };
+  return { kind: 'blocked', reasons, questions, answers: answered, snippet: hasSnippet ? snippet : null };
 }
 
 /** Adds the protection to a result that has edits or only questions. Edits also get a note that explains it. */
