@@ -1,6 +1,7 @@
 const inboxCalls: readonly RegExp[] = [
   /\bisFirstDelivery\([^'"`;]*,\s*(['"`])([^'"`$]+)\1\s*[,)]/g,
   /\bwithInbox(?:<[^]*?>)?\(\s*\{[^]*?\bconsumer:\s*(['"`])([^'"`]+)\1/g,
+  /(?<!->)\bskipDuplicates(?:<[^]*?>)?\(\s*(['"`])([^'"`]+)\1/g,
   /->handleOnce\([^'";]*,\s*(['"])([^'"$\\]+)\1\s*,/g,
   /->skipDuplicates\(\s*(['"])([^'"$\\]+)\1\s*,/g,
 ];

@@ -75,6 +75,7 @@ export function addLoads(edits: EditSet, file: string, modules: readonly string[
 /** An import without names looks unused. */
 function whyLoaded(module: string): string {
   if (module.includes('/join-shared')) return 'Lets scopes use the shared pool.';
+  if (!/\/(?:enlist|capture)\b/.test(module)) return 'Gives the inbox its database.';
   return `Lets scopes see the ${module.includes('/enlist') ? 'queries' : 'messages'} of libraries.`;
 }
 

@@ -137,9 +137,24 @@ export async function prepareInbox(
   subscriber: Subscriber,
   wishes: RewriteWishes = {},
 ): Promise<Prepared> {
+  const planned = planInbox(subscriber, contextFor(input, subscriber.file, wishes));
+  const prepared = await verifyInbox(input, subscriber, wishes, planned);
+  const hasFailedVerification = planned.result.kind === 'edits' && prepared.reasons.length > 0;
+  if (!hasFailedVerification || wishes.transaction !== undefined) return prepared;
+  // Nobody has asked for the transaction, so a claim may take its place.
+  const claim = planInbox(subscriber, contextFor(input, subscriber.file, { ...wishes, transaction: false }));
+  return claim.codemod === planned.codemod ? prepared : verifyInbox(input, subscriber, wishes, claim);
+}
+
+function verifyInbox(
+  input: RewriteInput,
+  subscriber: Subscriber,
+  wishes: RewriteWishes,
+  planned: Planned,
+): Promise<Prepared> {
   const context = contextFor(input, subscriber.file, wishes);
   return prepare(input, {
-    planned: planInbox(subscriber, context),
+    planned,
     subject: subscriber,
     service: context.service,
     promised: { kind: 'subscriber', subscriber },
@@ -190,6 +205,7 @@ async function formatAndVerify(input: RewriteInput, task: RewriteTask): Promise<
       changes: [],
       reasons,
       questions,
+      answers: result.answers ?? {},
       protection: result.protection,
       ...(snippet === null ? {} : { snippet }),
       codemod,

@@ -13,7 +13,8 @@ import { withIntegrationEvents } from './php/integration/publish.js';
 import { withMove } from './php/integration/subscribe.js';
 import { planPhpInbox, planPhpRewrite } from './php/planner.js';
 import { findPhpScopesWithoutOutcome } from './php/quiet/released-scopes.js';
-import { planNodeInbox, planNodeRewrite } from './typescript/planner.js';
+import { planNodeInbox } from './typescript/inbox-planner.js';
+import { planNodeRewrite } from './typescript/planner.js';
 import { findReleasedScopes } from './typescript/quiet/released-scopes.js';
 
 /**

@@ -149,7 +149,7 @@ interface Obstacles {
 
 function planOnce(input: RewriteInput, program: Program, answers: Readonly<Record<string, string>>): Planned | null {
   const isOwn = ({ file }: { readonly file: string }): boolean => file.startsWith(`${folderOf(program)}/`);
-  const wishes = { answers, gate: [] };
+  const wishes = { answers, gate: [], transaction: true };
   if (program.subscription !== undefined) {
     const subscriber = input.analysis.result.subscribers.find(isOwn);
     return subscriber === undefined ? null : planInbox(subscriber, contextFor(input, subscriber.file, wishes));

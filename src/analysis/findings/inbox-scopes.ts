@@ -8,20 +8,21 @@ import type { Deliver } from '../paths/around.js';
 export interface ScopedWrites {
   /** Whether it writes at all, also through the handlers of its commands. */
   readonly writes: boolean;
-  /** Whether it calls `withInbox`. */
+  /** Whether it calls `withInbox` or `skipDuplicates`. */
   readonly hasInbox: boolean;
-  /** The writes that are outside `withInbox`, or not part of its transaction. */
+  /** The writes that are outside its inbox, or not part of the transaction of `withInbox`. */
   readonly unguarded: readonly WriteEffect[];
 }
 
-/** Tells how the writes of a subscriber stand to the `withInbox` scopes that it runs. */
+/** Tells how the writes of a subscriber stand to the inboxes that it runs. */
 export function findScopedWrites(
   own: Span,
   nodes: readonly Node[],
   calls: ScopeCalls,
   { deliver, joinsAtPool }: { readonly deliver: Deliver; readonly joinsAtPool: JoinsAtPool },
 ): ScopedWrites {
-  const inboxes = [...calls.inboxes.values()];
+  const claims = [...calls.claims.values()];
+  const inboxes = [...calls.inboxes.values(), ...claims];
   const enlisted = [...calls.enlisted.values()];
   const unguarded = new Set<WriteEffect>();
   const visited = new Map<readonly Node[], Set<boolean>>();
@@ -29,6 +30,9 @@ export function findScopedWrites(
   let hasInbox = inboxes.some((inbox) => isWithin(inbox, own));
 
   const isInside = (span: Span): boolean => inboxes.some((inbox) => isWithin(span, inbox));
+  const isClaimed = (node: Node): boolean =>
+    (node.kind === 'write' || node.kind === 'call' || node.kind === 'publish') &&
+    claims.some((claim) => isWithin(node.span, claim));
   const isEnlisted = ({ file, start }: Span): boolean =>
     enlisted.some((each) => each.file === file && each.start === start);
   const takesPart = ({ site, parent }: Transaction): boolean =>
@@ -51,7 +55,10 @@ export function findScopedWrites(
   };
 
   const visit = (node: Node, isScoped: boolean): void => {
-    if (node.kind === 'write') {
+    if (isClaimed(node)) {
+      // A claim covers every write below it, in whichever database or transaction.
+      writes ||= findScopedWrites(own, [node], { ...calls, claims: new Map() }, { deliver, joinsAtPool }).writes;
+    } else if (node.kind === 'write') {
       const { span, transaction } = node;
       const joins =
         joinsAtPool(own.file, node) ||

@@ -17,6 +17,7 @@ const GENERATED = [
   { file: 'scope', name: 'dualPublish', kind: 'dual-publish' },
   { file: 'scope', name: 'storeOnly', kind: 'outbox-only' },
   { file: 'with-inbox', name: 'withInbox', kind: 'with-inbox' },
+  { file: 'skip-duplicates', name: 'skipDuplicates', kind: 'claim' },
   { file: 'scope', name: 'waitFor', kind: 'wait-for' },
   { file: 'scope', name: 'commitSoFar', kind: 'commit-so-far' },
   { file: 'scope', name: 'afterCommit', kind: 'after-commit' },
@@ -31,7 +32,7 @@ const GENERATED = [
 
 /** The generated files behind the scopes. The analysis has a model of what they do, and they hold no handler. */
 const SCOPE_RUNTIME =
-  /^(?:enlist|capture|capture-quiet|pending-call|decorator|scope|scope[-/][\w/-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
+  /^(?:enlist|capture|capture-quiet|pending-call|decorator|scope|scope[-/][\w/-]+|join|join-shared|pool-registry|pool\/[\w-]+|conflicts|with-inbox|skip-duplicates|driver|driver-types|legacy-send|recovered-send|send-notes|buses\/[\w-]+)\.[jt]s$/;
 
 const inBothLanguages = (stem: string): string[] => [`${stem}.ts`, `${stem}.js`];
 

@@ -300,6 +300,7 @@ export type ScopeFunction =
   | 'dual-publish'
   | 'outbox-only'
   | 'with-inbox'
+  | 'claim'
   | 'enlist'
   | 'join-pool'
   | 'capture'

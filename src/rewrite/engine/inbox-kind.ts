@@ -24,9 +24,10 @@ export function chooseInbox(kinds: InboxKinds, { transaction, idempotent }: Code
   return planned !== null && isUnconditional(planned) ? planned : kinds.claim();
 }
 
-/** Whether a plan has edits that rest on no answer, default or warning. */
+/** Whether a plan has simple edits that rest on no answer, default or warning. */
 function isUnconditional({ result }: Planned): boolean {
-  if (result.kind !== 'edits' || Object.keys(result.answers ?? {}).length > 0) return false;
+  if (result.kind !== 'edits' || result.isIntricate === true || Object.keys(result.answers ?? {}).length > 0)
+    return false;
   return result.followUps.every((each) => typeof each === 'string' || !['default', 'warning'].includes(each.kind));
 }
 

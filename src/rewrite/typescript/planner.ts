@@ -1,41 +1,27 @@
 /**
- * Plans a handler's rewrite or a subscriber's inbox in TypeScript and JavaScript, by choosing the codemod for it.
+ * Plans a handler's rewrite in TypeScript and JavaScript, by choosing the codemod for it.
  *
  * There are two forms: the captured one wraps the code in a scope, and the explicit one spells the transaction out.
  * forms.ts decides between them. This file says when each form applies, and which refusal to show if neither does.
  */
-import type { Finding, Subscriber } from '../../core/finding.js';
+import type { Finding } from '../../core/finding.js';
 import type { CodemodResult, Reason } from '../../core/outcome.js';
 import { ts } from '../../core/typescript.js';
 import { findIn } from '../../editing/ast.js';
-import type {
-  CodemodContext,
-  HandlerFindings,
-  RewriteStage,
-  Planned,
-  HandlerCodemod,
-  SubscriberCodemod,
-} from '../engine/codemod.js';
-import { isJavaScript } from '../engine/languages.js';
-import { findRefusal, guarded, refuse } from '../engine/refusal.js';
+import type { CodemodContext, HandlerFindings, RewriteStage, Planned, HandlerCodemod } from '../engine/codemod.js';
+import { findRefusal, guarded } from '../engine/refusal.js';
 import { guardStage } from '../engine/stage-guard.js';
 import { dualPublishScope } from './dual-publish-scope.js';
 import { byTransaction, guardRoute } from './explicit/choose-codemod.js';
-import { inboxAmqpConsume } from './explicit/inbox-amqp-consume.js';
-import { inboxEventPattern } from './explicit/inbox-event-pattern.js';
-import { inboxRabbitSubscribe } from './explicit/inbox-rabbit-subscribe.js';
-import { guardSubscriber } from './explicit/inbox/subscriber.js';
 import { onlyPublishes } from './explicit/message/other-work.js';
 import { chooseForm, prefersCaptured, type Attempt } from './forms.js';
-import { inboxScope } from './inbox/inbox-scope.js';
 import { outboxOnly } from './outbox-only.js';
 import { findReleasedScopes, planReleasedScopes } from './quiet/released-scopes.js';
 import { renderSnippet } from './shared/edits/snippet.js';
 import { findStages } from './shared/edits/stages.js';
 import { guardBus } from './shared/rules/unfit-handlers.js';
-import { hasExplicitCodemod, inboxCodemods, hasInboxCodemod } from './shared/stacks/supported.js';
+import { hasExplicitCodemod } from './shared/stacks/supported.js';
 import { Code } from './shared/trace/code.js';
-import { withExplicitCode } from './shared/trace/generated-imports.js';
 import { runsInScope } from './undo/other-scopes.js';
 
 /** Refusals of the explicit form that hold for the captured one, too. */
@@ -144,58 +130,3 @@ function planExplicit(
   });
   return { codemod, result };
 }
-
-export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): Planned {
-  return chooseForm(
-    {
-      isCapturedFirst: prefersCaptured(context),
-      captured: () => ({ codemod: inboxScope.id, result: planInboxScope(subscriber, context) }),
-      explicit: () => attemptExplicitInbox(subscriber, context),
-      refusal: withExplicitAdvice,
-    },
-    context,
-  );
-}
-
-/** Returns null if the explicit form does not apply. */
-function attemptExplicitInbox(subscriber: Subscriber, context: CodemodContext): Attempt | null {
-  const { file, bus, via } = subscriber;
-  const isDirect = via === undefined && context.idempotent === null;
-  const fitsStack = context.service.orm === 'typeorm' && !isJavaScript(file);
-  const mayBeDefault = context.form === null && isDirect && fitsStack;
-  if (context.form !== 'explicit' && !mayBeDefault) return null;
-  const codemod = subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]);
-  if (codemod === undefined) return null;
-  const result = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
-  return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
-}
-
-/**
- * Returns the refusal of the captured inbox. The explicit form's 'helper-own-transaction' is put first if there is one,
- * because it says exactly how to add the inbox by hand.
- */
-function withExplicitAdvice(captured: Planned, explicit: Planned | null): Planned {
-  const { result } = captured;
-  if (result.kind === 'skip') return { codemod: explicit?.codemod ?? null, result };
-  if (result.kind !== 'blocked' || result.reasons.length === 0) return captured;
-  if (explicit?.result.kind !== 'skip') return captured;
-  const advice = explicit.result.reason;
-  if (advice.code !== 'helper-own-transaction') return captured;
-  return { ...captured, result: { ...result, reasons: [advice, ...result.reasons] } };
-}
-
-function planInboxScope(subscriber: Subscriber, context: CodemodContext): CodemodResult {
-  const { name, file, line, bus } = subscriber;
-  return guarded(() => {
-    guardSubscriber(subscriber, context);
-    const needsInbox = context.idempotent === null;
-    if (needsInbox && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
-      refuse(
-        'no-codemod',
-        `'${name}' (${file}:${line}) gets its messages from '${bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work, or pass '--idempotent <reason>'.`,
-      );
-    return inboxScope.plan(subscriber, context);
-  });
-}
-
-const subscriberCodemods: readonly SubscriberCodemod[] = [inboxEventPattern, inboxRabbitSubscribe, inboxAmqpConsume];

@@ -37,6 +37,8 @@ export interface ScopeCalls {
   readonly scopes: Map<string, ScopeCall>;
   /** Calls of `withInbox`. */
   readonly inboxes: Map<string, Span>;
+  /** Calls of `skipDuplicates`. */
+  readonly claims: Map<string, Span>;
   /** Calls of `withOutbox` and `withInbox` that may have `keep: true`. */
   readonly keeping: Map<string, Span>;
   /** Calls of `commitSoFar`. */
@@ -51,6 +53,7 @@ export interface ScopeCalls {
 export const scopeCallsOf = modelState<ScopeCalls>(() => ({
   scopes: new Map(),
   inboxes: new Map(),
+  claims: new Map(),
   keeping: new Map(),
   commits: new Map(),
   enlisted: new Map(),
@@ -96,6 +99,9 @@ export function callScopeFunction(state: InterpreterState, frame: Frame, kind: S
     case 'with-inbox':
       scopeCallsOf(state).inboxes.set(spanKey(span), span);
       return run(second, []);
+    case 'claim':
+      scopeCallsOf(state).claims.set(spanKey(span), span);
+      return run(call.args.at(-1) ?? UNKNOWN, []);
     case 'enlist':
       enlisted.set(spanKey(span), span);
       return first;

@@ -53,7 +53,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     subscriptions: {
       choices: ['yes'],
-      about: 'Several subscriptions share a function, and with it one name in the inbox.',
+      about: 'Several subscriptions, or all replicas, get the same message and share one name in the inbox.',
       example: ['for (const name of queues) channel.consume(name, handle); // Only the first gets a common event.'],
     },
     entry: {

@@ -95,6 +95,18 @@ export function subscriptionsQuestion(name: string, varying: string): Wording {
   };
 }
 
+export function broadcastQuestion(name: string): Wording {
+  return {
+    text: `The broker of '${name}' hands each message to every replica, and all replicas share the inbox. Is it enough that one of them handles it? If not, and a second copy does no harm, use '--idempotent <reason>'.`,
+    choices: [
+      {
+        value: 'yes',
+        text: 'Only one replica runs the work. Whatever it does in memory, such as clearing a cache or telling a socket, the others miss.',
+      },
+    ],
+  };
+}
+
 export function effectText(name: string, obstacle: string): string {
   return `'${name}' writes nothing to the service's database, so its effect cannot commit with an inbox record. How should it bear a second delivery?${obstacle}`;
 }

@@ -11,12 +11,16 @@ import { note } from '../../../core/note.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
+import { freeName, takenNames } from '../../../editing/scope.js';
+import { indentAt } from '../../../editing/style.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
 import { canCommitSoFar, type PlanState } from '../shared/rules/plan-state.js';
 import { checkSwallowedWork, isWork } from '../shared/subscriber-rules/swallowed-work.js';
 import type { Code } from '../shared/trace/code.js';
 import {
   describe,
+  fileOf,
   isInFailurePath,
   isPublish,
   isWrite,
@@ -27,6 +31,8 @@ import {
 import { checkCommitError } from '../shared/transaction-rules/commit-errors.js';
 import { keepChoice } from '../shared/transaction-rules/failure-rules.js';
 import { isAnswer } from './acknowledgement.js';
+import { classifyAnswer, findDoneCallback } from './broker-answers.js';
+import { listLeafCalls } from './reachable-calls.js';
 
 /** These clients handle an error of a subscriber. */
 const CATCHING_BUSES = /^(?:bullmq|kafkajs|nest-clientproxy|golevelup-rabbitmq|aws-sqs)$/;
@@ -82,22 +88,55 @@ export function checkFailures(state: PlanState, { bus, via }: Subscriber, around
   return true;
 }
 
-/** Work that needed no database can now fail because of one, and a `catch` around the inbox gets that error. */
-export function warnOfCaughtInboxError({ region: { fn, statements }, verdict }: PlanState): void {
-  const guarded = ts.findAncestor(statements[0], (node) => {
-    if (node === fn) return 'quit';
-    const { parent } = node;
-    return (
-      ts.isTryStatement(parent) &&
-      parent.tryBlock === node &&
-      parent.catchClause?.block.statements.some(ts.isThrowStatement) === false
+/** Returns the `catch` clauses around the region that do not throw, innermost first. */
+function listSwallowingCatches({ region: { fn, statements } }: PlanState): readonly ts.CatchClause[] {
+  const clauses: ts.CatchClause[] = [];
+  for (let node = statements[0] ?? fn; node !== fn; node = node.parent) {
+    const clause =
+      ts.isTryStatement(node.parent) && node.parent.tryBlock === node ? node.parent.catchClause : undefined;
+    if (clause?.block.statements.some(ts.isThrowStatement) === false) clauses.push(clause);
+  }
+  return clauses;
+}
+
+/**
+ * Lets an error of the inbox itself pass each such `catch`, so that the client retries the message. Returns false if
+ * the client would not handle it, or if the subscriber answers the broker itself.
+ */
+export function rethrowPastCatch(state: ScopeState, subscriber: Subscriber): boolean {
+  const { code, edits, region } = state;
+  const answers = listLeafCalls(code, region.fn).some((call) => classifyAnswer(subscriber, call) !== null);
+  const takesCallback = findDoneCallback(code, subscriber, region.fn) !== null;
+  const isHandled = subscriber.via === undefined && CATCHING_BUSES.test(subscriber.bus) && !answers && !takesCallback;
+  const clauses = listSwallowingCatches(state);
+  const areNamed = clauses.every(
+    ({ variableDeclaration: error }) => error === undefined || ts.isIdentifier(error.name),
+  );
+  if (!isHandled || !areNamed || !edits.hasFeature('claims', [])) return false;
+  for (const { variableDeclaration, block } of clauses) {
+    const { file, text, style } = edits.set.open(fileOf(block));
+    const name = variableDeclaration?.name.getText() ?? freeName(['error', 'inboxError'], takenNames(region.fn));
+    if (variableDeclaration === undefined) edits.set.insert(file, block.getStart(), `(${name}) `);
+    const isOneLine = !/^\{[ \t]*\r?\n/.test(block.getText());
+    const start = isOneLine ? ' ' : style.eol + indentAt(text, block.getStart()) + style.indent;
+    edits.set.insert(
+      file,
+      block.getStart() + 1,
+      `${start}rethrowInboxError(${name})${isOneLine ? ';' : style.semicolon}`,
     );
-  });
-  if (guarded === undefined) return;
-  verdict.notes.add(
+    edits.need(block, 'rethrowInboxError', 'with-inbox');
+  }
+  return true;
+}
+
+/** Work that needed no database can now fail because of one, and a `catch` around the inbox gets that error. */
+export function warnOfCaughtInboxError(state: PlanState): void {
+  const [clause] = listSwallowingCatches(state);
+  if (clause === undefined) return;
+  state.verdict.notes.add(
     note(
       'warning',
-      `While the database is down, the inbox throws and the work does not run. The 'catch' of ${describe(guarded.parent)} gets that error. Unless it rethrows or rejects the message, the message is lost.`,
+      `While the database is down, the inbox throws and the work does not run. The 'catch' of ${describe(clause.parent)} gets that error. Unless it rethrows or rejects the message, the message is lost.`,
     ),
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Entry point of the inbox rewrite, which makes a subscriber skip a message that it has already handled:
+ * Entry point of the inbox that records a message in the transaction of its work. claim/ has the other kind.
  *
  *   await withInbox({ consumer: 'billing.charge', message, database: () => db }, async () => { …work… });
  *
@@ -7,7 +7,6 @@
  * one option or check one hazard.
  */
 import { isForOutbox, type Finding, type Subscriber } from '../../../core/finding.js';
-import { note } from '../../../core/note.js';
 import type { CodemodResult } from '../../../core/outcome.js';
 import { isWithin } from '../../../core/place.js';
 import { ts } from '../../../core/typescript.js';
@@ -28,7 +27,7 @@ import { payloadNotes } from '../shared/rules/payload.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { checkOutbox } from '../shared/rules/service-rules.js';
 import { withoutHarmlessSteps } from '../shared/transaction-rules/harmless-steps.js';
-import { lacksAttributes } from '../shared/subscriber-rules/inbox-headers.js';
+import { ASK_FOR_ATTRIBUTES, lacksAttributes } from '../shared/subscriber-rules/inbox-headers.js';
 import { checkRetries } from '../shared/subscriber-rules/retries.js';
 import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
 import { findVaryingPart } from '../shared/subscriber-rules/varying-names.js';
@@ -48,7 +47,7 @@ import {
 import { checkService } from '../shared/transaction-rules/service-checks.js';
 import { checkAcknowledgements } from './acknowledgement.js';
 import { findDatabase, writeDatabase } from './database.js';
-import { checkFailures, findAnsweringCatch, standsIn, warnOfCaughtInboxError } from './failures.js';
+import { checkFailures, findAnsweringCatch, rethrowPastCatch, standsIn, warnOfCaughtInboxError } from './failures.js';
 import { findForwardedTo } from './forwarding.js';
 import { askAboutEffect, markIdempotent } from './idempotent.js';
 import { findDelivery, forwardDelivery } from './message.js';
@@ -79,11 +78,6 @@ const ALL_OR_NOTHING = `${ONCE} An error in the work rolls all of its writes bac
 const LAST_PART =
   "What follows the last 'commitSoFar' now commits together with the inbox record, and a later duplicate skips the work.";
 
-const ASK_FOR_ATTRIBUTES = note(
-  'task',
-  'A rewritten publisher sends the id as an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
-);
-
 const NO_DATABASE = 'It cannot get at the database. Export the connection from a module of its own.';
 const NO_WORK = 'No effect was found in it.';
 
@@ -104,7 +98,13 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     refuse('subscriber-shape', `The function '${name}' (${file}:${line}) could not be found again.`);
   const blocked = (): CodemodResult => {
     const { reasons, questions } = verdict;
-    return { kind: 'blocked', reasons, questions, snippet: reasons.length > 0 ? SNIPPET : null };
+    return {
+      kind: 'blocked',
+      reasons,
+      questions,
+      answers: verdict.answered,
+      snippet: reasons.length > 0 ? SNIPPET : null,
+    };
   };
   if (context.idempotent !== null) return markIdempotent(code, host, context.idempotent, {});
 
@@ -227,7 +227,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   if (delivery === null || database === null) return blocked();
 
   // 4. Write the call.
-  if (effect !== null) warnOfCaughtInboxError(state);
+  if (!rethrowPastCatch(state, subscriber) && effect !== null) warnOfCaughtInboxError(state);
   const { style } = edits.set.open(fileOf(region.fn));
   const type = findMessageType(subscriber, host, context);
   // The work commits in several parts, and the record goes with the last one.
@@ -269,6 +269,7 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
       ...payloadNotes(code, events.length > 0 ? findings : []),
     ],
     answers: verdict.answered,
+    isIntricate: renderNeeds(needs, style).length > 0 || onDuplicate !== null || !/^[\w$.#]+$/.test(database.text),
   };
 }
 

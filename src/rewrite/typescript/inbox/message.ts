@@ -113,7 +113,7 @@ function fromLoop({ verdict }: Tools, { isLoop }: Subscriber, fn: FunctionNode):
   if (delivery !== null) return delivery;
   verdict.refuse(
     'subscriber-shape',
-    `${describe(fn)} gets several messages at once. Handle them in one 'for (const message of …) { … }', so that each can have its own transaction.`,
+    `${describe(fn)} gets several messages at once. Handle them in one 'for (const message of …) { … }', so that the inbox can tell them apart.`,
   );
   return null;
 }

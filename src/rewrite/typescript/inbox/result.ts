@@ -6,7 +6,7 @@
  */
 import type { Subscriber } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { enclosingFunction, findIn } from '../../../editing/ast.js';
+import { enclosingFunction, findIn, type FunctionNode } from '../../../editing/ast.js';
 import { resultQuestion } from '../../engine/questions/subscribers.js';
 import { handlerQuestionId, type PlanState } from '../shared/rules/plan-state.js';
 import { sourcesWith } from '../shared/trace/sources.js';
@@ -18,7 +18,7 @@ import { useOf } from '../shared/trace/uses.js';
  * `.on('completed', (job, result) => …)`, or a listener with `@OnWorkerEvent('completed')` or `@OnQueueCompleted()` and
  * a second parameter.
  */
-const JOB_RESULT =
+export const JOB_RESULT =
   /\.(?:waitUntilFinished|getChildrenValues)\(|\.finished\(\)|\breturnvalue\b|['"](?:global:)?completed['"],\s*(?:async\s*)?(?:function\s*)?\([^(),]+,\s*[a-z]|(?:Event\(['"]completed['"]\)|Completed\(\))\s*(?:\w+\s+)*\w+\([^(),]+,\s*[a-z]/;
 
 /**
@@ -33,9 +33,7 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
   if (!region.statements.some((each) => !ts.isStatement(each) || findIn(each, returnsValue))) return null;
   const call = via === undefined ? null : code.callAt(via);
   const wrapper = call !== null && isRead(call) ? call : null;
-  const declared = region.fn.type?.getText() ?? 'Promise<unknown>';
-  const promised = /^Promise<([^]*)>$/.exec(declared)?.[1] ?? declared;
-  const allowsUndefined = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
+  const { declared, promised, allowsUndefined } = readDeclaredResult(region.fn);
   // The client of SQS deletes the message that the subscriber returns.
   const isAcknowledgement =
     bus === 'aws-sqs' && (/return message/.test(region.fn.getText()) || /^Message\b/.test(promised));
@@ -59,7 +57,19 @@ export function checkResult(state: PlanState, { via, bus, name }: Subscriber): s
   return promised;
 }
 
-function isRead(call: ts.CallExpression): boolean {
+/** Reads a function's return type. `promised` is that type without its `Promise<…>`. */
+export function readDeclaredResult(fn: FunctionNode): {
+  readonly declared: string;
+  readonly promised: string;
+  readonly allowsUndefined: boolean;
+} {
+  const declared = fn.type?.getText() ?? 'Promise<unknown>';
+  const promised = /^Promise<([^]*)>$/.exec(declared)?.[1] ?? declared;
+  const allowsUndefined = /(?:^|\|)\s*(?:void|any|unknown|undefined)\s*(?:\||$)/.test(outerText(promised));
+  return { declared, promised, allowsUndefined };
+}
+
+export function isRead(call: ts.CallExpression): boolean {
   const use = useOf(call);
   if (use.isRead) return true;
   if (use.kind === 'awaited') return useOf(use.node).kind === 'value';

@@ -10,6 +10,7 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { copiedIdQuestion, eventIdQuestion } from '../../engine/questions/subscribers.js';
+import type { Wording } from '../../engine/verdict.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { hasIdInBody, mayHaveIdOnlyInHeader } from '../shared/rules/id-place.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
@@ -17,13 +18,15 @@ import type { Code } from '../shared/trace/code.js';
 import { describe } from '../shared/trace/trace.js';
 
 export function askAboutSharedIds(state: ScopeState, subscriber: Subscriber): void {
-  const { code, host, verdict } = state;
-  const id = handlerQuestionId(state, 'event-id');
+  const question = findSharedIdQuestion(state.code, state.host, subscriber);
+  if (question !== null) state.verdict.decide({ id: handlerQuestionId(state, 'event-id'), ...question });
+}
+
+export function findSharedIdQuestion(code: Code, host: ts.Node, subscriber: Subscriber): Wording | null {
   const fanOut = findFanOut(code, subscriber);
   const readsField = findIn(host, (node) => ts.isIdentifier(node) && node.text === 'eventId') !== undefined;
-  if (fanOut !== null) verdict.decide({ id, ...copiedIdQuestion(describe(fanOut.call), fanOut.worker.name) });
-  else if (readsField && !getsOnlyHeaderIds(code, subscriber))
-    verdict.decide({ id, ...eventIdQuestion(describe(host)) });
+  if (fanOut !== null) return copiedIdQuestion(describe(fanOut.call), fanOut.worker.name);
+  return readsField && !getsOnlyHeaderIds(code, subscriber) ? eventIdQuestion(describe(host)) : null;
 }
 
 interface Publisher {

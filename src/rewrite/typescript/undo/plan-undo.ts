@@ -53,7 +53,10 @@ const CAPTURE = /\bcapture(?:Call)?\(/g;
 /** The call that tells recovery, which resends stored events, how to reach a broker's client. */
 const OFFER = /\brecoverWith\(/g;
 /** The calls that mark a function as the rewritten handler or subscriber itself, and not a helper of it. */
-const SUBJECT_MARKER = new RegExp(String.raw`${SCOPE_CALL.source}|\b(?:store|storeAll|isFirstDelivery)\(`, 'g');
+const SUBJECT_MARKER = new RegExp(
+  String.raw`${SCOPE_CALL.source}|\b(?:store|storeAll|isFirstDelivery|skipDuplicates)\(`,
+  'g',
+);
 
 /**
  * Returns the changes that take a rewrite back. What other rewrites use of it stays, in a record of its own, and goes

@@ -42,7 +42,7 @@ export interface ExplicitDelivery {
 }
 
 /** Refuses a subscriber that no form of inbox can take. */
-export function guardSubscriber(subscriber: Subscriber, context: CodemodContext): void {
+export function guardSubscriber(subscriber: Subscriber, context: CodemodContext, isClaim = false): void {
   const { file, name, line } = subscriber;
   const at = `${file}:${line}`;
   if (subscriber.idempotent !== undefined) refuse('already-there', `'${name}' (${at}) is marked as idempotent.`);
@@ -54,7 +54,10 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext)
       `'${name}' (${at}) asks the inbox, but its write at ${unguarded.file}:${unguarded.line} is not guarded by the answer in the same transaction. Move it there by hand.`,
     );
   const fn = new Code(context).functionAt(subscriber.span);
-  if (fn !== null && findScopeDecorator(fn) !== null && context.idempotent === null)
+  const decorator = fn === null ? null : findScopeDecorator(fn);
+  // A quiet scope rolls nothing back, so a claim can stand inside it.
+  const isQuiet = /^@(?:DualPublish|StoreOnly)\b|\bquiet: true/.test(decorator?.getText() ?? '');
+  if (decorator !== null && context.idempotent === null && !(isClaim && isQuiet))
     refuse(
       'subscriber-shape',
       `'${name}' (${at}) has a decorator of the outbox, and the inbox has to be around that scope. Move the body and that decorator to a method that it calls.`,

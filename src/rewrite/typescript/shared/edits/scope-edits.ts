@@ -283,7 +283,7 @@ export class ScopeEdits implements RegionEdits {
     if (declared !== null && !isImport && !declared.parent.parent.getText().includes(`/${stem}`))
       this.verdict.refuse('name-taken', `${describe(declared.name)} hides the generated '${name}'. Rename it.`);
     // A library's folder can provide all names but the scopes, `sendAs` and the routes.
-    const isForwarded = ![...SCOPE_NAMES, 'sendAs'].includes(name) && !stem.startsWith('routes/');
+    const isForwarded = ![...SCOPE_NAMES, 'sendAs', 'skipDuplicates'].includes(name) && !stem.startsWith('routes/');
     const { workspace, service } = this.code.context;
     if (!isForwarded && sharedPoolOf(workspace, service) !== null) this.load(at, 'join-shared');
     const owner = this.ownerOf(fileOf(at), isForwarded);
@@ -394,6 +394,12 @@ export class ScopeEdits implements RegionEdits {
       return;
     }
     getOrMake(this.loads, fileOf(at), () => new Set()).add(this.specifier(at, this.code.context.service, stem));
+  }
+
+  /** Makes the file of a node load a file of the project. */
+  loadFile(at: ts.Node, target: string): void {
+    const specifier = specifierOf(this.code.project, fileOf(at), target, at.getSourceFile());
+    getOrMake(this.loads, fileOf(at), () => new Set()).add(specifier.replace(/\.js\.js$/, '.js'));
   }
 
   private missingLoads(file: string): readonly string[] {

@@ -30,7 +30,7 @@ export function noAckNote(subscriber: FunctionNode, { workspace, service }: Code
   return [
     note(
       'task',
-      `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge after the transaction: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
+      `${file} takes messages of RabbitMQ without 'noAck: false': a crash in the work still loses the message, because the broker forgets it when it hands it out. Set that, and acknowledge after the work: 'context.getChannelRef().ack(context.getMessage())' with '@Ctx() context: RmqContext'.`,
     ),
   ];
 }

@@ -1,5 +1,5 @@
 /**
- * Checks whether a subscriber's existing `withInbox({ message }, …)` can read a message's id from a header, an
+ * Checks whether a subscriber's `withInbox` or `skipDuplicates` can read a message's id from a header, an
  * attribute or a job's options.
  *
  * A quiet scope sends the id there, and leaves the body alone. An inbox that is given only the parsed body would find
@@ -7,6 +7,7 @@
  */
 import type { ServiceConfig } from '../../../../core/config.js';
 import type { Subscriber } from '../../../../core/finding.js';
+import { note } from '../../../../core/note.js';
 import type { Span } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, findCall, findIn, findNode, unwrap } from '../../../../editing/ast.js';
@@ -19,7 +20,7 @@ import type { Workspace } from '../../../../workspace/workspace.js';
 /**
  * Why an inbox cannot read such an id.
  *
- * - `no-scope`: the subscriber has no `withInbox`.
+ * - `no-scope`: the subscriber has neither call.
  * - `body-only`: the subscriber passes only the body.
  * - `wrapper`: a wrapper that calls the subscriber passes only the body.
  * - `older-inbox`: the generated runtime is too old to look there.
@@ -50,6 +51,11 @@ export function findHeaderObstacle(
   return 'no-attributes';
 }
 
+export const ASK_FOR_ATTRIBUTES = note(
+  'task',
+  'A rewritten publisher sends the id as an attribute, which SQS returns only on request. Give the consumer "messageAttributeNames: [\'All\']".',
+);
+
 /** True for an SQS service that never lists `eventId` or all in `MessageAttributeNames`. SQS returns only requested attributes. */
 export function lacksAttributes(project: Project, { root }: ServiceConfig, { bus }: Subscriber): boolean {
   // Without its first letter, the name matches both `MessageAttributeNames` and `messageAttributeNames`.
@@ -62,18 +68,19 @@ function textOf(project: Project, file: string): string {
   return project.source(file)?.text ?? '';
 }
 
-/** Returns the `message` option of the first `withInbox` call in a source range. */
+/** Returns the message that is given to the first inbox in a source range. */
 function findMessageOption(project: Project, span: Span): ts.Expression | undefined {
   const source = project.source(span.file);
   const isInbox = (node: ts.Node): boolean =>
     ts.isCallExpression(node) &&
-    /\bwithInbox$/.test(node.expression.getText()) &&
+    /\b(?:withInbox|skipDuplicates)$/.test(node.expression.getText()) &&
     node.getStart() >= span.start &&
     node.end <= span.end;
   if (source === null) return undefined;
   const call = findIn(findNode(source, span) ?? source, isInbox);
   if (call === undefined || !ts.isCallExpression(call)) return undefined;
-  const [options] = call.arguments;
+  const [options, message] = call.arguments;
+  if (call.expression.getText().endsWith('skipDuplicates')) return message;
   if (options === undefined || !ts.isObjectLiteralExpression(options)) return undefined;
   const option = options.properties.find(({ name }) => name?.getText() === 'message');
   if (option === undefined) return undefined;

@@ -22,7 +22,17 @@ import type { CodemodContext } from '../../../engine/codemod.js';
 import { fileOf, rangeOf } from './trace.js';
 
 /** The generated files that define the functions which rewritten code calls. */
-const API_MODULES = ['scope', 'enlist', 'capture', 'store', 'inbox', 'with-inbox', 'integration-event', 'legacy-send'];
+const API_MODULES = [
+  'scope',
+  'enlist',
+  'capture',
+  'store',
+  'inbox',
+  'with-inbox',
+  'skip-duplicates',
+  'integration-event',
+  'legacy-send',
+];
 
 const callsByFile = oncePerObject((analysis: Analysis) => groupBy([...analysis.calls()], ({ span }) => span.file));
 

@@ -184,7 +184,9 @@ export class ResultWalk {
     if (kind !== 'call' && site !== null && /^(?:tap|tapCatch|each)$/.test(readMethodCall(site)?.name ?? '')) return;
     const outer = /map/i.test(host) ? { ...position, lists: position.lists + 1 } : position;
     if (site !== null && parent !== null) return this.follow(site, parent, outer);
-    if (/^(?:map|then|catch|dualPublish|storeOnly|withOutbox|withInbox|sendAs|\$?transaction)$/.test(host))
+    if (
+      /^(?:map|then|catch|dualPublish|storeOnly|withOutbox|withInbox|skipDuplicates|sendAs|\$?transaction)$/.test(host)
+    )
       return this.follow(fn.parent, rootAt(fn.parent, frame), outer);
     this.uses.isReturned = true;
     const decorators = decoratorNames(fn);

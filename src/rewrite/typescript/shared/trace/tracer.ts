@@ -399,7 +399,10 @@ export class Tracer {
     if (name === 'captureCall' && callback !== undefined)
       findIn(callback, (each) => ts.isCallExpression(each) && this.visitPublish(each, node, frame));
     // A subscriber's scope can hold a transaction in which a handler calls `store`.
-    if (/^(?:isFirstDelivery|withInbox)$/.test(name) || (/^store(?:All)?$/.test(name) && !this.isSubscriber))
+    if (
+      /^(?:isFirstDelivery|withInbox|skipDuplicates)$/.test(name) ||
+      (/^store(?:All)?$/.test(name) && !this.isSubscriber)
+    )
       this.verdict.refuse('mixed-transactions', {
         cause: `${describe(node)} uses the outbox or inbox in a transaction of its own.`,
         advice: "Store this handler's event there by hand.",

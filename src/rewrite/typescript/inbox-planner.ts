@@ -1,0 +1,107 @@
+/** Plans a subscriber's inbox in TypeScript and JavaScript: as a claim, or as a transaction in either form. */
+import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import { note } from '../../core/note.js';
+import type { CodemodResult } from '../../core/outcome.js';
+import { supports } from '../../scaffold/api-level.js';
+import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
+import { chooseInbox } from '../engine/inbox-kind.js';
+import { isJavaScript } from '../engine/languages.js';
+import { findRefusal, guarded, refuse } from '../engine/refusal.js';
+import { inboxAmqpConsume } from './explicit/inbox-amqp-consume.js';
+import { inboxEventPattern } from './explicit/inbox-event-pattern.js';
+import { inboxRabbitSubscribe } from './explicit/inbox-rabbit-subscribe.js';
+import { guardSubscriber } from './explicit/inbox/subscriber.js';
+import { chooseForm, prefersCaptured, type Attempt } from './forms.js';
+import { inboxClaim } from './inbox/claim/inbox-claim.js';
+import { inboxScope } from './inbox/inbox-scope.js';
+import { guardSharedQueue, isBroadcast } from './inbox/own-queue.js';
+import { isPlainWork } from './inbox/plain-work.js';
+import { inboxCodemods, hasInboxCodemod } from './shared/stacks/supported.js';
+import { Code } from './shared/trace/code.js';
+import { withExplicitCode } from './shared/trace/generated-imports.js';
+
+export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+  const code = new Code(context, true);
+  const needsInbox = context.idempotent === null && !bearsCopies(subscriber);
+  const reason = needsInbox ? findRefusal(() => guardSharedQueue(code, subscriber)) : null;
+  if (reason !== null) return { codemod: null, result: { kind: 'skip', reason } };
+  const transaction = (): Planned => planTransactionInbox(subscriber, context);
+  const isPlain = (): boolean => isPlainWork(code, subscriber) && !isBroadcast(code, subscriber);
+  const claim = (): Planned => {
+    const obstacle = explainWhyNoClaim(code);
+    if (obstacle === null)
+      return { codemod: inboxClaim.id, result: planCapturedInbox(inboxClaim, subscriber, context) };
+    return isPlain() ? transaction() : withWarning(transaction(), `${HOLDS_CONNECTION} ${obstacle}`);
+  };
+  return context.form === 'explicit' ? transaction() : chooseInbox({ transaction, isPlain, claim }, context);
+}
+
+const HOLDS_CONNECTION =
+  'This inbox is one transaction around all of the work, which holds a connection meanwhile and rolls back after an error.';
+
+/** Returns why the service's runtime cannot claim a message, or null if it can. */
+function explainWhyNoClaim({ context: { workspace, service, advise }, isJoined }: Code): string | null {
+  if (!isJoined) return 'A claim would leave the work as it is, but needs a joined pool.';
+  if (supports(workspace, service, 'claims')) return null;
+  return `A claim would leave the work as it is, but needs a newer runtime. ${advise('update')}`;
+}
+
+function withWarning({ codemod, result }: Planned, text: string): Planned {
+  if (result.kind !== 'edits') return { codemod, result };
+  return { codemod, result: { ...result, followUps: [...result.followUps, note('warning', text)] } };
+}
+
+function planTransactionInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+  return chooseForm(
+    {
+      isCapturedFirst: prefersCaptured(context),
+      captured: () => ({ codemod: inboxScope.id, result: planCapturedInbox(inboxScope, subscriber, context) }),
+      explicit: () => attemptExplicitInbox(subscriber, context),
+      refusal: withExplicitAdvice,
+    },
+    context,
+  );
+}
+
+/** Returns null if the explicit form does not apply. */
+function attemptExplicitInbox(subscriber: Subscriber, context: CodemodContext): Attempt | null {
+  const { file, bus, via } = subscriber;
+  const isDirect = via === undefined && context.idempotent === null;
+  const fitsStack = context.service.orm === 'typeorm' && !isJavaScript(file);
+  const mayBeDefault = context.form === null && isDirect && fitsStack;
+  if (context.form !== 'explicit' && !mayBeDefault) return null;
+  const codemod = subscriberCodemods.find(({ id }) => id === inboxCodemods[bus]);
+  if (codemod === undefined) return null;
+  const result = withExplicitCode(codemod.plan(subscriber, context), context, 'inbox');
+  return { codemod: codemod.id, result, isFinal: result.kind !== 'skip' || context.form === 'explicit' };
+}
+
+/**
+ * Returns the refusal of the captured inbox. The explicit form's 'helper-own-transaction' is put first if there is one,
+ * because it says exactly how to add the inbox by hand.
+ */
+function withExplicitAdvice(captured: Planned, explicit: Planned | null): Planned {
+  const { result } = captured;
+  if (result.kind === 'skip') return { codemod: explicit?.codemod ?? null, result };
+  if (result.kind !== 'blocked' || result.reasons.length === 0) return captured;
+  if (explicit?.result.kind !== 'skip') return captured;
+  const advice = explicit.result.reason;
+  if (advice.code !== 'helper-own-transaction') return captured;
+  return { ...captured, result: { ...result, reasons: [advice, ...result.reasons] } };
+}
+
+function planCapturedInbox(codemod: SubscriberCodemod, subscriber: Subscriber, context: CodemodContext): CodemodResult {
+  const { name, file, line, bus } = subscriber;
+  return guarded(() => {
+    guardSubscriber(subscriber, context, codemod === inboxClaim);
+    const needsInbox = context.idempotent === null;
+    if (needsInbox && (context.form === 'explicit' || !hasInboxCodemod(subscriber)))
+      refuse(
+        'no-codemod',
+        `'${name}' (${file}:${line}) gets its messages from '${bus}', whose subscribers no codemod knows. Await 'isFirstDelivery' of the inbox by hand, at the beginning of the transaction that does its work, or pass '--idempotent <reason>'.`,
+      );
+    return codemod.plan(subscriber, context);
+  });
+}
+
+const subscriberCodemods: readonly SubscriberCodemod[] = [inboxEventPattern, inboxRabbitSubscribe, inboxAmqpConsume];
