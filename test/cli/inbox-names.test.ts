@@ -37,7 +37,7 @@ test('a callback is named by what it subscribes to, and not by the function that
   });
   const consumers = [];
   for (const name of ['A.onModuleInit', 'wireUp', 'C.start', 'D.onApplicationBootstrap'])
-    consumers.push(/consumer: '(.+?)'/.exec((await run(`inbox ${name}`)).patch)?.[1]);
+    consumers.push(/consumer: '(.+?)'/.exec((await run(`inbox ${name} --transaction`)).patch)?.[1]);
   expect(consumers).toEqual(['shop.placed', 'shop.b.paid', 'shop.c.paid', 'shop.d.refunds']);
 });
 
@@ -45,14 +45,18 @@ test('undo and redo both name the consumer that an earlier release gave', async 
   const { cwd, run } = await project({ 'src/a.js': listener('A', 'onModuleInit', "'placed'") });
   git(cwd, 'init', '--quiet');
   commitAll(cwd);
-  expect((await run('inbox placed --write')).notes.join()).not.toContain('shop.A.onModuleInit');
+  expect((await run('inbox placed --write --answer subscriptions=yes')).notes.join()).not.toContain(
+    'shop.A.onModuleInit',
+  );
   for (const file of git(cwd, 'ls-files', '--modified', '--others', '--exclude-standard').trim().split('\n')) {
     const text = readFileSync(path.join(cwd, file), 'utf8');
     writeFileSync(path.join(cwd, file), text.replaceAll('shop.placed', 'shop.A.onModuleInit'));
   }
   commitAll(cwd);
   expect((await run('inbox A.onModuleInit --undo --write')).notes.join()).toContain("'shop.A.onModuleInit'");
-  expect((await run('inbox A.onModuleInit')).notes.join()).toContain("'shop.A.onModuleInit'");
+  expect((await run('inbox A.onModuleInit --answer subscriptions=yes')).notes.join()).toContain(
+    "'shop.A.onModuleInit'",
+  );
 });
 
 test('status accounts for every subscriber that scan lists', async () => {

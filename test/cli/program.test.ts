@@ -191,6 +191,7 @@ describe('a command line and the options it becomes', () => {
       'inbox',
       { ...usual, subscriber: 'a', answer: ['b=yes'], accept: ['d'], idempotent: 'harmless' },
     ],
+    ['inbox a --transaction', 'inbox', { ...usual, subscriber: 'a', transaction: true }],
     ['status --connect http://127.0.0.1:8083', 'status', { ...usual, connect: 'http://127.0.0.1:8083' }],
     ['inbox Mail.onPlaced --undo', 'inbox', { ...usual, subscriber: 'Mail.onPlaced', undo: true }],
     ['relay --service orders --write', 'relay', { ...usual, service: 'orders', write: true }],

@@ -275,8 +275,8 @@ new Worker('counts', count);
 new Worker('readings', measure);`,
     });
     await run('migration', 'inbox', '--write');
-    expect(verdictOf(await run('inbox', 'count'))).toBe('conflict?');
-    expect(verdictOf(await run('inbox', 'measure'))).toBe('query-unsupported');
+    expect(verdictOf(await run('inbox', '--transaction', 'count'))).toBe('conflict?');
+    expect(verdictOf(await run('inbox', '--transaction', 'measure'))).toBe('query-unsupported');
   });
 });
 

@@ -223,7 +223,7 @@ describe('code that expects a message in the broker', () => {
     const head = `${queue}\nnew Worker('parents', async function split(flag) {\n const { id } = flag.data;\n await db('loans').insert({ id });\n ${child}\n});`;
     const { run } = await closedProject(script(head, {}), ['bullmq']);
     await run('migration', 'inbox', '--write');
-    expect(JSON.stringify(await run('inbox', 'split'))).toEqual(refused);
+    expect(JSON.stringify(await run('inbox', '--transaction', 'split'))).toEqual(refused);
   });
 
   it('is refused at outbox-only if it follows the scope, also in a caller', async () => {

@@ -60,9 +60,9 @@ new Worker('bills', bill);`);
   const file = path.join(cwd, 'src/outbox/.generated.json');
   const current = readFileSync(file, 'utf8');
   writeFileSync(file, current.replace(/(?<="apiLevel": )\d+/, '2'));
-  expect(JSON.stringify((await run('inbox', 'bill')).reasons)).toContain('outboxify update');
+  expect(JSON.stringify((await run('inbox', '--transaction', 'bill')).reasons)).toContain('outboxify update');
   writeFileSync(file, current);
-  const { asked, code } = await write('inbox', 'bill');
+  const { asked, code } = await write('inbox', '--transaction', 'bill');
   expect(asked).toEqual(['result']);
   expect(code).toMatch(/withInbox<.*\(\{[^}]*keep: true[^]*catch[^]* as Promise</);
 });
@@ -83,13 +83,13 @@ test('a catch that writes and rejects the message stays outside, and callbacks a
     ${save}
   });
 }`);
-  const { code } = await write('inbox', 'src/bills.ts:6');
+  const { code } = await write('inbox', '--transaction', 'src/bills.ts:6');
   expect(code).toMatch(
     /try \{[^]*withInbox\(\{\s+consumer: 'bills.bills.queues.bills'[^}]*keep: true[^]*\}\);\s+channel.ack/,
   );
   const records = path.join(cwd, '.outboxify/undo');
   const record = readFileSync(path.join(records, readdirSync(records)[0]), 'utf8');
-  await write('inbox', `src/bills.ts:${(await run('scan')).subscribers[1].line}`);
+  await write('inbox', '--transaction', `src/bills.ts:${(await run('scan')).subscribers[1].line}`);
   await write('inbox', JSON.parse(record).id, '--undo');
   expect((await run('scan')).subscribers).toMatchObject([{ inbox: false }, { inbox: true }]);
 });
@@ -106,7 +106,7 @@ new Worker('bills', bill);
 export const listen = (name) => new Worker(name, async function mail() {
   ${save}
 });`);
-  expect((await write('inbox', 'bill')).code).toMatch(/keep: true[^}]*record: 'last'[^]*commitSoFar/);
+  expect((await write('inbox', '--transaction', 'bill')).code).toMatch(/keep: true[^}]*record: 'last'[^]*commitSoFar/);
   const partialCommits = ['keep', 'commit-so-far'];
   expect((await run('scan')).findings).toMatchObject([{ stage: 'dual-publish', partialCommits }]);
   for (const command of ['status', 'relay'])
@@ -138,8 +138,10 @@ export class Bills {
 }`,
     "import knex from 'knex';\nimport { Bills } from './bills';\nconst db = knex({ client: 'pg' });\nnew Bills(db);\n",
   );
-  const { id } = (await run('inbox', 'bills')).questions.find((each) => each.id.startsWith('external'));
-  expect((await write('inbox', 'bills', '--answer', `${id}=after`)).code).toMatch(
+  const { id } = (await run('inbox', '--transaction', 'bills')).questions.find((each) =>
+    each.id.startsWith('external'),
+  );
+  expect((await write('inbox', '--transaction', 'bills', '--answer', `${id}=after`)).code).toMatch(
     /database: \(\) => this\.knex[^]*afterCommit/,
   );
 });
@@ -156,12 +158,12 @@ new Worker('bills', logged(async () => { ${save} }));
 export class Refunds {
   static worker = new Worker('refunds', logged(async () => { ${save} await fetch('https://bank.invalid'); }));
 }`);
-  expect((await run('inbox', 'bills')).reasons).toMatchObject([
+  expect((await run('inbox', '--transaction', 'bills')).reasons).toMatchObject([
     { message: expect.stringContaining('the inbox would run it, too') },
   ]);
 });
 
-test('warns if a catch would swallow the error of an inbox whose work needs no database', async () => {
+test('an error of the inbox passes a catch that would swallow it', async () => {
   const worker = (name, end) => `async function ${name}(job: Job) {
   try {
     await fetch('https://mail.example', { method: 'POST', body: job.data.text });
@@ -171,11 +173,11 @@ test('warns if a catch would swallow the error of an inbox whose work needs no d
 }
 new Worker('${name}', ${name});`;
   const { run } = await service([worker('logs', ''), worker('throws', ' throw error;')].join('\n'));
-  const warned = [];
+  const passes = [];
   for (const name of ['logs', 'throws']) {
-    const [{ id }] = (await run('inbox', name)).questions;
-    const { notes } = await run('inbox', name, '--answer', `${id}=record-after`);
-    warned.push(notes.some((text) => text.startsWith('Warning: While the database is down')));
+    const [{ id }] = (await run('inbox', '--transaction', name)).questions;
+    const { patch } = await run('inbox', name, '--answer', `${id}=record-after`);
+    passes.push(/catch \(error\) \{\n\+ {4}rethrowInboxError\(error\);/.test(patch));
   }
-  expect(warned).toEqual([true, false]);
+  expect(passes).toEqual([true, false]);
 });

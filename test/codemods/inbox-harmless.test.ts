@@ -29,14 +29,18 @@ it('leaves log lines in place unasked, and asks about a helper that does more', 
     logs: "await job.log('a'); logger.info('b'); await tell(job, 'c'); process.stdout.write('d'); WRITE",
     pays: 'await charge(job); WRITE',
   });
-  expect(await run('inbox', 'logs', '--write')).toMatchObject({ outcome: 'written' });
+  expect(await run('inbox', '--transaction', 'logs', '--write')).toMatchObject({ outcome: 'written' });
   expect(read('src/loans.js')).not.toContain('afterCommit');
-  expect((await run('inbox', 'pays')).questions).toMatchObject([{ id: expect.stringMatching(/^external:.*charge/) }]);
+  expect((await run('inbox', '--transaction', 'pays')).questions).toMatchObject([
+    { id: expect.stringMatching(/^external:.*charge/) },
+  ]);
 });
 
 it('asks about a request, and not about reading its response', async () => {
   const { run } = await processors({ asks: 'job.data.answer = await ping().then((res) => res.json()); WRITE' });
-  expect((await run('inbox', 'asks')).questions).toMatchObject([{ id: expect.stringMatching(/ping$/) }]);
+  expect((await run('inbox', '--transaction', 'asks')).questions).toMatchObject([
+    { id: expect.stringMatching(/ping$/) },
+  ]);
 });
 
 it('keeps harmless for the function, whose calls a duplicate still skips', async () => {
@@ -46,14 +50,14 @@ it('keeps harmless for the function, whose calls a duplicate still skips', async
     risky: 'try { WRITE } finally { await ping(); }',
     pays: 'await charge(job); WRITE',
   });
-  const { risks } = await run('inbox', 'risky');
+  const { risks } = await run('inbox', '--transaction', 'risky');
   expect(risks.items).toMatchObject([{ value: 'inside', text: expect.stringContaining('=harmless') }]);
-  const [{ id }] = (await run('inbox', 'first')).questions;
+  const [{ id }] = (await run('inbox', '--transaction', 'first')).questions;
   expect(await run('inbox', 'first', '--answer', `${id}=harmless`, '--write')).toMatchObject({ outcome: 'written' });
   for (const name of ['second', 'risky'])
-    expect(await run('inbox', name, '--write')).toMatchObject({ outcome: 'written' });
+    expect(await run('inbox', '--transaction', name, '--write')).toMatchObject({ outcome: 'written' });
   expect(read('src/loans.js')).toMatch(/await ping\('last'\);\s*\},?\s*\)/);
-  expect((await run('inbox', 'pays')).questions).toHaveLength(1);
+  expect((await run('inbox', '--transaction', 'pays')).questions).toHaveLength(1);
 });
 
 it('still refuses a harmless function that records a step that a retry would skip', async () => {
@@ -62,6 +66,8 @@ it('still refuses a harmless function that records a step that a retry would ski
     resumes: "if (!(await redis.get(job.id))) { WRITE await redis.set(job.id, 'done'); } await db('b').insert({});",
   });
   const declared = ['--answer', 'gap:ioredis:set=harmless', '--write'];
-  expect(await run('inbox', 'notes', ...declared)).toMatchObject({ outcome: 'written' });
-  expect(JSON.stringify((await run('inbox', 'resumes')).reasons)).toContain('records progress outside the database');
+  expect(await run('inbox', '--transaction', 'notes', ...declared)).toMatchObject({ outcome: 'written' });
+  expect(JSON.stringify((await run('inbox', '--transaction', 'resumes')).reasons)).toContain(
+    'records progress outside the database',
+  );
 });

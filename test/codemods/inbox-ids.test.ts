@@ -23,7 +23,7 @@ async function project(dependencies: Readonly<Record<string, string>>, files: Re
   const causes = async (...args: string[]): Promise<string[]> =>
     ((await run('status', ...args)).missingIds ?? []).map(({ cause }) => cause);
   const asked = async (name: string): Promise<string[]> =>
-    ((await run('inbox', name)).questions ?? []).map(({ id }) => id.replace(/[:/].*/, ''));
+    ((await run('inbox', '--transaction', name)).questions ?? []).map(({ id }) => id.replace(/[:/].*/, ''));
   return { cwd, run, read, edit, causes, asked };
 }
 
@@ -79,7 +79,7 @@ test('a wrapper passes on where a body came from, for as long as an inbox needs 
 test('the gates wait for each inbox that cannot read an id beside the body', async () => {
   const { cwd, run, read, edit, causes } = await project({ amqplib: '0.10' }, rabbit);
   await run('rewrite', 'ring', '--to', 'dual-publish', '--write');
-  await run('inbox', 'keep', '--write');
+  await run('inbox', '--transaction', 'keep', '--write');
   expect(await causes()).toEqual([]);
   const { subscribers, ...scan } = await run('scan');
   expect(subscribers).toMatchObject([{ name: 'keep', readsHeaders: true }, { name: 'count' }]);

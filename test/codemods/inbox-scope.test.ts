@@ -65,7 +65,7 @@ test.each(['tries++', 'tries <<= 1', '[tries] = [tries + 1]', 'for (tries of [2]
     const { cwd, run } = await service({
       paid: `({ tries }) {\n  ${change}\n  await db('bills').insert({ tries });\n}`,
     });
-    expect(await run('inbox', 'paid', '--write')).toMatchObject({ outcome: 'written' });
+    expect(await run('inbox', '--transaction', 'paid', '--write')).toMatchObject({ outcome: 'written' });
     const [declaration] = /\w+ \{ tries \} = message;/.exec(readFileSync(path.join(cwd, 'src/bills.js'), 'utf8'));
     expect(runInNewContext(`${declaration}\n${change}\ntries`, { message: { tries: 1 } })).toBe(2);
   },
@@ -78,11 +78,11 @@ test('the functions behind a wrapper are subscribers, and each gets its own inbo
   });
   const before = readFileSync(path.join(cwd, 'src/bills.js'), 'utf8');
   expect(await guarded()).toEqual({ placed: false, paid: false });
-  await run('inbox', 'placed-queue', '--write');
+  await run('inbox', '--transaction', 'placed-queue', '--write');
   expect(await guarded()).toEqual({ placed: true, paid: false });
   await run('inbox', 'placed', '--undo', '--write');
   expect(readFileSync(path.join(cwd, 'src/bills.js'), 'utf8')).toBe(before);
-  await run('inbox', 'paid', '--write');
+  await run('inbox', '--transaction', 'paid', '--write');
   expect(await guarded()).toEqual({ placed: false, paid: true });
 
   const file = path.join(cwd, 'src/db.js');
@@ -92,7 +92,7 @@ test('the functions behind a wrapper are subscribers, and each gets its own inbo
 
 test('the inbox is asked once for a message, also where all of the work is in a loop', async () => {
   const { cwd, run } = await service({ placed: `(cart) {\n  for (const order of cart.orders) {\n    ${save}\n  }\n}` });
-  await run('inbox', 'placed', '--write');
+  await run('inbox', '--transaction', 'placed', '--write');
   const calls = [];
   const modules = {
     subscribe: (_, handle) => calls.push(handle({ orders: [1, 2] })),
@@ -126,7 +126,14 @@ test.each(['inbox', 'rewrite inbox'])('a subscriber that publishes ends with bot
   const { run, guarded } = await service({ placed: `(order) {\n  ${save}\n  announce(order);\n}` });
   for (const command of commands.split(' '))
     expect(
-      (await run(command, 'placed', ...(command === 'rewrite' ? ['--to', 'dual-publish'] : []), '--write')).code,
+      (
+        await run(
+          command,
+          'placed',
+          ...(command === 'rewrite' ? ['--to', 'dual-publish'] : ['--transaction']),
+          '--write',
+        )
+      ).code,
     ).toBe(0);
   expect(await guarded()).toEqual({ placed: true });
   expect((await run('scan')).findings).toMatchObject([{ stage: 'dual-publish' }]);
@@ -142,8 +149,8 @@ test('a subscriber without a write is asked about, and each answer opens the gat
     same: call,
     place: `(order) {\n${save}\nannounce(order);\n}`,
   });
-  await run('inbox', 'place', '--write');
-  const { questions } = await run('inbox', 'after');
+  await run('inbox', '--transaction', 'place', '--write');
+  const { questions } = await run('inbox', '--transaction', 'after');
   expect(questions[0].choices.map(({ value }) => value)).toEqual(['record-after', 'record-before', 'idempotent']);
   for (const name of ['after', 'before'])
     await run('inbox', name, '--answer', `effect:src/bills.js:${name}=record-${name}`, '--write');
@@ -185,10 +192,10 @@ start('bills');
     },
   );
   for (const line of [4, 7, 10])
-    expect((await run('inbox', `src/worker.js:${line}`)).questions).toMatchObject([
+    expect((await run('inbox', '--transaction', `src/worker.js:${line}`)).questions).toMatchObject([
       { id: expect.stringMatching(/^subscriptions:/) },
     ]);
-  expect((await run('inbox', 'once')).outcome).toBe('dry-run');
+  expect((await run('inbox', '--transaction', 'once')).outcome).toBe('dry-run');
 });
 
 test('a job that is taken apart keeps its id, and a mail can be recorded through a default export', async () => {
@@ -233,7 +240,9 @@ new (require('bullmq').Worker)('bills', async (job) => {
 `,
     },
   );
-  expect((await run('inbox', 'bills')).reasons).toContainEqual(expect.objectContaining({ code: 'write-in-closure' }));
+  expect((await run('inbox', '--transaction', 'bills')).reasons).toContainEqual(
+    expect.objectContaining({ code: 'write-in-closure' }),
+  );
 });
 
 test('a write to another kind of database stays outside the transaction, after a question', async () => {
@@ -260,7 +269,7 @@ new Worker('archive', archive);
 `,
     },
   );
-  const [question, ...others] = (await run('inbox', 'bill')).questions;
+  const [question, ...others] = (await run('inbox', '--transaction', 'bill')).questions;
   expect([question.id, others]).toEqual([expect.stringMatching(/^other-database:/), []]);
   await run('inbox', 'bill', '--answer', `${question.id}=yes`, '--write');
   await run('inbox', 'archive', '--answer', 'effect:src/worker.js:archive=record-after', '--write');
@@ -302,10 +311,12 @@ ${consumer('concert', `await db('bills').insert({ concert: order.eventId });`)}
 `,
     },
   );
-  expect((await run('inbox', 'acks')).patch).toContain('onDuplicate: () => channel.ack(msg)');
+  expect((await run('inbox', '--transaction', 'acks')).patch).toContain('onDuplicate: () => channel.ack(msg)');
   for (const queue of ['nacks', 'flag'])
-    expect((await run('inbox', queue)).reasons).toMatchObject([{ code: 'acknowledge-in-span' }]);
-  expect((await run('inbox', 'concert')).questions).toMatchObject([{ id: expect.stringMatching(/^event-id:/) }]);
+    expect((await run('inbox', '--transaction', queue)).reasons).toMatchObject([{ code: 'acknowledge-in-span' }]);
+  expect((await run('inbox', '--transaction', 'concert')).questions).toMatchObject([
+    { id: expect.stringMatching(/^event-id:/) },
+  ]);
 });
 
 test.each([
@@ -326,7 +337,7 @@ test.each([
         "const { Worker } = require('bullmq');\nconst { bills } = require('./bills');\nnew Worker('orders', (job) => bills.add(job.data));\n",
     },
   );
-  expect(await run('inbox', 'orders', '--write')).toMatchObject({ outcome: 'written' });
+  expect(await run('inbox', '--transaction', 'orders', '--write')).toMatchObject({ outcome: 'written' });
   const pools = [];
   let given;
   const load = (name) => {
@@ -444,10 +455,10 @@ export class Bills {
 `,
     },
   );
-  await run('inbox', 'sent', '--write');
+  await run('inbox', '--transaction', 'sent', '--write');
   expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).not.toContain('eventId');
   for (const name of ['placed', 'paid'])
-    expect(await run('inbox', name, '--write')).toMatchObject({ outcome: 'written', reasons: [] });
+    expect(await run('inbox', '--transaction', name, '--write')).toMatchObject({ outcome: 'written', reasons: [] });
   expect(await guarded()).toEqual({ 'Bills.sent': true, 'Bills.placed': true, 'Bills.paid': true });
   expect(readFileSync(path.join(cwd, 'src/order.ts'), 'utf8')).toMatch(/@IsOptional\(\)[^;]*eventId\?/);
   expect(readFileSync(path.join(cwd, 'src/bills.ts'), 'utf8').match(/ModuleRef\)/g)).toHaveLength(1);

@@ -57,7 +57,9 @@ test('no call moves into a send, and no commit goes where a copy or a catch woul
       .flatMap(({ choices }) => choices.map(({ value }) => value));
   for (const role of ['outbox', 'inbox']) await run('migration', role, '--write');
   for (const name of Object.keys(subscribers))
-    expect.soft(choicesOf(await run('inbox', name)).includes('commit-before'), name).toBe(name === 'plain');
+    expect
+      .soft(choicesOf(await run('inbox', '--transaction', name)).includes('commit-before'), name)
+      .toBe(name === 'plain');
   expect
     .soft(choicesOf(await run('rewrite', 'declines', '--to', 'dual-publish', '--answer', 'gap=close')))
     .toEqual(['after', 'inside']);

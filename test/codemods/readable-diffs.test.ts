@@ -120,7 +120,7 @@ describe('the inbox of a forwarding arrow', () => {
       subscribe,
       method('private async onShift(shift)', 'await this.store.add();', publish),
     );
-    await write('inbox', 'Mill.start');
+    await write('inbox', '--transaction', 'Mill.start');
     expect(read()).toContain(subscribe);
     expect(read()).toMatch(/message: shift,\s+database: \(\) => this\.looms/);
     expect([await consumersOf(cwd), await stages()]).toEqual([['mill.Mill.onShift'], ['dual-publish']]);
@@ -134,7 +134,7 @@ describe('the inbox of a forwarding arrow', () => {
       method('private async onShift(shift)', save),
       method('replay(shift)', 'return this.onShift(shift);'),
     );
-    await write('inbox', 'shifts');
+    await write('inbox', '--transaction', 'shifts');
     expect(await consumersOf(cwd)).toEqual(['mill.shifts']);
   });
 });
@@ -180,7 +180,7 @@ describe('@DualPublish', () => {
       method('async mend()', save, publish),
     );
     for (const name of ['make', 'mend']) await write('rewrite', name, '--to', 'dual-publish');
-    await write('inbox', 'shifts');
+    await write('inbox', '--transaction', 'shifts');
     const dual = read();
     expect(dual.match(/ualPublish\(|ithOutbox\(/g)).toHaveLength(2);
     expect(await stages()).toEqual(['dual-publish', 'dual-publish']);

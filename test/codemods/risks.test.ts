@@ -106,9 +106,9 @@ new Worker('loans', async function onLoan({ data: { id } }) {
 });`;
   const { cwd, run } = await closedProject(script(subscriber, {}), ['bullmq']);
   await run('migration', 'inbox', '--write');
-  const { risks } = await run('inbox', 'onLoan', '--write');
-  expect((await outboxify(['inbox', 'onLoan'], { cwd })).stdout).toContain(`--accept ${risks.id}`);
-  expect((await outboxify(['inbox', 'onLoan', '--accept', 'abcdef12'], { cwd })).code).toBe(2);
+  const { risks } = await run('inbox', '--transaction', 'onLoan', '--write');
+  expect((await outboxify(['inbox', '--transaction', 'onLoan'], { cwd })).stdout).toContain(`--accept ${risks.id}`);
+  expect((await outboxify(['inbox', '--transaction', 'onLoan', '--accept', 'abcdef12'], { cwd })).code).toBe(2);
   expect((await run('inbox', '--all', '--accept', risks.id)).results).toMatchObject([{ status: 'ready' }]);
   expect((await run('inbox', 'onLoan', '--write', '--accept', risks.id)).outcome).toBe('written');
   expect((await run('scan')).subscribers).toMatchObject([{ inbox: true }]);
@@ -125,5 +125,7 @@ new Worker('loans', async function onLoan({ data: { id } }) {
 });`;
   const { run } = await closedProject(script(subscriber, {}), ['bullmq', '@aws-sdk/lib-storage']);
   await run('migration', 'inbox', '--write');
-  expect((await run('inbox', 'onLoan')).questions).toMatchObject([{ id: expect.stringMatching(/^external:/) }]);
+  expect((await run('inbox', '--transaction', 'onLoan')).questions).toMatchObject([
+    { id: expect.stringMatching(/^external:/) },
+  ]);
 });
