@@ -1,88 +1,116 @@
-// Counts how many subscribers of real repositories get an inbox.
-//   npm run build && node bench/inbox.mjs [--sample 3] [--patches <folder>] <checkout>...
-// Of each checkout it draws up to `--sample` broker subscribers that write, always the same ones. It works on a copy.
-// A subscriber counts if its inbox passes the verification, after `migration outbox` and `migration inbox` with their join.
-// Questions get their first choice.
-import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
+// What a claim costs beside the same two statements by hand, as a ratio in one run, and how many connections it holds
+// during the work. See "Inboxes" in docs/measurements.md.
+//   npm run build && npm run test-tools && node bench/inbox.mjs [--stacks pg,mysql2,mongodb] [--rounds 40]
+// It starts its own databases. Exits with 1 if a ratio is above its limit, or a connection is held.
+import { fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { rmSync } from 'node:fs';
+import { register } from 'node:module';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { withHandlerPackages } from '../dist/src/rewrite/engine/handler-packages.js';
-import { prepareInbox } from '../dist/src/rewrite/execute.js';
-import { toPatch } from '../dist/src/workspace/patch.js';
-import { serviceOf } from '../dist/src/workspace/services.js';
-import { open, setUp } from './set-up.mjs';
+import { refuse, startKeeper } from './oracle-kit.mjs';
 
-const options = { sample: { type: 'string', default: '3' }, patches: { type: 'string' } };
-const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
-const missing = checkouts.find((folder) => !existsSync(folder));
-if (checkouts.length === 0 || missing !== undefined || !/^[1-9]\d*$/.test(values.sample)) {
-  console.error(`${missing === undefined ? '' : `There is no folder '${missing}'. `}Usage: node bench/inbox.mjs [--sample 3] [--patches <folder>] <checkout>...`);
-  process.exit(2);
-}
+register('./test-hooks.mjs', import.meta.url);
+const limit = 1.3;
+const callsPerTurn = 100;
+const workers = 20;
 
-const outcomes = [];
-for (const folder of checkouts) {
-  const copy = mkdtempSync(path.join(tmpdir(), 'outboxify-inbox-'));
-  try {
-    cpSync(folder, copy, { recursive: true, verbatimSymlinks: true });
-    await measure(copy, path.basename(path.resolve(folder)));
-  } catch (error) {
-    console.log(`crash\t${folder}\t${error.stack}`);
-    outcomes.push('crash');
-  } finally {
-    rmSync(copy, { recursive: true, force: true });
+/** `byHand` inserts a claim, and marks it as done. `countHeld` returns a gauge of the connections in use. */
+const stacks = {
+  pg: {
+    engine: 'postgresql',
+    open: (load, url) => new (load('pg').Pool)({ connectionString: url }),
+    async byHand(db, id) {
+      await db.query('INSERT INTO inbox (event_id, consumer, duplicates) VALUES ($1, $2, -1) ON CONFLICT DO NOTHING', [id, 'hand']);
+      await db.query('UPDATE inbox SET duplicates = 0, processed_at = now() WHERE event_id = $1 AND consumer = $2', [id, 'hand']);
+    },
+    countHeld: (db) => () => db.totalCount - db.idleCount,
+  },
+  mysql2: {
+    engine: 'mariadb',
+    open: (load, url) => load('mysql2/promise').createPool(url),
+    async byHand(db, id) {
+      const key = [id.replaceAll('-', ''), 'hand'];
+      await db.query('INSERT IGNORE INTO inbox (event_id, consumer, duplicates) VALUES (UNHEX(?), ?, -1)', key);
+      await db.query('UPDATE inbox SET duplicates = 0, processed_at = NOW(6) WHERE event_id = UNHEX(?) AND consumer = ?', key);
+    },
+    countHeld: ({ pool }) => () => pool._allConnections.length - pool._freeConnections.length,
+  },
+  mongodb: {
+    engine: 'mongodb',
+    tool: 'mongodb-6',
+    open: (load, url) => new (load('mongodb').MongoClient)(url),
+    async byHand(db, id) {
+      const [inbox, key] = [db.db().collection('inbox'), { event_id: id, consumer: 'hand' }];
+      await inbox.updateOne(key, { $setOnInsert: { duplicates: -1 }, $currentDate: { processed_at: true } }, { upsert: true });
+      await inbox.updateOne(key, { $set: { duplicates: 0 }, $currentDate: { processed_at: true } });
+    },
+    countHeld(db) {
+      let held = 0;
+      db.on('connectionCheckedOut', () => (held += 1)).on('connectionCheckedIn', () => (held -= 1));
+      return () => held;
+    },
+  },
+};
+
+const known = Object.keys(stacks).join();
+const { values } = parseArgs({ options: { stacks: { type: 'string', default: known }, rounds: { type: 'string', default: '40' } } });
+if (process.send === undefined) await main();
+else process.send(await measure((await once(process, 'message'))[0]), () => process.exit());
+
+async function main() {
+  const names = values.stacks.split(',');
+  if (!names.every((name) => name in stacks)) refuse(`--stacks is '${values.stacks}'. Choose from ${known}.`);
+  if (!/^[1-9]\d*$/.test(values.rounds)) refuse(`--rounds is '${values.rounds}'. Give a positive whole number.`);
+  const ask = await startKeeper();
+  let isWithinLimits = true;
+  for (const name of names) {
+    const url = await ask(stacks[name].engine.replace('postgresql', 'postgres'));
+    const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2));
+    child.on('exit', (code) => code !== 0 && process.exit(2));
+    child.send({ name, url });
+    const [{ byHandMs, ratio, held }] = await once(child, 'message');
+    console.log(`${name}: by hand ${byHandMs.toFixed(2)} ms; a claim ${ratio.toFixed(2)} times that; ${workers} jobs at work hold ${held} connections`);
+    isWithinLimits &&= ratio <= limit && held === 0;
   }
-}
-const counts = {};
-for (const outcome of outcomes) counts[outcome] = (counts[outcome] ?? 0) + 1;
-const { automatic = 0, asks = 0 } = counts;
-const share = (count) => (count / Math.max(outcomes.length, 1)).toFixed(2);
-console.log(JSON.stringify({ subscribers: outcomes.length, automatic: share(automatic), withAnswers: share(automatic + asks), counts }));
-
-async function measure(copy, repository) {
-  const drawn = drawAndSetUp(copy);
-  const input = drawn.length === 0 ? null : open(copy);
-  for (const { file, line, bus, index, wasAsked } of drawn) {
-    const subscriber = input.analysis.result.subscribers.filter((each) => each.file === file)[index];
-    const { outcome, detail, changes } = await attempt(input, subscriber, {});
-    const name = `${repository} ${file}:${line}`;
-    outcomes.push(outcome === 'automatic' && wasAsked ? 'asks' : outcome);
-    console.log(`${outcomes.at(-1)}\t${name} (${bus})\t${detail}`);
-    if (values.patches === undefined || changes.length === 0) continue;
-    mkdirSync(values.patches, { recursive: true });
-    writeFileSync(path.join(values.patches, `${name.replace(/[^\w.-]+/g, '_')}.patch`), toPatch(changes));
-  }
+  process.exit(isWithinLimits ? 0 : 1);
 }
 
-/** The join moves lines, so each subscriber comes with its index in its file. */
-function drawAndSetUp(copy) {
-  const { workspace, config, analysis } = open(copy);
-  const { subscribers } = analysis.result;
-  const services = withHandlerPackages(workspace, config.services, analysis);
-  const asked = new Map();
-  return draw(subscribers).map((subscriber) => {
-    const service = serviceOf(services, subscriber.file);
-    if (!asked.has(service)) asked.set(service, ['outbox', 'inbox'].map((role) => setUp(workspace, service, role).wasAsked).includes(true));
-    const index = subscribers.filter(({ file }) => file === subscriber.file).indexOf(subscriber);
-    return { ...subscriber, index, wasAsked: asked.get(service) };
-  });
+async function measure({ name, url }) {
+  const { joined, placeRuntime } = await import('../test/drivers/runtime.ts');
+  const { createDatabase } = await import('../test/drivers/server.ts');
+  const { engine, tool, open, byHand, countHeld } = stacks[name];
+  const runtime = joined(placeRuntime(name, engine, tool));
+  const database = await createDatabase(engine, url);
+  const db = runtime.join(open(runtime.load, database.url));
+  const readHeld = countHeld(db);
+  const claim = (eventId, work) => {
+    const job = { id: eventId, name: 'greet', queueName: 'mail', timestamp: 1, processedOn: 2, stalledCounter: 0, data: {} };
+    return runtime.skipDuplicates('claim', { ...job, opts: { eventId, eventFor: 'mail/greet' } }, work);
+  };
+  const turns = [];
+  for (let round = 0; round < Number(values.rounds); round++)
+    turns.push([await time((id) => byHand(db, id)), await time((id) => claim(id, () => undefined))]);
+
+  const atWork = [];
+  const hold = (resolve) => atWork.push(resolve) === workers && atWork.forEach((each) => each(readHeld()));
+  const [held] = await Promise.all(Array.from({ length: workers }, () => claim(randomUUID(), () => new Promise(hold))));
+  const recorded = (await database.rows('inbox')).filter((row) => row.consumer === 'claim' && row.duplicates === 0);
+  if (recorded.length !== turns.length * callsPerTurn + workers) refuse(`Only ${recorded.length} claims were recorded.`);
+  await (db.end ?? db.close).call(db);
+  await database.drop();
+  rmSync(runtime.folder, { recursive: true });
+  return { byHandMs: median(turns.map(([hand]) => hand)), ratio: median(turns.map(([hand, ours]) => ours / hand)), held };
 }
 
-function draw(subscribers) {
-  const hash = ({ file, line }) => createHash('sha256').update(`${file} ${line}`).digest('hex');
-  const distinct = new Map(subscribers.filter(({ writes, inbox }) => writes && !inbox).map((each) => [hash(each), each]));
-  return [...distinct].sort(([a], [b]) => a.localeCompare(b)).slice(0, Number(values.sample)).map(([, each]) => each);
+/** Returns the milliseconds of one call. */
+async function time(call) {
+  const start = performance.now();
+  for (let at = 0; at < callsPerTurn; at++) await call(randomUUID());
+  return (performance.now() - start) / callsPerTurn;
 }
 
-async function attempt(input, subscriber, answers) {
-  if (subscriber === undefined) return { outcome: 'lost-by-set-up', detail: '', changes: [] };
-  const { changes, reasons, questions = [] } = await prepareInbox(input, subscriber, { answers });
-  const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
-  if (changes.length > 0) return { outcome: kinds.length === 0 ? 'automatic' : 'asks', detail: kinds.join(' '), changes };
-  const reason = reasons.find(({ code }) => code !== 'unanswered');
-  if (reason !== undefined) return { outcome: reason.code, detail: reason.message, changes };
-  if (questions.every(({ id }) => id in answers)) return { outcome: 'unanswerable', detail: questions[0]?.id ?? '', changes };
-  return attempt(input, subscriber, { ...answers, ...Object.fromEntries(questions.map(({ id, choices }) => [id, choices[0].value])) });
+function median(numbers) {
+  return numbers.toSorted((a, b) => a - b)[Math.floor(numbers.length / 2)];
 }
