@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Doctrine;
 
 use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Schema\DefaultSchemaManagerFactory;
 use Doctrine\ORM\EntityManagerInterface;
 use Psr\Log\LoggerInterface;
 use Symfony\Component\EventDispatcher\EventSubscriberInterface;
@@ -133,6 +134,10 @@ final class ClaimConnection implements EventSubscriberInterface
             }
             $configuration = clone $main->getConfiguration();
             $configuration->setAutoCommit(true);
+            // DBAL 3.6 reports a deprecation without one.
+            if (class_exists(DefaultSchemaManagerFactory::class)) {
+                $configuration->setSchemaManagerFactory(new DefaultSchemaManagerFactory());
+            }
             // The driver has the application's middleware. Before DBAL 4, listeners may set up a session too.
             $this->connection = new Connection(
                 $params,

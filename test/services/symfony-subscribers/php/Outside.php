@@ -4,7 +4,7 @@ declare(strict_types=1);
 
 namespace Acme\Shop\Subscribers;
 
-use Doctrine\DBAL\Connection;
+use Doctrine\DBAL\Driver\Connection;
 use Doctrine\ORM\EntityManagerInterface;
 
 /** What a subscriber calls outside its database. It keeps a journal, with the rows that another connection sees. */
@@ -26,8 +26,8 @@ final class Outside
     {
         $this->lastCall = $name;
         $main = $this->em->getConnection();
-        $this->observer ??= new Connection($main->getParams(), $main->getDriver(), $main->getConfiguration());
-        $rows = $this->observer->fetchOne('SELECT COUNT(*) FROM purchase');
+        $this->observer ??= $main->getDriver()->connect($main->getParams());
+        $rows = $this->observer->query('SELECT COUNT(*) FROM purchase')->fetchOne();
         $line = "$name, $rows rows, level {$main->getTransactionNestingLevel()}\n";
         file_put_contents(getenv('WORK_DIR').'/trial-journal', $line, \FILE_APPEND);
         $this->disturb?->__invoke($this->calls++);
