@@ -24,15 +24,34 @@ export const fifthPackageRelease: Release = { ...fifthRelease, folder: path.join
 export const sixthRelease: Release = { version: '0.6.0', folder: path.resolve('fixtures/release-0.6.0') };
 export const sixthSymfonyRelease: Release = { ...sixthRelease, folder: path.join(sixthRelease.folder, 'symfony') };
 export const sixthPackageRelease: Release = { ...sixthRelease, folder: path.join(sixthRelease.folder, 'package') };
+export const seventhRelease: Release = { version: '0.7.0', folder: path.resolve('fixtures/release-0.7.0') };
+export const seventhSymfonyRelease: Release = {
+  ...seventhRelease,
+  folder: path.join(seventhRelease.folder, 'symfony'),
+};
+export const seventhPackageRelease: Release = {
+  ...seventhRelease,
+  folder: path.join(seventhRelease.folder, 'package'),
+};
+export const movedRelease: Release = { ...seventhRelease, folder: path.join(seventhRelease.folder, 'moved') };
 
 /** The releases of the Node project. Each also has `surface/`. */
-export const releases = [firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease];
+export const releases = [
+  firstRelease,
+  secondRelease,
+  thirdRelease,
+  fourthRelease,
+  fifthRelease,
+  sixthRelease,
+  seventhRelease,
+];
 export const symfonyReleases = [
   symfonyRelease,
   thirdSymfonyRelease,
   fourthSymfonyRelease,
   fifthSymfonyRelease,
   sixthSymfonyRelease,
+  seventhSymfonyRelease,
 ];
 
 /** Quiet scopes, which came with 0.5.0, keep the id out of the body. */

@@ -9,7 +9,7 @@ import { resolveServices } from '../../src/workspace/services.js';
 import { forgetRuntimes } from '../new-process.js';
 import { runOk } from './command-line.js';
 import { exportedNames } from './exported-names.js';
-import { copyProject, editFile, readText, sixthRelease } from './fixture.js';
+import { copyProject, editFile, movedRelease, readText, seventhRelease, sixthRelease } from './fixture.js';
 import { isRemoved } from './removed-exports.js';
 import { compile } from './updated-project.js';
 
@@ -42,6 +42,22 @@ test('update moves a copy of 0.6.0 into folders, and its old paths keep their ex
   const { withOutbox, openFrame } = load('./scope.js');
   const options = { stage: 'outbox-only', events: [] };
   expect(await withOutbox(options, async () => openFrame().options.events)).toBe(options.events);
+});
+
+test.each([
+  ['wrote', seventhRelease],
+  ['moved, with its forwarders', movedRelease],
+])('update keeps the paths and exports of a copy that 0.7.0 %s', async (_, release) => {
+  const project = copyProject({ release });
+  const runtime = path.join(project, 'src/outbox/runtime');
+  const files = globSync('**/*.ts', { cwd: runtime });
+  const listExports = () =>
+    files.flatMap((file) => exportedNames(path.join(runtime, file)).map((name) => `${file} ${name}`));
+  const released = listExports();
+  expect(await runOk(project, ['update', '--write'])).toMatchObject({ reasons: [] });
+  const kept = new Set(listExports());
+  expect(released.length).toBeGreaterThan(300);
+  expect(released.filter((each) => !kept.has(each))).toEqual([]);
 });
 
 test("files that a rewrite adds to a copy of 0.6.0 before its update use that copy's scope", async () => {

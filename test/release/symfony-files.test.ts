@@ -12,6 +12,7 @@ import {
   readCutOver,
   readOriginals,
   readText,
+  seventhSymfonyRelease,
   sixthSymfonyRelease,
   symfonyRelease as release,
   thirdSymfonyRelease,
@@ -26,6 +27,7 @@ describe.each([
   ['0.4.0', 'as it is', fourthSymfonyRelease],
   ['0.5.0', 'as it is', fifthSymfonyRelease],
   ['0.6.0', 'as it is', sixthSymfonyRelease],
+  ['0.7.0', 'as it is', seventhSymfonyRelease],
 ])('the Symfony project of %s, %s,', (_, state, release) => {
   async function open(): Promise<string> {
     const project = copyProject({ release });

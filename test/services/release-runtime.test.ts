@@ -15,6 +15,7 @@ import {
   readCutOver,
   restoreDatabase,
   secondRelease,
+  seventhRelease,
   sharedRelease,
   sixthRelease,
   thirdRelease,
@@ -42,7 +43,10 @@ async function start(release: Release, folder: string): Promise<RunningService> 
   return running;
 }
 
-const releases = [...repetitions(thirdRelease, fourthRelease, fifthRelease), ...withoutRerun(sixthRelease)];
+const releases = [
+  ...repetitions(thirdRelease, fourthRelease, fifthRelease, sixthRelease),
+  ...withoutRerun(seventhRelease),
+];
 
 for (const release of releases) describeJsonOutput(release, database);
 
@@ -101,7 +105,7 @@ describe.skipIf(!database.available).each(releases)('the project of $version aft
 it
   .skipIf(!database.available)
   .each([
-    ...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease, sixthRelease),
+    ...repetitions(firstRelease, secondRelease, thirdRelease, fifthRelease, sixthRelease, seventhRelease),
     ...withoutRerun(fourthRelease),
   ])(
   'the project of $version with every form of rewrite compiles after update, and its events arrive once',

@@ -1,4 +1,11 @@
-import { fifthRelease, fourthRelease, secondRelease, sixthRelease, thirdRelease } from '../release/fixture.js';
+import {
+  fifthRelease,
+  fourthRelease,
+  secondRelease,
+  seventhRelease,
+  sixthRelease,
+  thirdRelease,
+} from '../release/fixture.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
 import { describeStoredFiles } from '../release/stored-files.js';
 import { describeStoredRows } from '../release/stored-rows.js';
@@ -7,8 +14,8 @@ import { freshDatabase } from './service.js';
 const database = await freshDatabase();
 
 for (const release of [
-  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease),
-  ...withoutRerun(sixthRelease),
+  ...repetitions(secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease),
+  ...withoutRerun(seventhRelease),
 ]) {
   describeStoredFiles(release);
   describeStoredRows(release, database, {

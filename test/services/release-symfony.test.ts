@@ -16,6 +16,7 @@ import {
   query,
   readCutOver,
   restoreDatabase,
+  seventhSymfonyRelease,
   sixthSymfonyRelease,
   symfonyRelease,
   symfonyReleases,
@@ -94,8 +95,8 @@ const lacksServices = !php.available || !oldPhp.available || !rabbitmq.available
 describe
   .skipIf(lacksServices)
   .each([
-    ...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease),
-    ...withoutRerun(sixthSymfonyRelease),
+    ...repetitions(symfonyRelease, thirdSymfonyRelease, fourthSymfonyRelease, fifthSymfonyRelease, sixthSymfonyRelease),
+    ...withoutRerun(seventhSymfonyRelease),
   ])('the Symfony project of $version', (release) => {
   it('takes a further rewrite in one transaction and an inbox without update, and runs', async () => {
     const app = await openApp(release, { phpPath: oldPhp.url });

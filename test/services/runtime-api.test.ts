@@ -8,18 +8,22 @@ import { beforeAll, expect, test } from 'vitest';
 import { tarball } from '../cli/tarball.js';
 import { temporaryProject } from '../project.js';
 import { exportedNames } from '../release/exported-names.js';
-import { sixthPackageRelease } from '../release/fixture.js';
+import { readJson, seventhPackageRelease, sixthPackageRelease } from '../release/fixture.js';
 import { isRemoved } from '../release/removed-exports.js';
 import { copyPackedRuntime } from './packed-runtime.js';
 
+const releases = [sixthPackageRelease, seventhPackageRelease];
 const root = temporaryProject({});
 const installed = (name) => path.join(root, name, 'node_modules/@outboxify/runtime');
 
 beforeAll(async () => {
   await copyPackedRuntime(root);
   symlinkSync(path.resolve('node_modules'), path.join(root, 'node_modules'), 'junction');
-  const released = path.join(sixthPackageRelease.folder, 'project/outboxify-runtime-0.6.0.tgz');
-  for (const [name, file] of Object.entries({ released, current: path.join(root, tarball) })) {
+  const released = releases.map(({ version, folder }) => [
+    version,
+    path.join(folder, `project/outboxify-runtime-${version}.tgz`),
+  ]);
+  for (const [name, file] of [...released, ['current', path.join(root, tarball)]]) {
     mkdirSync(installed(name), { recursive: true });
     execFileSync('tar', ['-xzf', file, '--strip-components=1', '-C', installed(name)]);
   }
@@ -37,11 +41,16 @@ const listValues = `
       if (value !== undefined && !/^(?:default|__esModule|module.exports)$/.test(name)) found.push([module, name, typeof value]);
   process.stdout.write(JSON.stringify(found), () => process.exit());`;
 
-test('the package has the paths, values and types of 0.6.0', () => {
-  const modules = globSync('**/*.js', { cwd: path.join(installed('released'), 'dist'), ignore: ['check/main.js'] }).map(
-    (file) => file.slice(0, -3),
-  );
-  const [released, current] = ['released', 'current'].map((name) => [
+test.each(releases)('the package has the paths, values and types of $version', ({ version }) => {
+  const { exports } = readJson(installed(version), 'package.json');
+  const hidden = Object.keys(exports)
+    .filter((key) => exports[key] === null)
+    .map((key) => `${key.slice(2)}*`);
+  const modules = globSync('**/*.js', {
+    cwd: path.join(installed(version), 'dist'),
+    ignore: ['check/main.js', ...hidden],
+  }).map((file) => file.slice(0, -3));
+  const [released, current] = [version, 'current'].map((name) => [
     ...JSON.parse(
       execFileSync(process.execPath, ['--input-type=module', '-e', listValues, ...modules], {
         cwd: path.join(root, name),

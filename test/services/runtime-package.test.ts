@@ -20,6 +20,7 @@ import {
   readCutOver,
   readText,
   restoreDatabase,
+  seventhPackageRelease,
   sixthPackageRelease,
 } from '../release/fixture.js';
 import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
@@ -305,6 +306,52 @@ orders.queue.waitUntilReady().then(require('./src/outbox').recoverOnce).then(() 
       ({ length }) => length === 0,
       60_000,
     );
+  },
+);
+
+it('opens the answers and undo records of 0.7.0', async () => {
+  skipRerun();
+  const root = copyProject({ release: seventhPackageRelease });
+  await runOk(root, ['check']);
+  // Without the stored answer `harmless`, this would ask about the gap.
+  expect(await runOk(root, ['rewrite', 'giveOrder', '--to', 'dual-publish'])).toMatchObject({ outcome: 'dry-run' });
+  await runOk(root, ['inbox', 'bill', '--undo', '--write']);
+  for (const handler of ['repeatOrder', 'importOrder', 'placeOrder'])
+    await runOk(root, ['rewrite', handler, '--undo', '--write']);
+  // The pool stays joined. The publish that `publish-first` has moved is back in its place.
+  const readHandlers = (folder: string, file: string): string =>
+    readText(folder, file).replace(/^[^]*?(?=async function)/, '');
+  expect(readHandlers(root, 'src/orders.js')).toBe(
+    readHandlers(seventhPackageRelease.folder, 'originals/src/orders.js'),
+  );
+});
+
+it.skipIf(!released.available || !redis.available)(
+  'updates the service of 0.7.0, whose relay still sends a second copy, which its inbox skips',
+  async () => {
+    skipRerun();
+    const root = copyProject({ release: seventhPackageRelease });
+    await runOk(root, ['update', '--write']);
+    unpack(root);
+    for (const name of ['bullmq', 'ioredis', 'knex', 'pg'])
+      symlinkSync(path.resolve('node_modules', name), path.join(root, 'node_modules', name), 'junction');
+    writeFileSync(path.join(root, 'node_modules/order-stats.js'), 'exports.sendSample = async () => {};');
+    await restoreDatabase(released.url, seventhPackageRelease);
+    const broker = await ownBroker('redis');
+    onTestFinished(() => broker.remove());
+    const script = `const orders = require('./src/orders');
+orders.startWorker();
+orders.placeOrder(2).then(() => orders.importOrder(3)).then(() => orders.repeatOrder(4));`;
+    const env = { DATABASE_URL: released.url, REDIS_URL: broker.url };
+    const child = spawn(process.execPath, ['-e', script], { cwd: root, env, stdio: 'ignore' });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await eventually(
+      () => query(released.url, 'SELECT 1 FROM inbox WHERE duplicates > 0'),
+      ({ length }) => length === 4,
+      60_000,
+    );
+    const bills = await query<{ order_id: number }>(released.url, 'SELECT order_id FROM bills ORDER BY 1');
+    expect(bills.map((row) => row.order_id)).toEqual([1, 2, 3, 4]);
   },
 );
 
