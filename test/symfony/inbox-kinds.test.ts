@@ -42,8 +42,7 @@ it('finds a write outside a claim', async () => {
 it("names the project's own inbox that has no claim, and still gives it the transaction", async () => {
   const own = php('class OwnInbox implements \\App\\Outbox\\InboxInterface { public function handleOnce() {} }');
   const shop = openInbox(FLUSH, { files: { 'tests/OwnInbox.php': own } });
-  expect((await shop.rewrite(subject, 'inbox', { transaction: false })).reasons).toMatchObject([
-    { code: 'no-inbox', message: expect.stringContaining("'tests/OwnInbox.php'") },
-  ]);
-  expect(outcomeOf(await shop.rewrite(subject, 'inbox'))).toBe('');
+  const { followUps } = await shop.rewrite(subject, 'inbox', { transaction: false });
+  expect(followUps).toContainEqual(expect.stringMatching(/^Warning: .*'tests\/OwnInbox.php'/));
+  expect(shop.read('Subject')).toContain('->handleOnce(');
 });

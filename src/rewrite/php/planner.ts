@@ -4,6 +4,7 @@
  * writes in one transaction. The explicit form spells the transaction out in the handler.
  */
 import { isMail, OUTBOX, type Finding, type Subscriber } from '../../core/finding.js';
+import { note } from '../../core/note.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { chooseInbox, INBOX_CLAIM } from '../engine/inbox-kind.js';
@@ -26,7 +27,7 @@ import { findPhpScopesWithoutOutcome, planMissingOutcomes } from './quiet/releas
 import { withProtection } from './shared/capture/scope.js';
 import { needsOnlyTransaction } from './shared/rules/own-database.js';
 import { idOf, type Plan } from './shared/rules/plan-state.js';
-import { canHoldCommits } from './shared/rules/runtime.js';
+import { canHoldCommits, explainWhyNoClaim } from './shared/rules/runtime.js';
 import { PhpCode } from './shared/trace/code.js';
 
 /** The one codemod whose result calls no generated code. */
@@ -60,17 +61,23 @@ export function planPhpInbox(subscriber: Subscriber, context: CodemodContext): P
   });
   if (reason !== null) return { codemod: INBOX_CODEMOD, result: { kind: 'skip', reason } };
   const code = new PhpCode(context);
-  return chooseInbox(
-    {
-      transaction: () => ({
-        codemod: INBOX_CODEMOD,
-        result: guarded(() => planInboxScope(planFor(subscriber, context), subscriber)),
-      }),
-      isPlain: () => isPlainWork(code, subscriber),
-      claim: () => ({ codemod: INBOX_CLAIM, result: guarded(() => planInboxClaim(code, subscriber)) }),
-    },
-    context,
-  );
+  const transaction = (): Planned => ({
+    codemod: INBOX_CODEMOD,
+    result: guarded(() => planInboxScope(planFor(subscriber, context), subscriber)),
+  });
+  const claim = (): Planned => {
+    const obstacle = explainWhyNoClaim(code);
+    if (obstacle !== null) return inPlaceOfClaim(transaction(), obstacle);
+    return { codemod: INBOX_CLAIM, result: guarded(() => planInboxClaim(code, subscriber)) };
+  };
+  return chooseInbox({ transaction, claim, isPlain: () => isPlainWork(code, subscriber) }, context);
+}
+
+/** A service that cannot claim gets the transaction, as it did from earlier releases, and is told why. */
+function inPlaceOfClaim({ codemod, result }: Planned, obstacle: string): Planned {
+  if (result.kind !== 'edits') return { codemod, result };
+  const warning = note('warning', `This inbox is one transaction around all of the work. ${obstacle}`);
+  return { codemod, result: { ...result, followUps: [...result.followUps, warning] } };
 }
 
 function planFor(subject: Plan['subject'], context: CodemodContext): Plan {

@@ -11,7 +11,6 @@ import { Verdict, type Decision } from '../../engine/verdict.js';
 import { blocked, isBlocked, readFunction, toResult } from '../shared/capture/scope.js';
 import { Injector } from '../shared/edits/injection.js';
 import type { Plan } from '../shared/rules/plan-state.js';
-import { requireClaims } from '../shared/rules/runtime.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
 import { checkMovable, planCaptures, wrapRegion } from '../shared/source/closure.js';
 import { Imports } from '../shared/source/imports.js';
@@ -35,8 +34,9 @@ $this->inbox->skipDuplicates('service.name', $message, function () use ($message
 /** Asks under a claim's ids. Its questions are facts about the project, so an answer to another rewrite counts too. */
 class ClaimVerdict extends Verdict {
   override decide(question: Decision): string {
-    const isAnswered = this.answerTo(question.id) !== undefined;
-    return super.decide(isAnswered ? question : { ...question, id: toClaimQuestionId(question.id) });
+    // Such an answer is not listed as used: given with this command, it asks for the transaction.
+    const known = question.choices.find(({ value }) => value === this.answerTo(question.id));
+    return known?.value ?? super.decide({ ...question, id: toClaimQuestionId(question.id) });
   }
 }
 
@@ -47,7 +47,7 @@ export function planInboxClaim(code: PhpCode, subscriber: Subscriber): CodemodRe
   const handler = readFunction(plan, subscriber.span);
   if (handler === null) return blocked(plan, SNIPPET);
   const region = toRegion(handler.file, handler.node, bodyOf(handler.node));
-  const message = checkSignature(plan, handler, subscriber, 'skipDuplicates');
+  const message = checkSignature(plan, handler, subscriber);
   if (region === null || message === null) return blocked(plan, SNIPPET);
 
   checkMovable(region, verdict);
@@ -57,7 +57,6 @@ export function planInboxClaim(code: PhpCode, subscriber: Subscriber): CodemodRe
   const captures = planCaptures(region, { takesReference: referenceTakers(code.project), mayReturn: false }, verdict);
   const edits = [...injector.edits(imports), ...wrapRegion(region, captures, [{ open, close: ')' }])];
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'inbox');
-  if (verdict.reasons.length === 0) requireClaims(plan);
   if (isBlocked(plan)) return blocked(plan, SNIPPET);
   return toResult(plan, [...imports.edits(), ...edits], [], NOTES);
 }

@@ -61,7 +61,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   if (isAsked && askAboutEffect(plan, region !== null && !publishes) === 'idempotent')
     return isBlocked(plan) ? blocked(plan, SNIPPET) : markIdempotent(plan, handler, 'a second delivery does no harm');
   if (lateFlush !== null) verdict.refuse('transaction-handed-in', lateFlush);
-  const message = checkSignature(plan, handler, subscriber, 'handleOnce');
+  const message = checkSignature(plan, handler, subscriber);
   if (region === null || message === null) return blocked(plan, SNIPPET);
 
   checkMails(plan, steps);

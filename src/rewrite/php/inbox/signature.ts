@@ -15,12 +15,7 @@ const CONSUMER_LENGTH = 190;
  * Checks that the handler's signature allows an inbox. Returns its message parameter, or null if it has none or no
  * body.
  */
-export function checkSignature(
-  plan: Plan,
-  handler: Located,
-  subscriber: Subscriber,
-  method: 'handleOnce' | 'skipDuplicates',
-): string | null {
+export function checkSignature(plan: Plan, handler: Located, subscriber: Subscriber): string | null {
   const { code, verdict } = plan;
   const { file, node } = handler;
   const [parameter, ...more] = parametersOf(node);
@@ -32,12 +27,12 @@ export function checkSignature(
   if (isBatch)
     verdict.refuse(
       'acknowledge-in-span',
-      `${who} handles messages in batches. Call '${method}' for each job in 'process', by hand.`,
+      `${who} handles messages in batches. Call 'handleOnce' for each job in 'process', by hand.`,
     );
   if (subscriber.bus !== 'messenger')
     verdict.refuse(
       'no-codemod',
-      `${who} gets its messages from '${subscriber.bus}'. Call '${method}' by hand with the decoded event, and acknowledge after it.`,
+      `${who} gets its messages from '${subscriber.bus}'. Call 'skipDuplicates' or 'handleOnce' by hand with the decoded event, and acknowledge after it.`,
     );
   const type = sourceOf(file, fieldOf(node, 'return_type'));
   if (type !== '' && !/^(?:void|mixed|\?.*)$|\bnull\b/i.test(type))

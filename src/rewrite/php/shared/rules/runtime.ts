@@ -7,6 +7,7 @@ import { hasSymfonyCode } from '../../../../scaffold/common/php-application.js';
 import { readClass } from '../../../../scaffold/common/php-layout.js';
 import { composerVersion } from '../../../../workspace/composer.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
+import type { PhpCode } from '../trace/code.js';
 import type { Plan } from './plan-state.js';
 
 /**
@@ -21,7 +22,7 @@ export function hasCurrentScopes({ code: { context } }: Plan): boolean {
  * method, so a team's own implementation may lack one.
  */
 function findImplementationWithout(
-  { code: { project, context } }: Plan,
+  { code: { project, context } }: Pick<Plan, 'code'>,
   method: string,
   contract = 'OutboxInterface',
 ): string | undefined {
@@ -69,17 +70,14 @@ export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcom
     );
 }
 
-/** Refuses if the generated inbox, or the project's own implementation of its interface, has no `skipDuplicates`. */
-export function requireClaims(plan: Plan): void {
-  const { workspace, service, advise } = plan.code.context;
-  const lacking = findImplementationWithout(plan, 'skipDuplicates', 'InboxInterface');
-  if (!supports(workspace, service, 'claims') || (lacking !== undefined && plan.code.isGenerated(lacking)))
-    plan.verdict.refuse('no-inbox', `The code in '${service.outbox}' lacks 'skipDuplicates'. ${advise('update')}`);
-  else if (lacking !== undefined)
-    plan.verdict.refuse(
-      'no-inbox',
-      `'${lacking}' implements 'InboxInterface' without the method 'skipDuplicates', which this rewrite calls. Add it, or use '--transaction'.`,
-    );
+/** Returns why the generated inbox, or the project's own implementation of its interface, cannot claim; or null. */
+export function explainWhyNoClaim(code: PhpCode): string | null {
+  const { workspace, service, advise } = code.context;
+  const lacking = findImplementationWithout({ code }, 'skipDuplicates', 'InboxInterface');
+  if (!supports(workspace, service, 'claims') || (lacking !== undefined && code.isGenerated(lacking)))
+    return `A claim would leave the work as it is, but needs a newer runtime. ${advise('update')}`;
+  if (lacking === undefined) return null;
+  return `A claim would leave the work as it is, but needs the method 'skipDuplicates' in '${lacking}'.`;
 }
 
 /** Refuses generated code that is too old, or lacks a file. */
