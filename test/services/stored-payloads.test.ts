@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { defaultTables } from '../../src/sql/tables.js';
@@ -165,9 +165,11 @@ describe.each(['postgresql', 'mysql', ...repetitions('mariadb'), 'mongodb'] as c
     // Without a route, none of these rows is the service's own.
     await ops(stack, ['cut-over'], { OUTBOX_CLEAR_SENT: 'on' });
     expect(JSON.stringify(await stack.read())).toContain('secret');
-    mkdirSync(path.join(stack.root, 'src/outbox'), { recursive: true });
-    for (const [file, text] of Object.entries(routesFor('mail'))) writeFileSync(path.join(stack.root, file), text);
-    await ops(stack, ['cut-over', '--before', cutOverAt.toISOString()], { OUTBOX_CLEAR_SENT: 'on' });
+    const root = temporaryProject({ 'package.json': '{}', ...routesFor('mail') });
+    // `ops` loads MongoDB's driver from the project.
+    if (name === 'mongodb')
+      symlinkSync(path.join(stack.root, 'node_modules'), path.join(root, 'node_modules'), 'junction');
+    await ops({ ...stack, root }, ['cut-over', '--before', cutOverAt.toISOString()], { OUTBOX_CLEAR_SENT: 'on' });
     expect(JSON.stringify(await stack.read())).not.toContain('secret');
     const sent = await relay(stack, 3, { cutOverAt, order: 'aggregate' });
     expect(sent.map(({ payload }) => payload)).toEqual(['"1"', '"2"', '"3"']);

@@ -3,6 +3,12 @@ import { unnotedTexts } from '../../plan/cut-over.js';
 import { printable } from '../../report/text.js';
 import { outcomeOf, type OpsRun } from './index.js';
 
+/** A cut-over covers the rows of these types from before this instant. */
+interface Extent {
+  readonly instant: string;
+  readonly types: readonly string[];
+}
+
 /** Returns how many rows a run with these options still has to change. */
 export function countLeft({ options }: OpsRun, { sent, missed, unnoted }: Backlog): number {
   return sent + missed + (options.unnoted === undefined ? 0 : unnoted);
@@ -14,7 +20,7 @@ export function printPlan(run: OpsRun, { instant, backlog }: CutOverPlan, types:
   const { close, deliver } = sortBacklog(run.options.unnoted ?? null);
   const sum = (kinds: readonly (keyof Backlog)[]): number => kinds.reduce((total, kind) => total + backlog[kind], 0);
   const result = { marked: sum(close), handedOver: sum(deliver), rest: backlog };
-  if (run.options.format === 'json') return printJson(run, instant, result, types);
+  if (run.options.format === 'json') return printJson(run, { instant, types }, result);
   if (types.length === 0) return printNoRoute(run);
   out.print(`${result.marked} pending rows from before ${instant} would be marked as sent by the direct publish.`);
   if (result.handedOver > 0)
@@ -26,9 +32,9 @@ export function printPlan(run: OpsRun, { instant, backlog }: CutOverPlan, types:
   );
 }
 
-export function printResult(run: OpsRun, instant: string, result: CutOverResult, types: readonly string[]): void {
+export function printResult(run: OpsRun, { instant, types }: Extent, result: CutOverResult): void {
   const { out } = run.context;
-  if (run.options.format === 'json') return printJson(run, instant, result, types);
+  if (run.options.format === 'json') return printJson(run, { instant, types }, result);
   if (types.length === 0) return printNoRoute(run);
   const { marked, handedOver, rest } = result;
   const left = countLeft(run, rest);
@@ -62,12 +68,7 @@ function printUnnoted({ context: { out }, options }: OpsRun, { unnoted }: Backlo
   );
 }
 
-function printJson(
-  run: OpsRun,
-  instant: string,
-  { marked, handedOver, rest }: CutOverResult,
-  types: readonly string[],
-): void {
+function printJson(run: OpsRun, { instant, types }: Extent, { marked, handedOver, rest }: CutOverResult): void {
   const unnoted = run.options.unnoted === undefined ? rest.unnoted : 0;
   const result = { instant, rows: marked, left: countLeft(run, rest), handedOver, unnoted, types };
   run.context.out.print(JSON.stringify({ action: 'cut-over', outcome: outcomeOf(run), ...result }, null, 2));

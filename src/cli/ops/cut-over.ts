@@ -46,7 +46,7 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   }
   // A record would fix the instant for the routes that the service gets later.
   if (ownTypes.length === 0) {
-    printResult(run, plan.instant, { marked: 0, handedOver: 0, rest: plan.backlog }, ownTypes);
+    printResult(run, { instant: plan.instant, types: ownTypes }, { marked: 0, handedOver: 0, rest: plan.backlog });
     return exitCode.ok;
   }
   // Marked rows cannot be taken back, so git is checked first.
@@ -66,7 +66,7 @@ export async function runCutOver(run: OpsRun): Promise<ExitCode> {
   );
   const isRecorded = last !== undefined && (last.details['unnoted'] ?? 0) === result.rest.unnoted;
   if (result.marked + result.handedOver > 0 || !isRecorded) await record(run, instant, result);
-  printResult(run, instant, result, ownTypes);
+  printResult(run, { instant, types: ownTypes }, result);
   return countLeft(run, result.rest) > 0 ? exitCode.findings : exitCode.ok;
 }
 
