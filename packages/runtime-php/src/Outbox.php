@@ -342,7 +342,7 @@ class Outbox implements OutboxInterface
         if ($alsoSends && RecoveryMode::recovers()) {
             $destination->server = $this->servers?->describe($destination->transports);
         }
-        $note = $alsoSends && null !== $notes ? self::firstNote($destination) : null;
+        $note = $alsoSends && null !== $notes ? self::firstNote($envelope, $destination) : null;
         $insert = fn(): EventIdStamp => $this->insertWithFreeId($envelope, $destination, $note);
         $stamp = $isQuiet ? $insert() : $this->transactions->storeMessage($insert);
         $this->legacySends?->watch(
@@ -360,12 +360,13 @@ class Outbox implements OutboxInterface
         return $envelope->withoutAll(EventIdStamp::class)->with($stamp);
     }
 
-    private static function firstNote(Destination $destination): ?string
+    private static function firstNote(Envelope $envelope, Destination $destination): ?string
     {
         return match (true) {
             [] !== $destination->transports => LegacyNotes::NOT_CONFIRMED,
             !RecoveryMode::recovers() => null,
             null !== $destination->port => LegacyNotes::NOT_CONFIRMED,
+            RecoveryMode::repeats($envelope->getMessage()::class) => null,
             // Messenger handles a message without a transport in this process, where no send is seen.
             default => LegacyNotes::CANNOT_BE_CONFIRMED,
         };

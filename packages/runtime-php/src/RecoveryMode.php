@@ -10,6 +10,9 @@ use App\Outbox\Runtime\Scope\ScopeSwitch;
 /** @internal reads `RecoverySettings`, which a project without recovery does not have */
 final class RecoveryMode
 {
+    /** Without this constant, a relay repeats every message. */
+    private const REPEAT = RecoverySettings::class . '::REPEAT';
+
     /** Whether the project has recovery, in either mode. */
     public static function isPresent(): bool
     {
@@ -25,7 +28,25 @@ final class RecoveryMode
     /** Whether a send marks its row as sent, so only unconfirmed rows are sent later. A mistyped mode repeats none. */
     public static function recovers(): bool
     {
-        return self::isPresent() && 'relay' !== RecoverySettings::MODE;
+        return self::isPresent() && (!self::relays() || \defined(self::REPEAT));
+    }
+
+    /** Whether the messages of handlers at outbox-only are sent. */
+    public static function relays(): bool
+    {
+        return !self::isPresent() || 'relay' === RecoverySettings::MODE;
+    }
+
+    /** @return list<class-string> the messages that the relay is asked to send again after their direct publish */
+    public static function repeatedTypes(): array
+    {
+        return self::recovers() && self::relays() ? \constant(self::REPEAT) : [];
+    }
+
+    /** Like a route, an entry covers its subtypes. */
+    public static function repeats(string $class): bool
+    {
+        return [] !== array_filter(self::repeatedTypes(), static fn(string $type): bool => is_a($class, $type, true));
     }
 
     /** Whether a relay would find rows from before recovery, which were sent before there were inboxes. */
@@ -33,7 +54,7 @@ final class RecoveryMode
     {
         $flag = RecoverySettings::class . '::NEEDS_CUT_OVER';
 
-        return !self::isPresent() || (!self::recovers() && \defined($flag) && true === \constant($flag));
+        return !self::isPresent() || (self::relays() && \defined($flag) && true === \constant($flag));
     }
 
     public static function keepSentDays(): int

@@ -54,6 +54,7 @@ final class DispatchCommand extends Command
         $output->writeln(
             match (true) {
                 $options->recovers => 'Recovering messages whose send was not confirmed.',
+                $options->runsBesideRecovery => 'Relaying stored messages, and recovering unconfirmed ones.',
                 0 === $options->cutOverAt->getTimestamp() => 'Relaying all stored messages.',
                 default => sprintf('Relaying messages stored since %s.', $options->cutOverAt->format(\DATE_ATOM)),
             },

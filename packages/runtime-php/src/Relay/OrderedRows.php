@@ -7,6 +7,7 @@ namespace App\Outbox\Runtime\Relay;
 use App\Outbox\Runtime\Doctrine\Sql;
 use App\Outbox\Runtime\EventId;
 use App\Outbox\Runtime\Storage\DoctrineOutboxRepository;
+use App\Outbox\Runtime\Storage\LegacyNotes;
 use App\Outbox\Runtime\Storage\OutboxRow;
 use App\Outbox\StorageSettings;
 use Doctrine\ORM\EntityManagerInterface;
@@ -89,6 +90,7 @@ final class OrderedRows implements RowOrder
             : "CAST(payload AS json) ->> 'storedAt'";
         $isDue =
             "status = 'pending' AND available_at <= {$this->sql->now(self::TABLE, 'occurred_at')}" .
+            ($options->runsBesideRecovery ? ' AND ' . LegacyNotes::IS_FOR_RELAY : '') .
             self::except(StorageSettings::OUTBOX_TYPE_COLUMN, $exceptTypes);
         $isWanted = $isCurrent . self::except($key, $exceptAggregates);
         $values = [...$exceptTypes, ...$exceptAggregates];

@@ -18,8 +18,10 @@ final class Recovery
 {
     private const ROWS_PER_STATEMENT = 1000;
     private const PURGE_INTERVAL_IN_SECONDS = 60;
+    private const RECOVERY_PAUSE_IN_SECONDS = 0.25;
 
     private float $purgeAt = 0;
+    private float $recoverAt = 0;
 
     public function __construct(
         private Relay $relay,
@@ -40,7 +42,7 @@ final class Recovery
         try {
             $count = $options->recovers
                 ? $this->recover($options, $shouldStop, $isLastTry)
-                : $this->relay->relayBatch($options, $shouldStop, $isLastTry);
+                : $this->relayAndRecover($options, $shouldStop, $isLastTry);
 
             return $count + $this->purgeIfDue();
         } catch (DriverException $error) {
@@ -49,6 +51,18 @@ final class Recovery
 
             throw $error;
         }
+    }
+
+    private function relayAndRecover(RelayOptions $options, \Closure $shouldStop, bool $isLastTry): int
+    {
+        $count = 0;
+        if ($options->runsBesideRecovery && Outages::now() >= $this->recoverAt) {
+            $count = $this->recover($options->forRecovery(), $shouldStop, $isLastTry);
+            // Its search passes all pending rows, which would slow down each batch of a busy relay.
+            $this->recoverAt = 0 === $count ? Outages::now() + self::RECOVERY_PAUSE_IN_SECONDS : 0;
+        }
+
+        return $count + $this->relay->relayBatch($options, $shouldStop, $isLastTry);
     }
 
     private function recover(RelayOptions $options, \Closure $shouldStop, bool $isLastTry): int

@@ -225,9 +225,11 @@ final class Relay
         if ('none' !== $options->order || 'off' !== $options->leader) {
             return $this->orderedRows->claim($limit, $options, $exceptTypes, array_values($this->heldUp));
         }
-        $rows = $options->recovers
-            ? $this->table->fetchUnconfirmed($limit, $options->graceMs, $exceptTypes)
-            : $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes);
+        $rows = match (true) {
+            $options->recovers => $this->table->fetchUnconfirmed($limit, $options->graceMs, $exceptTypes),
+            $options->runsBesideRecovery => $this->table->fetchForRelay($limit, $options->cutOverAt, $exceptTypes),
+            default => $this->repository->fetchPending($limit, $options->cutOverAt, $exceptTypes),
+        };
 
         return array_map(
             static fn(OutboxRow $row): array => [$row, $row->waitsFor ?? $row->id],

@@ -37,6 +37,8 @@ final class RelayOptions
         public bool $recovers,
         public int $graceMs,
         public int $maxAgeHours = 24,
+        /** The relay leaves the rows of dual-publish to recovery, unless they are to be repeated. */
+        public bool $runsBesideRecovery = false,
     ) {
         $this->logsOutageOnce = $recovers;
         if ('redis' === $leader && 1 !== preg_match('/^(redis|valkey)s?:/', $leaderUrl)) {
@@ -53,7 +55,8 @@ final class RelayOptions
      */
     public static function fromEnvironment(array $overrides = [], ?bool $recovers = null): self
     {
-        $recovers ??= RecoveryMode::recovers();
+        $runsBesideRecovery = null === $recovers && RecoveryMode::relays() && RecoveryMode::recovers();
+        $recovers ??= !RecoveryMode::relays();
         if ($recovers) {
             // Most messages do not pass through recovery, so it can neither order nor thin them out.
             $overrides += ['OUTBOX_ORDER' => '', 'OUTBOX_LEADER' => '', 'OUTBOX_LOW_PRIORITY_TYPES' => ''];
@@ -90,7 +93,21 @@ final class RelayOptions
             $recovers,
             $graceMs,
             $number('OUTBOX_RECOVERY_MAX_AGE_HOURS', 24),
+            $runsBesideRecovery,
         );
+    }
+
+    /** Returns the options for recovery's turn between those of the relay. */
+    public function forRecovery(): self
+    {
+        $options = clone $this;
+        $options->recovers = true;
+        $options->logsOutageOnce = true;
+        $options->order = 'none';
+        $options->leader = 'off';
+        $options->lowPriorityTypes = [];
+
+        return $options;
     }
 
     /**

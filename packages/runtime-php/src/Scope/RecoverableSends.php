@@ -95,7 +95,7 @@ final class RecoverableSends
             });
     }
 
-    /** A failure only costs the order. The mode 'relay' has no backlog, since it sends every row in its own order. */
+    /** A failure only costs the order. A relay that repeats every message has no backlog: it keeps its own order. */
     private function tryWithBacklog(\Closure $work): mixed
     {
         try {

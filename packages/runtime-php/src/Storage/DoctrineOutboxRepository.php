@@ -128,6 +128,24 @@ final class DoctrineOutboxRepository implements OutboxRepository
     }
 
     /**
+     * Like fetchPending(), without the rows that recovery looks after.
+     *
+     * @param string[] $exceptTypes
+     *
+     * @return list<OutboxRow>
+     */
+    public function fetchForRelay(int $limit, \DateTimeInterface $cutOverAt, array $exceptTypes): array
+    {
+        $isCurrent = "occurred_at >= {$this->sql->time($cutOverAt)}";
+
+        return $this->lock(
+            $this->sql->tableByStatus(self::TABLE),
+            LegacyNotes::IS_FOR_RELAY . " AND $isCurrent {$this->oldest($limit, $exceptTypes)}",
+            array_values($exceptTypes),
+        );
+    }
+
+    /**
      * Like fetchPending(), for the rows whose own send was not confirmed within the grace period.
      *
      * @param string[] $exceptTypes

@@ -20,12 +20,16 @@ final class LegacyNotes
 {
     public const NOT_CONFIRMED = 'legacy publish: not confirmed';
     public const SENT = 'legacy publish: sent';
+    public const TO_REPEAT = self::SENT . '; to be repeated';
     public const CANNOT_BE_CONFIRMED = 'legacy publish: cannot be confirmed';
     public const RECOVERED = 'recovered';
     public const RETRIED = self::NOT_CONFIRMED . '; retried';
 
     /** A failed recovery adds its reason to `last_error`. */
     public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
+
+    /** The rows that are not recovery's to send or to mark as sent. */
+    public const IS_FOR_RELAY = "(last_error IS NULL OR last_error NOT LIKE 'legacy publish: %' OR last_error = '" . self::TO_REPEAT . "')";
 
     /** A row of a backlog has its destination after this, in quotes. */
     private const WAITS_FOR = self::NOT_CONFIRMED . '; waits for ';
@@ -105,12 +109,43 @@ final class LegacyNotes
      */
     public function write(array $ids, bool $wasSent): void
     {
+        $repeated = $wasSent ? $this->findRepeated($ids) : [];
+        $this->writeNote(array_values(array_diff($ids, $repeated)), $wasSent ? self::SENT : self::NOT_CONFIRMED);
+        $this->writeNote($repeated, self::TO_REPEAT);
+    }
+
+    /**
+     * @param string[] $ids
+     *
+     * @return string[]
+     */
+    private function findRepeated(array $ids): array
+    {
+        if ([] === RecoveryMode::repeatedTypes()) {
+            return [];
+        }
+        [$table, $type] = [$this->sql->tableById(self::TABLE), StorageSettings::OUTBOX_TYPE_COLUMN];
+        $rows = $this->entityManager->getConnection()->fetchAllNumeric(
+            "SELECT {$this->sql->hex('id')}, $type FROM $table WHERE id IN ({$this->sql->ids($ids)})",
+        );
+        $repeated = array_filter($rows, static fn(array $row): bool => RecoveryMode::repeats($row[1]));
+
+        return array_map([EventId::class, 'fromHex'], array_column($repeated, 0));
+    }
+
+    /** @param string[] $ids */
+    private function writeNote(array $ids, string $note): void
+    {
+        if ([] === $ids) {
+            return;
+        }
+        $wasSent = self::NOT_CONFIRMED !== $note;
         $connection = $this->entityManager->getConnection();
         $table = $this->sql->tableById(self::TABLE);
         $hasNoError = $wasSent ? self::IS_UNCONFIRMED : "last_error = '" . self::NOT_CONFIRMED . "'";
         $isOpen = "id IN ({$this->sql->ids($ids)}) AND status = 'pending' AND (last_error IS NULL OR $hasNoError)";
-        $update = "UPDATE $table SET last_error = '" . ($wasSent ? self::SENT : self::NOT_CONFIRMED) . "'";
-        if ($wasSent && RecoveryMode::recovers()) {
+        $update = "UPDATE $table SET last_error = '$note'";
+        if (self::SENT === $note && RecoveryMode::recovers()) {
             $update .= ", status = 'sent', sent_at = {$this->now()}";
             $update .= 'on' === ScopeSwitch::readVariable('OUTBOX_CLEAR_SENT') ? ", payload = '{}'" : '';
         }

@@ -10,7 +10,8 @@ const longestId = 100;
 
 /** Whether the service's own send of this message is known to have succeeded. */
 export function wasSentByService({ lastError }: OutboxMessage): boolean {
-  return readNote(lastError)?.kind === 'sent';
+  const kind = readNote(lastError)?.kind;
+  return kind === 'sent' || kind === 'toRepeat';
 }
 
 /**

@@ -1,7 +1,7 @@
 // Claims the rows of one recovery batch, so that no other process sends them, and then stores the outcome of each.
 import type { ClaimedRow, UnsentRow } from '../../store/shared/claimed-row.js';
 import type { ListedRow, RecoveredRow, RecoveryStore } from '../../store/shared/recovery-store.js';
-import { readNote, writeNote } from '../../store/shared/row-notes.js';
+import { isUnconfirmed, readNote, writeNote } from '../../store/shared/row-notes.js';
 import { fitRows } from '../engine/fit-batch.js';
 import { NoClient } from './clients.js';
 import type { Heartbeat } from './heartbeat.js';
@@ -22,7 +22,7 @@ export interface ClaimParts {
 export class Claims {
   /** Resolves when the rows that are sent so far are marked, or left to the heartbeat. Never rejects. */
   marked: Promise<void> = Promise.resolve();
-  private readonly unmarked: string[] = [];
+  private readonly unmarked: ClaimedRow[] = [];
 
   private readonly parts: ClaimParts;
 
@@ -61,8 +61,8 @@ export class Claims {
   }
 
   /** Marks rows while the next ones are sent, so that a crash repeats few of them. */
-  markSent({ id }: ClaimedRow): void {
-    if (this.unmarked.push(id) === 1) this.marked = this.marked.then(() => this.mark(this.unmarked.splice(0)));
+  markSent(row: ClaimedRow): void {
+    if (this.unmarked.push(row) === 1) this.marked = this.marked.then(() => this.markAll(this.unmarked.splice(0)));
   }
 
   /** Keeps rows whose client has not answered, and lets later ones pass them. */
@@ -82,17 +82,23 @@ export class Claims {
     }
   }
 
+  private async markAll(rows: readonly ClaimedRow[]): Promise<void> {
+    for (const isRecovery of [true, false]) {
+      const ids = rows.filter((row) => isMissed(row, this.parts.settings) === isRecovery).map(({ id }) => id);
+      if (ids.length > 0) await this.mark(ids, isRecovery ? writeNote({ kind: 'recovered' }) : null);
+    }
+  }
+
   /** Retries until it succeeds, because the events would otherwise be sent again. */
-  private async mark(ids: readonly string[]): Promise<void> {
+  private async mark(ids: readonly string[], note: string | null): Promise<void> {
     const { store, settings, heartbeat } = this.parts;
-    const note = settings.isRelay ? null : writeNote({ kind: 'recovered' });
     try {
       await store.markSent(ids, { note, clears: settings.clears });
       this.forget(ids);
     } catch (error) {
       for (const id of ids) heartbeat.claimed.set(id, true);
       this.parts.onDatabaseFault(error);
-      heartbeat.retry(() => this.mark(ids));
+      heartbeat.retry(() => this.mark(ids, note));
     }
   }
 
@@ -104,6 +110,11 @@ export class Claims {
   }
 }
 
+/** Whether sending this row makes up for its direct publish. Any other send is the work of the relay inside. */
+export function isMissed({ lastError }: RecoveredRow, { isRelay }: Settings): boolean {
+  return !isRelay && isUnconfirmed(readNote(lastError));
+}
+
 /** Returns a row as it was before its claim: an outage counts no attempt. In a backlog it is due at once. */
 export function toWaiting({ id, attempts, lastError }: RecoveredRow, settings: Settings, fault?: unknown): UnsentRow {
   const { selection, graceMs, tickMs } = settings;
@@ -112,10 +123,11 @@ export function toWaiting({ id, attempts, lastError }: RecoveredRow, settings: S
   // An attempt without a client does not count, and must not make other processes hold their messages back.
   const backlogDueInMs = hasNoClient ? -graceMs : 0;
   const otherDueInMs = fault === undefined ? 0 : hasNoClient ? graceMs : tickMs;
+  const hasGrace = attempts > 0 || isUnconfirmed(readNote(lastError));
   return {
     id,
     attempts,
     reason: null,
-    retryInMs: (isInBacklog ? backlogDueInMs : otherDueInMs) - selection.dueAfterMs,
+    retryInMs: (isInBacklog ? backlogDueInMs : otherDueInMs) - (hasGrace ? selection.dueAfterMs : 0),
   };
 }

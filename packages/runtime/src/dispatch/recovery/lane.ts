@@ -7,7 +7,7 @@ import { Breaker } from '../engine/breaker.js';
 import { Dispatcher } from '../engine/dispatcher.js';
 import type { Source } from '../engine/dispatcher.js';
 import { findFreeRows, isBeingSent, isDue, StuckRows, takeBatch } from './choose-rows.js';
-import { Claims } from './claim.js';
+import { Claims, isMissed } from './claim.js';
 import { findOrder, NoClient } from './clients.js';
 import type { Heartbeat } from './heartbeat.js';
 import { Hold, shortCount, stallMs } from './hold.js';
@@ -300,7 +300,7 @@ export class Lane implements Source {
     const hasNoClient = result.sent.length === 0 && this.sender.faults.get(rows[0]?.id ?? '') instanceof NoClient;
     this.noClientUntil = hasNoClient ? host.clock.now() + settings.graceMs : -Infinity;
     if (result.sent.length > 0) this.onSent(result);
-    if (!this.isBacklog && !settings.isRelay) reports.recovered(result.sent);
+    if (!this.isBacklog) reports.recovered(result.sent.filter((row) => isMissed(row, settings)));
     this.limit = result.down.length > 0 ? 1 : this.findNextLimit(rows, result);
   }
 

@@ -8,11 +8,15 @@ import type { RetryPolicy } from '../engine/retry.js';
 /** What a service passes to `startRecovery`. */
 export interface RecoveryOptions {
   /**
-   * Where the relay runs. With `none`, there is no relay, and a successful direct publish marks its row as sent. With
-   * `inside`, this service sends every row. With `process`, a separate relay does. A relay needs an inbox in each
-   * subscriber.
+   * Where the relay runs, which sends the events of handlers at outbox-only: nowhere, `inside` this service, or as a
+   * separate `process`.
    */
   readonly relay: 'none' | 'inside' | 'process';
+  /**
+   * The events that the relay sends a second time after their direct publish: message types, or `type#job` for one job
+   * name. Their subscribers need an inbox. Without this option, a relay repeats every event.
+   */
+  readonly repeat?: readonly string[];
   /**
    * Set it if the outbox has rows from before recovery was added. With `relay: 'inside'`, the relay then waits until
    * `OUTBOX_CUT_OVER_AT` is set.
@@ -21,7 +25,7 @@ export interface RecoveryOptions {
 }
 
 export interface Settings extends RetryPolicy {
-  /** Whether every pending row is sent. */
+  /** Whether every pending row is sent at once, whatever has become of its direct publish. */
   readonly isRelay: boolean;
   /** Whether a successful send marks its row as sent. */
   readonly closes: boolean;
@@ -48,12 +52,14 @@ export interface Settings extends RetryPolicy {
 /** The variables are read on each use, since a service may load its `.env` after this file. */
 export function readSettings(options: RecoveryOptions): Settings {
   const cutOverAt = options.relay === 'inside' ? findCutOver(options) : null;
-  const isRelay = cutOverAt !== null;
+  const isAll = cutOverAt !== null;
+  const closes = marksSent(options);
+  const isRelay = isAll && !closes;
   const graceMs = readNumber('OUTBOX_RECOVERY_GRACE_MS', 30_000, 100);
   return {
     isRelay,
-    closes: options.relay === 'none',
-    selection: { isAll: isRelay, cutOverAt: cutOverAt ?? noCutOver, dueAfterMs: isRelay ? 0 : graceMs },
+    closes,
+    selection: { isAll, skipsSent: closes, cutOverAt: cutOverAt ?? noCutOver, dueAfterMs: isRelay ? 0 : graceMs },
     graceMs,
     tickMs: Math.min(5_000, graceMs / 6),
     beatMs: Math.min(2_000, graceMs / 8),
@@ -66,6 +72,11 @@ export function readSettings(options: RecoveryOptions): Settings {
     retentionMs: readNumber('OUTBOX_RETENTION_DAYS', 14, 7, 30) * 86_400_000,
     clears: process.env['OUTBOX_CLEAR_SENT'] === 'on',
   };
+}
+
+/** Whether a successful direct publish marks its row as sent, unless it is to be repeated. */
+export function marksSent({ relay, repeat }: RecoveryOptions): boolean {
+  return relay === 'none' || repeat !== undefined;
 }
 
 const noCutOver = new Date('2000-01-01T00:00:00Z');

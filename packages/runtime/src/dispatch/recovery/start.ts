@@ -4,18 +4,23 @@
 import { AsyncResource } from 'async_hooks';
 import { processWide } from '../../common/process-wide.js';
 import { isTestRun } from '../../common/mocks.js';
-import { sentNote } from '../../scope/sends/mark-sent.js';
+import type { Delivery } from '../../message/delivery.js';
 import { isStopping, registerRecovery } from '../../scope/sends/recovery-link.js';
 import type { RecoveryHooks } from '../../scope/sends/recovery-link.js';
 import { onStore } from '../../scope/state/join-link.js';
-import { closeRows } from '../../store/recovery-rows.js';
+import { closeRows, markUnsent } from '../../store/recovery-rows.js';
+import { repeatNote, sentNote } from '../../store/shared/row-notes.js';
+import type { OutboxRow } from '../../store/shared/types.js';
 import { deleteRows } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
 import { findBacklog, isRecovered } from './backlog.js';
 import { RecoveryLoop } from './loop.js';
-import { isSwitchedOff } from './options.js';
+import { isSwitchedOff, marksSent } from './options.js';
 import type { RecoveryOptions } from './options.js';
 import { watchSignals } from './signals.js';
+
+/** Bull's name for a job that was given none. */
+const unnamedJob = '__default__';
 
 /** A hot reload starts recovery again, and must not add a second loop. */
 const started = processWide<{ loop: RecoveryLoop | null }>('recoveryLoop', { loop: null });
@@ -38,7 +43,12 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
     closeRows(handle, ids, { note: sentNote, clears: loop.settings.clears });
   const apart = <T>(work: () => T): T => noRequest.runInAsyncScope(work);
   registerRecovery({
-    closeRows: options.relay === 'none' ? close : null,
+    closeRows: marksSent(options) ? close : null,
+    repeats: {
+      includes: (row) => isRepeated(row, loop),
+      request: (handle, ids) => markUnsent(handle, ids.map((id) => ({ id, reason: repeatNote, attempts: 0, retryInMs: 0 }))),
+      wake: () => wakeRelay(loop),
+    },
     onHold: () => (isTest() ? undefined : watchSignals()),
     retry: (note) => loop.heartbeat.retry(note),
     deleteRows,
@@ -51,14 +61,30 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
 function startLoop(options: RecoveryOptions): RecoveryLoop {
   const loop = new RecoveryLoop(options);
   if (isTestRun) return loop;
-  const isOn = (): boolean => !isTest() && !isSwitchedOff();
   loop.start(() => !isTest());
   watchExit(loop);
   onStore(() => {
     loop.hasStored = true;
-    if (loop.options.relay === 'inside' && isOn()) void noRequest.runInAsyncScope(() => loop.poll());
+    wakeRelay(loop);
   });
   return loop;
+}
+
+function wakeRelay(loop: RecoveryLoop): void {
+  if (loop.options.relay !== 'inside' || isTest() || isSwitchedOff()) return;
+  void noRequest.runInAsyncScope(() => loop.poll());
+}
+
+/** It goes by the row itself, so a job name that no gate has seen is sent only once. */
+function isRepeated({ type, delivery = '{}' }: OutboxRow, { options, host }: RecoveryLoop): boolean {
+  const { relay, repeat } = options;
+  if (relay === 'none' || repeat === undefined) return false;
+  // Only the relay's copy protects a route that recovery does not cover.
+  if (!host.routes.has(type)) return relay === 'process';
+  if (repeat.includes(type)) return true;
+  if (!repeat.some((entry) => entry.startsWith(`${type}#`))) return false;
+  const { name = unnamedJob } = JSON.parse(delivery) as Partial<Delivery>;
+  return repeat.includes(`${type}#${name}`);
 }
 
 /**

@@ -26,7 +26,7 @@ export async function keepUp(
     }
   };
   if (types.length === 0) return;
-  // With a relay, a row stays pending after its direct publish, until the relay has sent it too.
+  // With a relay that repeats everything, a row stays pending after its direct publish, until the relay has sent it too.
   if (settings.closes) await repeat((store) => store.markNoted(types, settings.clears, batchSize));
   await repeat((store) => store.purge(settings.retentionMs, batchSize));
 }

@@ -25,6 +25,11 @@ export interface OptionalParts {
   readonly defaultOrder?: 'none' | 'aggregate';
   /** False if the service had recovery from the start. Without `OUTBOX_CUT_OVER_AT`, every pending row is then sent. */
   readonly needsCutOver?: boolean;
+  /**
+   * With `on-request`, a captured message that the direct publish has sent is sent again only if `repeat` of the
+   * service's `startRecovery` lists it. Without this option, every pending row is sent at once.
+   */
+  readonly repeat?: 'on-request';
   /** By the value of `OUTBOX_LEADER`. */
   readonly leaders?: readonly (readonly [string, (url: string, times: LeadTimes, database: Database) => Leading])[];
   /** Needed for `OUTBOX_LISTEN_URL`. */
@@ -114,6 +119,8 @@ export interface RelayOptions {
   readonly lowPriorityLagMs?: number;
   /** `OUTBOX_LOW_PRIORITY_RATE`: the share of them that is still published, from 0 to 1. */
   readonly lowPriorityRate?: number;
+  /** `OUTBOX_RECOVERY_GRACE_MS`: with `repeat: 'on-request'`, how long an unconfirmed row is left to its service. */
+  readonly graceMs?: number | undefined;
   /** The optional parts that the relay's entry passes in. */
   readonly parts?: OptionalParts | undefined;
 }

@@ -56,6 +56,7 @@ export function readRelayOptions(
       .filter((type) => type !== ''),
     lowPriorityLagMs: number('OUTBOX_LOW_PRIORITY_LAG_MS', 60_000),
     lowPriorityRate: readRate(env['OUTBOX_LOW_PRIORITY_RATE'] || '0.1', faults),
+    graceMs: parts?.repeat === undefined ? undefined : number('OUTBOX_RECOVERY_GRACE_MS', 30_000, 100),
     parts,
   };
   faults.push(...findMissingParts(options));

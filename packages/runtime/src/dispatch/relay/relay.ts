@@ -78,7 +78,7 @@ export class Relay {
       destinations: this.destinations,
       breaker: this.breaker,
       timeoutMs: parts.options.publishTimeoutMs,
-    });
+    }, Object.keys(parts.routes));
     this.dispatcher = new Dispatcher({
       source: { next: () => this.nextTurn(), afterCycle: () => this.sample(), isOver: () => this.stopping },
       reporter: reportTo(parts.log),

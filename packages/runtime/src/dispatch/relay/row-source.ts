@@ -7,12 +7,14 @@ import {
   holdAtMost,
   isAnyDue,
   leaseRows,
+  markRowsDelivered,
   markRowsSent,
   markRowsUnsent,
 } from '../../store/relay-rows.js';
 import type { ClaimedRow, Lease, RowInOrder, UnsentRow } from '../../store/shared/claimed-row.js';
 import { inTransaction } from '../../store/shared/database.js';
 import type { Database, Transaction } from '../../store/shared/database.js';
+import { sentNote, unconfirmable } from '../../store/shared/row-notes.js';
 import { publishBatch } from '../engine/batch.js';
 import type { BatchParts, BatchResult } from '../engine/batch.js';
 import { findRetryDelay, findWornOut, toRetry } from '../engine/retry.js';
@@ -60,8 +62,11 @@ export class Turns {
   private readonly database: Database;
   private readonly options: RelayOptions;
   private readonly batch: BatchParts;
+  /** The explicit form has no recovery that could ask for a copy, so its types are always repeated. */
+  private readonly explicitTypes: readonly string[];
 
-  constructor(database: Database, options: RelayOptions, batch: BatchParts) {
+  constructor(database: Database, options: RelayOptions, batch: BatchParts, explicitTypes: readonly string[] = []) {
+    this.explicitTypes = explicitTypes;
     this.database = database;
     this.options = options;
     this.batch = batch;
@@ -110,17 +115,18 @@ export class Turns {
     exceptTypes: readonly string[],
     handover: Handover,
   ): Promise<Turn | { readonly leases: readonly Lease[] } | null> {
-    const { cutOverAt, hold, order, afterFailed } = this.options;
+    const { cutOverAt, hold, order, afterFailed, graceMs } = this.options;
     const { isFirstTry, batchSize, leader } = this;
     const { ordering } = this.parts;
     if ((await leader?.takeIn?.(transaction)) === false) return null;
-    const limits = { batchSize, types: this.types, exceptTypes, isFirstTry };
+    const limits = { batchSize, types: this.types, exceptTypes, isFirstTry, graceMs };
     const claimed =
       order === 'none' || ordering === undefined
         ? await claimRows(transaction, { ...limits, from: this.frontier.from })
         : await ordering.claim(transaction, { ...limits, from: cutOverAt }, this.heldUp, afterFailed);
-    const rows = await fitBatch(transaction, claimed);
-    if (rows.length < claimed.length) this.batchSize = rows.length; // what does not fit need not be read
+    const unsent = await this.skipDelivered(transaction, claimed);
+    const rows = await fitBatch(transaction, unsent);
+    if (rows.length < unsent.length) this.batchSize = rows.length; // what does not fit need not be read
     this.frontier.end(rows, rows.length >= this.batchSize);
     if (!(await handover.mayPublish)) {
       this.frontier.rewind();
@@ -129,7 +135,7 @@ export class Turns {
     const refused = this.refusedIn(rows);
     const doubtful = refused === null ? findTriedBefore(this.headsOf(rows)) : null;
     this.isFirstTry = refused !== null || doubtful !== null;
-    if (rows.length === 0) return isFirstTry ? nothing : null;
+    if (rows.length === 0) return isFirstTry || claimed.length > 0 ? nothing : null;
     if (leader !== null && !(await leader.isMine())) return null; // the leadership expired during the claim
     if (doubtful !== null) return { leases: await this.leaseDoubtful(transaction, doubtful) };
     if (!canLock || hold === 'lease' || refused !== null || this.batchesInDoubt > 0) {
@@ -148,6 +154,17 @@ export class Turns {
     const result = await publishing;
     await this.settle(transaction, result, null);
     return { ...result, late: 0 };
+  }
+
+  /** Marks the rows as sent that need no second copy, and returns the others. */
+  private async skipDelivered(transaction: Transaction, rows: readonly ClaimedRow[]): Promise<readonly ClaimedRow[]> {
+    if (this.parts.repeat === undefined) return rows;
+    const isDelivered = ({ type, lastError }: ClaimedRow): boolean =>
+      (lastError === sentNote || lastError === unconfirmable) && !this.explicitTypes.includes(type);
+    const ids = rows.filter(isDelivered).map(({ id }) => id);
+    if (ids.length === 0) return rows;
+    await markRowsDelivered(transaction, ids, this.options.clearsSent === true);
+    return rows.filter((row) => !isDelivered(row));
   }
 
   private async leaseDoubtful(transaction: Transaction, [row, ...others]: Doubtful): Promise<readonly Lease[]> {

@@ -1,5 +1,5 @@
-// Records successful direct publishes on their rows, in batches and in the background. If recovery runs without a
-// relay, the row is marked as sent. Otherwise only its `last_error` changes, and the relay still sends it.
+// Records successful direct publishes on their rows, in batches and in the background. With recovery, the row is
+// marked as sent. Without it, or if the relay repeats the event, only its `last_error` changes.
 
 import { AsyncResource } from 'async_hooks';
 import { performance } from 'perf_hooks';
@@ -8,7 +8,7 @@ import { processWide } from '../../common/process-wide.js';
 import { backlogNote, notConfirmed, readNote, sentNote, unconfirmable } from '../../store/shared/row-notes.js';
 import { replaceNote } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
-import { findRecovery, heldRows, isStopping } from './recovery-link.js';
+import { findRecovery, heldRows, isStopping, repeatedRows } from './recovery-link.js';
 
 export { backlogNote, notConfirmed, sentNote, unconfirmable };
 
@@ -89,8 +89,10 @@ async function write(database: object, queue: string[], transact: Transact, mayG
     if (mayGather && isBusy() && !isStopping() && queue.length < batchSize) await pause();
     const ids = queue.splice(0, batchSize);
     try {
-      await writeNotes(ids, transact);
-      for (const id of ids) heldRows.delete(id);
+      const others = ids.filter((id) => !repeatedRows.has(id));
+      await writeNotes(others, transact);
+      for (const id of others) heldRows.delete(id);
+      await requestCopies(ids.filter((id) => repeatedRows.has(id)), transact);
     } catch (error) {
       const held = ids.filter((id) => heldRows.has(id));
       if (held.length > 0) findRecovery()?.retry(() => noteSent(database, held, transact));
@@ -107,6 +109,17 @@ async function writeNotes(ids: readonly string[], transact: Transact): Promise<v
   const noted = closed.length === 0 ? ids : ids.filter((id) => !heldRows.has(id));
   if (close !== null && closed.length > 0) await transact((transaction) => close(transaction, closed), true);
   if (noted.length > 0) await transact((transaction) => replaceNote(transaction, noted, notConfirmed, sentNote));
+}
+
+async function requestCopies(ids: readonly string[], transact: Transact): Promise<void> {
+  const repeats = findRecovery()?.repeats;
+  if (repeats === undefined || ids.length === 0) return;
+  await transact((transaction) => repeats.request(transaction, ids), true);
+  for (const id of ids) {
+    repeatedRows.delete(id);
+    heldRows.delete(id);
+  }
+  repeats.wake();
 }
 
 /** A script that sends only a few messages is never busy, so its rows are updated before it closes its pool. */

@@ -22,10 +22,21 @@ export interface Backlog {
   takeOutage(): Error | null;
 }
 
+/** The events of which the relay is to send a second copy. */
+export interface Repeats {
+  includes(row: OutboxRow): boolean;
+  /** Records the direct publish, and leaves the rows pending for the relay. */
+  request(handle: Handle, ids: readonly string[]): Promise<void>;
+  /** Makes a relay in this process poll. */
+  wake(): void;
+}
+
 /** What `dispatch/recovery/start` registers. */
 export interface RecoveryHooks {
   /** Marks rows as sent in one statement. Null if a relay sends every row; then only `last_error` is updated. */
   readonly closeRows: ((handle: Handle, ids: readonly string[]) => Promise<void>) | null;
+  /** The exceptions to `closeRows`. Missing if a runtime of an earlier release has started recovery. */
+  readonly repeats?: Repeats;
   /** Called when a row is held. */
   onHold(): void;
   /** Schedules a failed row update to run again. */
@@ -77,6 +88,13 @@ export function isBeingKilled(): boolean {
 
 /** The ids of the rows that this process keeps from being recovered. The value is true once a heartbeat has seen the row. */
 export const heldRows = processWide('heldRows', new Map<string, boolean>());
+
+/** The ids of the rows that were sent directly, and whose second copy has yet to be requested. */
+export const repeatedRows = processWide('repeatedRows', new Set<string>());
+
+export function isRepeated(row: OutboxRow): boolean {
+  return recovery.hooks?.repeats?.includes(row) === true;
+}
 
 export function holdRows(rows: readonly { readonly id: string }[]): void {
   if (recovery.hooks === null || rows.length === 0) return;

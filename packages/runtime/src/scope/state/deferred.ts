@@ -6,7 +6,7 @@ import { findTracedRow } from '../../prove/trace.js';
 import { insertRows } from '../../store/rows.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { notConfirmed, unconfirmable } from '../sends/mark-sent.js';
-import { findRecovery, releaseRows } from '../sends/recovery-link.js';
+import { findRecovery, heldRows, isRepeated, releaseRows, repeatedRows } from '../sends/recovery-link.js';
 import { outside } from './frames.js';
 import type { Deferred } from './scope.js';
 
@@ -37,17 +37,22 @@ export function rowsOf(message: Deferred): readonly OutboxRow[] {
 }
 
 /**
- * Whether the send's outcome is recorded on its rows. With recovery and no relay, a send that cannot be confirmed
- * counts as sent.
+ * Whether the send's outcome is recorded on its rows. With recovery, a send that cannot be confirmed counts as sent,
+ * unless the relay repeats it.
  */
-export function isNoted({ reportsSend, frame }: Deferred): boolean {
+export function isNoted({ reportsSend, frame, rows }: Deferred): boolean {
   if (frame.options.stage !== 'dual-publish') return false;
-  return reportsSend === true || Boolean(findRecovery()?.closeRows);
+  if (reportsSend === true) return true;
+  return Boolean(findRecovery()?.closeRows) && !rows.every(isRepeated);
 }
 
 /** Returns the callback for a send's outcome. A send that cannot report one is recorded at once. */
-export function watchOutcome(message: Deferred, note: () => void): OnSent | undefined {
+export function watchOutcome(message: Deferred, record: () => void): OnSent | undefined {
   if (!isNoted(message)) return undefined;
+  const note = (): void => {
+    for (const row of message.rows) if (heldRows.has(row.id) && isRepeated(row)) repeatedRows.add(row.id);
+    record();
+  };
   const fail = (): void => releaseRows(message.rows);
   if (message.reportsSend === true)
     return Object.assign(note, { fail, assume: findRecovery()?.closeRows ? note : fail });

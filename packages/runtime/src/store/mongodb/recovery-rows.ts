@@ -11,11 +11,15 @@ import { documentsOf, inMs, isPending, ofIds, payloadSize, read } from './row-st
 import * as store from './row-store.js';
 
 const since = (time: string): object => ({ $subtract: ['$$NOW', time] });
-const isDue = (dueAfterMs: number): object => ({ $lte: ['$available_at', inMs(-dueAfterMs)] });
+const isPrompt = { $and: [{ $eq: ['$attempts', 0] }, { $not: [store.isUnconfirmed] }] };
+const isDue = (dueAfterMs: number): object => ({
+  $lte: ['$available_at', { $cond: [isPrompt, '$$NOW', inMs(-dueAfterMs)] }],
+});
 
-const isSelected = ({ isAll, cutOverAt }: Selection): object => ({
+const isSelected = ({ isAll, skipsSent, cutOverAt }: Selection): object => ({
   status: 'pending',
   occurred_at: { $gte: cutOverAt },
+  ...(skipsSent === true ? { last_error: { $nin: [sentNote, unconfirmable] } } : {}),
   ...(isAll ? {} : { last_error: { $regex: `^${notConfirmed}` } }),
 });
 

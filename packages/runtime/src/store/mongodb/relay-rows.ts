@@ -17,7 +17,7 @@ import type {
   Unrouted,
   UnsentRow,
 } from '../shared/claimed-row.js';
-import { writeNote } from '../shared/row-notes.js';
+import { sentNote, writeNote } from '../shared/row-notes.js';
 import * as store from './row-store.js';
 import type { OutboxDocument } from './rows.js';
 
@@ -31,6 +31,9 @@ export const canLock: boolean = false;
 
 /** All times are the database's. */
 const isDue = { $expr: { $lte: ['$available_at', '$$NOW'] } };
+/** When a row is due. An unconfirmed one is first left to its service for the grace period. */
+const dueAt = (graceMs: number | undefined): unknown =>
+  graceMs === undefined ? '$available_at' : { $add: ['$available_at', { $cond: [store.isUnconfirmed, graceMs, 0] }] };
 const fields = {
   _id: 0,
   id: '$_id',
@@ -70,12 +73,12 @@ export async function isAnyDue(database: Database, from: Date, types?: readonly 
 /** Reads the next documents, oldest first, that no relay has. The index gives those of one time in the order in which they were stored. */
 export async function claimRows(
   transaction: Transaction,
-  { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits,
+  { from, batchSize, types, exceptTypes, isFirstTry, graceMs }: ClaimLimits,
 ): Promise<readonly ClaimedRow[]> {
   const wanted = {
     status: 'pending',
     occurred_at: { $gte: from },
-    ...isDue,
+    $expr: { $lte: [dueAt(graceMs), '$$NOW'] },
     ...(isFirstTry ? { attempts: 0 } : {}),
     ...ofTypes(types, exceptTypes),
   };
@@ -90,11 +93,11 @@ export async function claimRows(
 /** Reads the oldest pending documents, except those of `exceptAggregates`. It includes those that are not due or are leased. */
 export async function claimRowsInOrder(
   transaction: Transaction,
-  { from, batchSize, types }: ClaimLimits,
+  { from, batchSize, types, graceMs }: ClaimLimits,
   exceptAggregates: readonly string[],
 ): Promise<readonly RowInOrder[]> {
   const wanted = { status: 'pending', occurred_at: { $gte: from }, ...except(exceptAggregates), ...ofTypes(types) };
-  const waitMs = { $max: [0, { $subtract: ['$available_at', '$$NOW'] }] };
+  const waitMs = { $max: [0, { $subtract: [dueAt(graceMs), '$$NOW'] }] };
   return read<RowInOrder>(transaction, [
     { $match: wanted },
     { $sort: { occurred_at: 1 } },
@@ -186,6 +189,11 @@ export async function markRowsSent(
 ): Promise<number> {
   const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
   return store.markSent(transaction, rowIds, { note, lease: leasedUntil });
+}
+
+/** Marks rows as sent that the direct publish has delivered. */
+export async function markRowsDelivered(transaction: Transaction, rowIds: readonly string[], clears: boolean): Promise<void> {
+  await store.markSent(transaction, rowIds, { note: sentNote, clears });
 }
 
 /** Reads the payloads that a claim has left out. */

@@ -4,7 +4,7 @@ import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
 import type { StoredPayload, UnsentRow } from '../shared/claimed-row.js';
-import { sentNote, unconfirmable } from '../shared/row-notes.js';
+import { notConfirmed, sentNote, unconfirmable } from '../shared/row-notes.js';
 import type { SentMark } from '../shared/row-store.js';
 
 /** The driver's own types differ too much between its versions. */
@@ -86,3 +86,6 @@ export async function purgeSent(session: Transaction, ageMs: number, limit: numb
   if (ids.length === 0) return 0;
   return (await documentsOf(session).deleteMany({ _id: { $in: ids }, sent_at: isOld.sent_at })).deletedCount ?? 0;
 }
+
+/** An expression: whether nothing shows that the direct publish has sent the document. */
+export const isUnconfirmed = { $eq: [{ $indexOfBytes: [{ $ifNull: ['$last_error', ''] }, notConfirmed] }, 0] };

@@ -16,10 +16,18 @@ const names = new SqlNames('`');
 
 const since = (time: string): string => `TIMESTAMPDIFF(MICROSECOND, ${time}, UTC_TIMESTAMP(6)) / 1E3`;
 
-function isSelected({ isAll, cutOverAt }: Selection): string {
+const isUnconfirmed = `COALESCE(last_error, '') LIKE '${notConfirmed}%'`;
+const isSent = `COALESCE(last_error, '') IN ('${sentNote}', '${unconfirmable}')`;
+
+function isSelected({ isAll, skipsSent, cutOverAt }: Selection): string {
   const from = cutOverAt.toISOString().replace('T', ' ').replace('Z', '');
-  return `status = 'pending' AND occurred_at >= '${from}'${isAll ? '' : ` AND last_error LIKE '${notConfirmed}%'`}`;
+  const isCurrent = `status = 'pending' AND occurred_at >= '${from}'`;
+  if (!isAll) return `${isCurrent} AND last_error LIKE '${notConfirmed}%'`;
+  return skipsSent === true ? `${isCurrent} AND NOT (${isSent})` : isCurrent;
 }
+
+const isDue = (dueAfterMs: number): string =>
+  `(available_at <= ${inMs(-dueAfterMs)} OR (attempts = 0 AND NOT (${isUnconfirmed}) AND available_at <= ${inMs(0)}))`;
 
 function on(handle: Handle): RunStatement {
   return (statement, values) => run(handle, statement, values);
@@ -32,7 +40,7 @@ export async function surveyRows(handle: Handle, selection: Selection): Promise<
   const type = `${bytesOf(names.messageType)} AS type`;
   // A temporary table with a BLOB would be on disk.
   const backlog = `IF(last_error LIKE '${backlogNote}%', ${bytesOf('LEFT(last_error, 250)')}, '')`;
-  const pending = `SELECT ${type}, ${backlog} AS backlog, 0 AS failed, occurred_at, available_at <= ${inMs(-selection.dueAfterMs)} AS due
+  const pending = `SELECT ${type}, ${backlog} AS backlog, 0 AS failed, occurred_at, ${isDue(selection.dueAfterMs)} AS due
     FROM ${names.outbox} WHERE ${isSelected(selection)} ORDER BY occurred_at LIMIT ${surveyLimit}`;
   const failed = `SELECT ${type}, '', 1, occurred_at, 0 FROM ${names.outbox} WHERE status = 'failed' ORDER BY occurred_at LIMIT ${sampleLimit}`;
   const select = `SELECT type, backlog, failed, COUNT(*) AS count, SUM(due) AS dueCount, ${since('MIN(occurred_at)')} AS ageMs
@@ -55,7 +63,7 @@ export async function listRows(handle: Handle, search: Search): Promise<readonly
     isSelected(search),
     `occurred_at >= ${inMs(-search.maxAgeMs)}`,
     ...(minAgeMs === undefined ? [] : [`occurred_at <= ${inMs(-minAgeMs)}`]),
-    `(available_at <= ${inMs(-search.dueAfterMs)}${isClaimed})`,
+    `(${isDue(search.dueAfterMs)}${isClaimed})`,
     `${names.messageType} IN (${marks(types)})`,
     // A comparison of text would ignore the case of a destination.
     backlog === null ? `COALESCE(last_error, '') NOT LIKE '${backlogNote}%'` : `${bytesOf('last_error')} = ?`,
@@ -100,7 +108,7 @@ export async function claimRows(
   const columns = `, ${bytesOf(names.messageType)} AS type, ${bytesOf(names.aggregateId)} AS aggregateId, LENGTH(payload) AS bytes,
     IF(LENGTH(payload) > ${maxInlineBytes}, '', ${bytesOf('payload')}) AS payload, ${bytesOf('delivery')} AS storedDelivery,
     ${bytesOf('last_error')} AS note${ifTraced(', traceparent')}, attempts`;
-  const rows = await lockFree<StoredRow>(handle, ids, ` AND available_at <= ${inMs(-dueAfterMs)}`, columns);
+  const rows = await lockFree<StoredRow>(handle, ids, ` AND ${isDue(dueAfterMs)}`, columns);
   const free = rows.map(({ hex }) => toUuid(hex));
   if (free.length === 0) return [];
   const take = `UPDATE ${byKey()} SET attempts = attempts + 1, available_at = ${inMs(holdMs)} WHERE ${ofIds(free)}`;

@@ -15,7 +15,7 @@ import type {
 } from '../shared/claimed-row.js';
 import { run } from '../shared/database.js';
 import type { Database, Transaction } from '../shared/database.js';
-import { writeNote } from '../shared/row-notes.js';
+import { notConfirmed, sentNote, writeNote } from '../shared/row-notes.js';
 import type { RunStatement } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { hasDelivery } from '../shared/table-shape.js';
@@ -46,6 +46,12 @@ const payloadBytes = 'CAST(CAST(payload AS CHAR CHARACTER SET utf8mb4) AS BINARY
 const ofTypes = (types: readonly string[]): string =>
   types.length === 0 ? '' : ` AND ${names.messageType} IN (${marks(types.length)})`;
 
+/** When a row is due. An unconfirmed one is first left to its service for the grace period. */
+const dueAt = (graceMs: number | undefined): string =>
+  graceMs === undefined
+    ? 'available_at'
+    : `(available_at + INTERVAL IF(last_error LIKE '${notConfirmed}%', ${graceMs * 1_000}, 0) MICROSECOND)`;
+
 type WithBytes<Row> = Omit<Row, 'payload'> & { readonly payload: Uint8Array };
 
 /**
@@ -73,8 +79,9 @@ const claimInOrder = (
   excluded: number,
   batchSize: number,
   own: string,
+  graceMs: number | undefined,
 ): string => `SELECT /*+ INDEX(claimed) */ ${idText} AS id, ${names.messageType} AS type, ${names.aggregateId} AS aggregateId, IF(LENGTH(payload) > 32000, '', ${payloadBytes}) AS payload, LENGTH(payload) + 0E0 AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS lastError, TIMESTAMPDIFF(MICROSECOND, '1970-01-01', occurred_at) / 1000E0 AS occurredAt, ${aggregate()} AS aggregate,
-    GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), available_at)) / 1000 AS waitMs FROM ${names.outbox} AS claimed
+    GREATEST(0, TIMESTAMPDIFF(MICROSECOND, UTC_TIMESTAMP(6), ${dueAt(graceMs)})) / 1000 AS waitMs FROM ${names.outbox} AS claimed
   WHERE status = 'pending' AND occurred_at >= ${moment}${excluded > 0 ? ` AND ${aggregate()} NOT IN (${marks(excluded)})` : ''}${own}
   ORDER BY occurred_at ${limit(batchSize)} FOR UPDATE SKIP LOCKED`;
 
@@ -144,9 +151,10 @@ export async function isAnyDue(database: Database, from: Date, types: readonly s
 /** Locks the next due rows, oldest first, and skips those that another relay has locked. */
 export async function claimRows(
   transaction: Transaction,
-  { from, batchSize, types = [], exceptTypes, isFirstTry }: ClaimLimits,
+  { from, batchSize, types = [], exceptTypes, isFirstTry, graceMs }: ClaimLimits,
 ): Promise<readonly ClaimedRow[]> {
-  const rows = await lockRows(claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types)), (text) =>
+  const isPastGrace = graceMs === undefined ? '' : ` AND ${dueAt(graceMs)} <= UTC_TIMESTAMP(6)`;
+  const rows = await lockRows(claim(exceptTypes.length, isFirstTry, batchSize, ofTypes(types) + isPastGrace), (text) =>
     run<WithBytes<ClaimedRow>>(transaction, text, [from.getTime(), ...exceptTypes, ...types]),
   );
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString() }));
@@ -155,10 +163,10 @@ export async function claimRows(
 /** Locks the oldest pending rows, due or not. It skips `exceptAggregates`, and rows that another relay has locked. */
 export async function claimRowsInOrder(
   transaction: Transaction,
-  { from, batchSize, types = [] }: ClaimLimits,
+  { from, batchSize, types = [], graceMs }: ClaimLimits,
   exceptAggregates: readonly string[],
 ): Promise<readonly RowInOrder[]> {
-  const rows = await lockRows(claimInOrder(exceptAggregates.length, batchSize, ofTypes(types)), (text) =>
+  const rows = await lockRows(claimInOrder(exceptAggregates.length, batchSize, ofTypes(types), graceMs), (text) =>
     run<WithBytes<RowInOrder>>(transaction, text, [from.getTime(), ...exceptAggregates, ...types]),
   );
   return rows.map((row) => ({ ...row, payload: Buffer.from(row.payload).toString(), waitMs: Number(row.waitMs) })); // drivers give decimal numbers as text
@@ -203,6 +211,11 @@ export async function markRowsSent(
 ): Promise<number> {
   const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
   return store.markSent(on(transaction), rowIds, { note, lease: leasedUntil });
+}
+
+/** Marks rows as sent that the direct publish has delivered. */
+export async function markRowsDelivered(transaction: Transaction, rowIds: readonly string[], clears: boolean): Promise<void> {
+  await store.markSent(on(transaction), rowIds, { note: sentNote, clears });
 }
 
 /** Reads the payloads that a claim has left out. */

@@ -19,8 +19,17 @@ const ago = (milliseconds: number): string =>
   `statement_timestamp() - ${Math.round(milliseconds)} * interval '1 millisecond'`;
 const since = (time: string): string => `(extract(epoch FROM statement_timestamp() - ${time}) * 1000)::float8`;
 
-const isSelected = ({ isAll, cutOverAt }: Selection): string =>
-  `status = 'pending' AND occurred_at >= '${cutOverAt.toISOString()}'${isAll ? '' : ` AND last_error LIKE '${notConfirmed}%'`}`;
+const isUnconfirmed = `coalesce(last_error, '') LIKE '${notConfirmed}%'`;
+const isSent = `coalesce(last_error, '') IN ('${sentNote}', '${unconfirmable}')`;
+
+function isSelected({ isAll, skipsSent, cutOverAt }: Selection): string {
+  const isCurrent = `status = 'pending' AND occurred_at >= '${cutOverAt.toISOString()}'`;
+  if (!isAll) return `${isCurrent} AND last_error LIKE '${notConfirmed}%'`;
+  return skipsSent === true ? `${isCurrent} AND NOT (${isSent})` : isCurrent;
+}
+
+const isDue = (dueAfterMs: number): string =>
+  `(available_at <= ${ago(dueAfterMs)} OR (attempts = 0 AND NOT (${isUnconfirmed}) AND available_at <= ${ago(0)}))`;
 
 function on(handle: Handle): RunStatement {
   return (statement, values) => run(handle, statement, values);
@@ -30,7 +39,7 @@ function on(handle: Handle): RunStatement {
 export async function surveyRows(handle: Handle, selection: Selection): Promise<readonly RowGroup[]> {
   const type = `${names.messageType}::text AS type`;
   const pending = `SELECT ${type}, CASE WHEN last_error LIKE '${backlogNote}%' THEN last_error::text END AS backlog, false AS "isFailed", occurred_at,
-    available_at <= ${ago(selection.dueAfterMs)} AS due FROM ${names.outbox} WHERE ${isSelected(selection)} ORDER BY occurred_at LIMIT ${surveyLimit}`;
+    ${isDue(selection.dueAfterMs)} AS due FROM ${names.outbox} WHERE ${isSelected(selection)} ORDER BY occurred_at LIMIT ${surveyLimit}`;
   const failed = `SELECT ${type}, NULL::text, true, occurred_at, false FROM ${names.outbox} WHERE status = 'failed' ORDER BY occurred_at LIMIT ${sampleLimit}`;
   const select = `SELECT type, backlog, "isFailed", count(*)::int AS count, sum(due::int)::int AS "dueCount", ${since('min(occurred_at)')} AS "ageMs"
     FROM ((${pending}) UNION ALL (${failed})) AS found GROUP BY 1, 2, 3`;
@@ -47,7 +56,7 @@ export async function listRows(handle: Handle, search: Search): Promise<readonly
   const pending = `SELECT * FROM ${names.outbox} WHERE status = 'pending' AND ${range} ORDER BY ${byTime} LIMIT (SELECT NULL::bigint)`;
   const conditions = [
     isSelected(search),
-    `(available_at <= ${ago(search.dueAfterMs)}${isClaimed})`,
+    `(${isDue(search.dueAfterMs)}${isClaimed})`,
     `${names.messageType} = ${listIn(1)}`,
     backlog === null ? `coalesce(last_error, '') NOT LIKE '${backlogNote}%'` : 'last_error = $2::text',
   ];
@@ -68,7 +77,7 @@ export async function claimRows(
   dueAfterMs: number,
   holdMs: number,
 ): Promise<readonly RecoveredRow[]> {
-  const free = `SELECT id FROM ${names.outbox} WHERE id = ${listIn(1, '::uuid')} AND ${isPending} AND available_at <= ${ago(dueAfterMs)} FOR UPDATE SKIP LOCKED`;
+  const free = `SELECT id FROM ${names.outbox} WHERE id = ${listIn(1, '::uuid')} AND ${isPending} AND ${isDue(dueAfterMs)} FOR UPDATE SKIP LOCKED`;
   const size = 'octet_length(payload::text)';
   const claim = `UPDATE ${names.outbox} SET attempts = attempts + 1, available_at = ${ago(-holdMs)} WHERE id = ANY (ARRAY(${free}))
     RETURNING id::text AS id, ${names.messageType}::text AS type, ${names.aggregateId}::text AS "aggregateId", ${size} AS bytes,

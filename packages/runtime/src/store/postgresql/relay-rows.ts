@@ -15,7 +15,7 @@ import type {
 } from '../shared/claimed-row.js';
 import { run } from '../shared/database.js';
 import type { Database, Transaction } from '../shared/database.js';
-import { writeNote } from '../shared/row-notes.js';
+import { notConfirmed, sentNote, writeNote } from '../shared/row-notes.js';
 import type { RunStatement } from '../shared/row-store.js';
 import { ifTraced, SqlNames } from '../shared/sql-names.js';
 import { hasDelivery } from '../shared/table-shape.js';
@@ -64,6 +64,12 @@ const ofTypes = (types: readonly string[] | undefined, parameter: number): strin
     ? ''
     : ` AND ${names.messageType} = ANY (ARRAY(SELECT json_array_elements_text($${parameter}::json)))`;
 
+/** When a row is due. An unconfirmed one is first left to its service for the grace period. */
+const dueAt = (graceMs: number | undefined): string =>
+  graceMs === undefined
+    ? 'available_at'
+    : `(available_at + CASE WHEN last_error LIKE '${notConfirmed}%' THEN ${graceMs} ELSE 0 END * interval '1 millisecond')`;
+
 /** ORDER BY forces the index. With statistics from a long backlog, the planner would otherwise scan the whole table. */
 const anyDue = (own: string): string =>
   `SELECT 1 FROM ${names.outbox} WHERE status = 'pending' AND occurred_at >= $1 AND available_at <= statement_timestamp()${own} ORDER BY occurred_at LIMIT 1`;
@@ -73,8 +79,9 @@ const aggregate = (): string => `${names.aggregateType} || ' ' || ${names.aggreg
 /** Includes rows that are not due, because they block the later rows of their aggregate. */
 const claimInOrder = (
   own: string,
+  graceMs: number | undefined,
 ): string => `SELECT id, ${names.messageType} AS type, ${names.aggregateId} AS "aggregateId", CASE WHEN octet_length(payload::text) > 32000 THEN '' ELSE payload::text END AS payload, octet_length(payload::text) AS bytes${delivery}${ifTraced(', traceparent')}, attempts, last_error AS "lastError", date_part('epoch', occurred_at) * 1000 AS "occurredAt", ${aggregate()} AS aggregate,
-    greatest(0, extract(epoch FROM available_at - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${names.outbox}
+    greatest(0, extract(epoch FROM ${dueAt(graceMs)} - statement_timestamp()) * 1000)::float8 AS "waitMs" FROM ${names.outbox}
   WHERE status = 'pending' AND occurred_at >= $1 AND ${aggregate()} NOT IN (SELECT json_array_elements_text($3::json))${own}
   ORDER BY occurred_at, id LIMIT $2 FOR UPDATE SKIP LOCKED`;
 
@@ -134,11 +141,12 @@ export async function isAnyDue(database: Database, from: Date, types?: readonly 
 /** Locks the next due rows, oldest first, and skips those that another relay has locked. */
 export async function claimRows(
   transaction: Transaction,
-  { from, batchSize, types, exceptTypes, isFirstTry }: ClaimLimits,
+  { from, batchSize, types, exceptTypes, isFirstTry, graceMs }: ClaimLimits,
 ): Promise<readonly ClaimedRow[]> {
   const exclude = exceptTypes.length > 0;
   const further = `${isFirstTry ? ' AND attempts = 0' : ''}${exclude ? ` AND ${names.messageType} <> ALL (ARRAY(SELECT json_array_elements_text($3::json)))` : ''}${ofTypes(types, exclude ? 4 : 3)}`;
-  const { rows } = await run<ClaimedRow>(transaction, claim(further), [
+  const isPastGrace = graceMs === undefined ? '' : ` AND ${dueAt(graceMs)} <= statement_timestamp()`;
+  const { rows } = await run<ClaimedRow>(transaction, claim(further + isPastGrace), [
     from.toISOString(),
     batchSize,
     ...(exclude ? [JSON.stringify(exceptTypes)] : []),
@@ -150,10 +158,10 @@ export async function claimRows(
 /** Locks the oldest pending rows, due or not. It skips `exceptAggregates`, and rows that another relay has locked. */
 export async function claimRowsInOrder(
   transaction: Transaction,
-  { from, batchSize, types }: ClaimLimits,
+  { from, batchSize, types, graceMs }: ClaimLimits,
   exceptAggregates: readonly string[],
 ): Promise<readonly RowInOrder[]> {
-  const { rows } = await run<RowInOrder>(transaction, claimInOrder(ofTypes(types, 4)), [
+  const { rows } = await run<RowInOrder>(transaction, claimInOrder(ofTypes(types, 4), graceMs), [
     from.toISOString(),
     batchSize,
     JSON.stringify(exceptAggregates),
@@ -204,6 +212,11 @@ export async function markRowsSent(
 ): Promise<number> {
   const note = isDropped ? writeNote({ kind: 'dropped' }) : null;
   return store.markSent(on(transaction), rowIds, { note, lease: leasedUntil });
+}
+
+/** Marks rows as sent that the direct publish has delivered. */
+export async function markRowsDelivered(transaction: Transaction, rowIds: readonly string[], clears: boolean): Promise<void> {
+  await store.markSent(on(transaction), rowIds, { note: sentNote, clears });
 }
 
 /** Reads the payloads that a claim has left out. */

@@ -81,6 +81,8 @@ export interface ClaimLimits {
   readonly exceptTypes: readonly string[];
   /** Leaves out messages that were tried before. */
   readonly isFirstTry: boolean;
+  /** An unconfirmed row is left to its service until this long after `available_at`. Missing: it is due like any other. */
+  readonly graceMs?: number | undefined;
 }
 
 /** Which rows `readOrder` considers. */

@@ -6,9 +6,11 @@ import type { SentMark } from './row-store.js';
 export interface Selection {
   /** False: only rows whose send was never confirmed. */
   readonly isAll: boolean;
+  /** With `isAll`: leaves out the rows that the direct publish has sent, unless they are to be repeated. */
+  readonly skipsSent?: boolean;
   /** Older rows are left alone. */
   readonly cutOverAt: Date;
-  /** A row is due when `available_at` is this long ago. */
+  /** A row is due when `available_at` is this long ago. An untried row that waits for no direct publish is due at once. */
   readonly dueAfterMs: number;
 }
 

@@ -3,6 +3,8 @@
 /** What `last_error` says of a row at dual-publish. Recovery, or the relay after a cut-over, sends the unconfirmed ones. */
 export const notConfirmed = 'legacy publish: not confirmed';
 export const sentNote = 'legacy publish: sent';
+/** The direct publish has succeeded, and the service asks the relay for a second copy. */
+export const repeatNote = `${sentNote}; to be repeated`;
 /** With recovery, for a client that does not report whether a send succeeded. */
 export const unconfirmable = 'legacy publish: cannot be confirmed';
 /** Begins the note of a row that waits for the end of an outage. The destination follows. */
@@ -11,6 +13,7 @@ export const backlogNote = `${notConfirmed}; waits for`;
 const fixedTexts = {
   unconfirmed: notConfirmed,
   sent: sentNote,
+  toRepeat: repeatNote,
   unconfirmable,
   retried: `${notConfirmed}; retried`,
   /** What `ops retry` leaves on a row that is not recovery's. */
