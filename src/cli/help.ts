@@ -130,11 +130,12 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   relay: {
     usage: 'relay [flags]',
     about:
-      'Writes the relay that publishes stored events. It prints the steps that remain before it starts.\nRun it again after you add routes; it keeps the files that you have edited.',
+      'Writes the relay that publishes stored events. It prints the steps that remain before it starts.\nA new relay sends a second copy of an event only with --repeat, or if recovery does not cover the event.\nRun it again after you add routes; it keeps the files that you have edited.',
     examples: [
       'relay --service orders',
       'relay --service orders --write',
       'relay --inside --write',
+      'relay --repeat order.placed --write',
       'relay --transport kafkajs --write',
       'relay --deploy kubernetes --with ordering,monitoring --write',
       'relay --cdc debezium --write',

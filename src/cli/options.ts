@@ -191,8 +191,10 @@ export interface RecoveryOptions extends WriteOptions {
 
 export interface RelayOptions extends WriteOptions {
   readonly service?: string;
-  /** Recovery sends every row, in place of a process of its own. */
+  /** The relay runs in the service's recovery, in place of a process of its own. */
   readonly inside?: boolean;
+  /** The events to send a second time. True: all that are at dual-publish. False: none any more. */
+  readonly repeat?: boolean | readonly string[];
   /** Root module of the application, `<file>#<class>`, where it is not found by itself. */
   readonly module?: string;
   /** How the relay reaches its brokers, besides what the routes tell. */

@@ -213,6 +213,13 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
         'run the relay inside the service, as part of its recovery, instead of as a separate process',
       ).conflicts(['module', 'transport', 'leader', 'deploy', 'with', 'cdc', 'rows', 'switch']),
     )
+    .addOption(
+      new Option(
+        '--repeat [event...]',
+        'try the relay with a second copy of these events, or of all at dual-publish; their subscribers need an inbox',
+      ).conflicts(['cdc', 'rows', 'switch']),
+    )
+    .option('--no-repeat', 'stop sending second copies')
     .option('--module <file#class>', 'root module of the Nest application, if it is not detected')
     .option('--transport <name...>', 'Node: add publishers that no route needs yet, such as kafkajs')
     .addOption(

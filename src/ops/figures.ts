@@ -30,6 +30,8 @@ export interface OutboxFigures {
   readonly missed: CappedCount;
   /** ISO time of the newest sent row that the relay published; null: it has published none. */
   readonly lastSentAt: string | null;
+  /** The types of which the relay has published one of the newest sent rows. */
+  readonly relayedTypes: readonly string[];
   /** Types with pending or failed rows, most rows first. */
   readonly types: readonly TypeFigures[];
 }
@@ -151,6 +153,7 @@ async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
     missed: await countMissed(table),
     oldestPendingSeconds: age(row.oldest),
     lastSentAt: row.lastSentAt === null ? null : toIso(row.lastSentAt),
+    relayedTypes: await findRelayedTypes(table),
     types: types.map(({ type, pending, failed, oldest }) => ({
       type,
       pending: Number(pending),
@@ -158,6 +161,17 @@ async function readOutbox(table: OperatedTable): Promise<OutboxFigures> {
       oldestPendingSeconds: age(oldest),
     })),
   };
+}
+
+async function findRelayedTypes(table: OperatedTable): Promise<readonly string[]> {
+  const [own, types] = ofTypes(table);
+  const rows = await table.connection.query<{ readonly type: string }>(
+    `SELECT DISTINCT message_type AS type
+    FROM (SELECT message_type, last_error FROM ${table.name} WHERE status = 'sent' ORDER BY occurred_at DESC LIMIT ${searchLimit}) AS part
+    WHERE last_error IS NULL${own}`,
+    types,
+  );
+  return rows.map(({ type }) => type).sort();
 }
 
 /** The note is in no index, so only the newest pending rows are searched. */

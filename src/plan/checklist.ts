@@ -4,18 +4,29 @@ import type { Protection, Question, Reason } from '../core/outcome.js';
 import { CRASH_LEAVES } from '../core/protection.js';
 import { bearsCopies, type Finding, type Subscriber } from '../core/finding.js';
 import { subscriberSubject } from '../core/subject.js';
+import { isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
-import { cutOver, gatesFor, inboxes, relayStable, relaySubscribers, type Gate } from './gates.js';
+import {
+  bearsStoredCopies,
+  cutOver,
+  gatesFor,
+  inboxes,
+  relayStable,
+  relaySubscribers,
+  repeatsAll,
+  type Gate,
+} from './gates.js';
 import type { Block, Item, Line } from './document.js';
 import { audienceOf } from './event-map.js';
 import { findProtection, OUTAGE_ONLY, putGapsLast } from './gaps.js';
 import type { HandlerState } from './handlers.js';
 import { MAIL_ADVICE } from './mails.js';
 import { code, text } from './markdown.js';
-import { storedSubscribers } from './next.js';
+import { canRelayInside, storedSubscribers } from './next.js';
 import { proofSentence } from './proof-text.js';
 import { gateReason } from './reasons.js';
 import { isAtRest, isProtected, lacksRecovery, SECOND_HALF } from './recovery.js';
+import { checkRepeated, repeatGate } from './repeat-gate.js';
 
 /** Whether the next rewrite of a handler is possible, and why not. */
 export interface RewriteVerdict {
@@ -63,7 +74,7 @@ export function checklist(input: ChecklistInput): readonly Block[] {
 const foldedHalf = [
   '## Optional: inboxes, relay and outbox-only',
   '',
-  `Their steps appear in this plan once you begin, with ${command('migration inbox --commit')} or ${command('relay --commit')}.`,
+  `Their steps appear in this plan once you begin, with ${command('relay --inside --commit')} or ${command('migration inbox --commit')}.`,
 ];
 
 /** Whether the optional half is begun, or is not optional because recovery does not cover a handler. */
@@ -95,8 +106,8 @@ const summary: Block = {
     '',
     `A service with recovery sends the events that it has stored but not sent, so its handlers are now protected, except in a gap. ${SECOND_HALF}`,
     '',
-    '3. For each event: the inbox of every subscriber.',
-    '4. For each service: the relay, after the cut-over if one is listed.',
+    '3. For each service: the relay, after the steps that it waits for, if any are listed.',
+    '4. For each event: the inbox of every subscriber, and a trial with both copies. A relay inside the service needs neither.',
     '5. For each handler, from the top: outbox-only, once its gates are met.',
     '',
     `After a rewrite, ${command('prove -- <your test command>')} compares the handler with its original code. No step waits for that.`,
@@ -157,7 +168,11 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
       { text: `connector runs in production, with its alerts ${byHand}`, done: null },
       { text: `connector delivers: ${record}`, done: isStable },
     ];
-  const everyInbox = inboxes({ subscribers: relaySubscribers(service, facts) }, facts);
+  const everyInbox = repeatsAll(service)
+    ? inboxes({ subscribers: relaySubscribers(service, facts) }, facts)
+    : toRepeatGate(checkRepeated(service, facts));
+  const isInside = canRelayInside(service) && service.recovery?.relay !== 'process';
+  const relay = command(`relay${isInside ? ' --inside' : ''} --service ${shellWord(name)} --commit${gateFlags(facts)}`);
   const ofCutOver = [
     {
       text: `cut-over: ${command(`ops cut-over --service ${shellWord(name)} --commit${gateFlags(facts)}`)}`,
@@ -167,11 +182,35 @@ function relayItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[]
   ];
   return [
     ...(needsCutOver(service) || cutOverOf(facts, name) !== null ? ofCutOver : []),
-    { text: `relay: ${command(`relay --service ${shellWord(name)} --commit${gateFlags(facts)}`)}`, done: hasRelay },
+    { text: `relay: ${relay}`, done: hasRelay },
+    ...(isInside && !hasRelay ? ['  Leave out `--inside` for a separate process, which can keep the order.'] : []),
     ...gateLine(hasRelay ? [] : [stored, everyInbox, cutOver(config.name, facts)]),
     { text: `relay runs in production, with its alerts ${byHand}`, done: null },
-    { text: `relay stable: ${record}`, done: isStable },
+    ...(isInside ? [] : [...trialItems(service, facts), { text: `relay stable: ${record}`, done: isStable }]),
   ];
+}
+
+/** A separate relay has a publisher of its own, which nothing else tries before the direct publish goes. */
+function trialItems(service: ServiceFacts, facts: ProjectFacts): readonly Line[] {
+  if (repeatsAll(service)) return [];
+  const flags = `--service ${shellWord(service.config.name)} --commit${gateFlags(facts)}`;
+  return listServiceCopies(service, facts).flatMap((copy) => {
+    const how = command(`relay --repeat ${shellWord(copy.name)} ${flags}`);
+    const done = service.hasRelay && isRepeated(copy, service);
+    return [
+      { text: `trial of ${code(copy.name)} with both copies (recommended): ${how}`, done },
+      ...gateLine(done ? [] : [toRepeatGate(repeatGate([copy], facts))]),
+    ];
+  });
+}
+
+function toRepeatGate(reasons: readonly Reason[]): Gate {
+  const isUnknown = reasons.some((reason) => reason.code === 'no-known-subscriber');
+  return {
+    id: 'inboxes',
+    title: isUnknown ? 'a known subscriber with an inbox' : 'inbox of every subscriber',
+    reasons,
+  };
 }
 
 /** A relay has something to deliver once an event is stored. */
@@ -299,7 +338,7 @@ function eventBlock(event: string, { facts, inboxOf }: ChecklistInput): Block {
       '',
       ...all.flatMap((subscriber) =>
         subscriber.scanFile === undefined
-          ? inboxLines(subscriber, facts.subscribers, { ...inboxOf(subscriber), isNamed: named.includes(subscriber) })
+          ? inboxLines(subscriber, facts, { ...inboxOf(subscriber), isNamed: named.includes(subscriber) })
           : externalLines(subscriber, named.includes(subscriber)),
       ),
       { text: `subscribers outside this repository ignore duplicates ${byHand}`, done: null },
@@ -333,21 +372,31 @@ function condition({ destination }: Subscriber): string {
 
 function inboxLines(
   subscriber: Subscriber,
-  all: readonly Subscriber[],
+  facts: ProjectFacts,
   { possible, reasons, isNamed }: RewriteVerdict & { readonly isNamed: boolean },
 ): readonly Line[] {
   const unsure = isNamed ? '' : condition(subscriber);
-  const verdict = bearsCopies(subscriber) || possible ? undefined : reasons.find(({ code: id }) => id !== 'no-inbox');
+  const title = `inbox of ${code(subscriber.name)}${unsure}`;
+  if (subscriber.unread !== undefined)
+    return [
+      { text: `${title}: by hand, because its function cannot be read`, done: false },
+      `  ${text(subscriber.unread)}`,
+    ];
+  const done = bearsStoredCopies(subscriber, facts);
+  const verdict = done || possible ? undefined : reasons.find(({ code: id }) => id !== 'no-inbox');
   // It waits for another rewrite, and can be done behind that.
   const isLater = verdict?.code === 'publish-on';
   const how =
     subscriber.idempotent !== undefined
       ? `not needed: ${text(subscriber.idempotent)}`
       : verdict === undefined || isLater
-        ? command(`inbox ${shellWord(subscriberSubject(subscriber, all))} --commit`)
+        ? command(`inbox ${shellWord(subscriberSubject(subscriber, facts.subscribers))} --commit`)
         : noRewrite;
   return [
-    { text: `inbox of ${code(subscriber.name)}${unsure}: ${how}`, done: bearsCopies(subscriber) },
+    { text: `${title}: ${how}`, done },
+    ...(subscriber.inboxJobs === undefined
+      ? []
+      : [`  It covers the jobs ${subscriber.inboxJobs.map(code).join(', ')}.`]),
     ...(verdict === undefined ? [] : [`  ${isLater ? 'Not yet: ' : ''}${text(verdict.message)} (${verdict.code})`]),
   ];
 }

@@ -11,6 +11,7 @@ import { extensionOf, outboxLanguage } from '../scaffold/common/language.js';
 import { readRecovery } from '../scaffold/node/recovery.js';
 import type { RouteEntry } from '../scaffold/node/routes.js';
 import { readServiceRecovery, type ServiceRecovery } from '../generate/relay/service-recovery.js';
+import { readRepeat, type Repeat } from '../generate/relay/settings.js';
 import { findSymfonyObstacle, hasSymfonyCode } from '../scaffold/common/php-application.js';
 import { hasSymfonyRelay } from '../scaffold/symfony/recovery.js';
 import type { EvidenceRecord } from '../workspace/evidence.js';
@@ -19,13 +20,13 @@ import { resolveServices, serviceOf } from '../workspace/services.js';
 import type { Workspace } from '../workspace/workspace.js';
 import type { ConsumerFigures, Figures, OutboxFigures } from '../ops/figures.js';
 import type { ConnectorProblem } from './connector-needs.js';
-import { readConnector, type ConnectorFacts } from './connector.js';
+import { hasConnector, readConnector, type ConnectorFacts } from './connector.js';
 import { handlersOf, mailHandlersOf, type HandlerState } from './handlers.js';
 import { toQueuedMails, type QueuedMail } from './mails.js';
 import { findMissingIds, type MissingId } from './missing-ids.js';
 import { findMissingRoutes, type MissingRoute } from './missing-routes.js';
 import type { ProofState } from './proofs.js';
-import { readServiceRoutes, withJobNames } from './route-subscribers.js';
+import { readStoredRoutes } from './route-subscribers.js';
 import { findUnconfirmedRoutes, type UnconfirmedRoute } from './unconfirmed-routes.js';
 import { withHandlerPackages } from '../rewrite/engine/handler-packages.js';
 import { hasTableCode } from '../scaffold/node/table-code.js';
@@ -49,8 +50,10 @@ export interface ServiceFacts {
   readonly extension?: '.ts' | '.js';
   /** What `migration` needs besides `--service`, such as ` --tool sql`. */
   readonly migrationFlags?: string;
-  /** Whether something sends every stored row: a process, or the service itself. */
+  /** Whether it has a relay: a process, or the service itself. */
   readonly hasRelay: boolean;
+  /** What its relay or connector repeats, or what a new relay would. */
+  readonly repeat: Repeat;
   readonly recovery: ServiceRecovery | null;
   readonly routes: readonly RouteEntry[];
   /** The types that its Debezium connector delivers; missing: it has none. */
@@ -125,8 +128,9 @@ export function factsOf({
       extension: extensionOf(outboxLanguage(workspace, service)),
       migrationFlags: migrationFlags?.(service) ?? '',
       hasRelay: hasRelay(workspace, service),
+      repeat: hasConnector(workspace, service) ? 'all' : readRepeat(workspace, service, hasRelay(workspace, service)),
       recovery: readServiceRecovery(workspace, service),
-      routes: withJobNames(readServiceRoutes(workspace, service), result),
+      routes: readStoredRoutes(workspace, service, result),
       ...toConnectorFields(readConnector(workspace, service, services)),
       unconfirmedRoutes: findUnconfirmedRoutes(workspace, service),
       missingRoutes: findMissingRoutes(workspace, service, { stored: result.stored ?? [], services }),
@@ -239,6 +243,18 @@ export function outboxFigures(
     oldestPendingSeconds: oldestPendingSeconds === undefined ? null : Number(oldestPendingSeconds),
     lastSentAt: lastSentAt === undefined ? null : String(lastSentAt),
   };
+}
+
+/** Whether the relay has published a row of this type, by the live figures or by any of the last week. */
+export function hasRelayed(facts: ProjectFacts, service: string, type: string): boolean {
+  if (facts.figures.get(service)?.outbox?.relayedTypes.includes(type) === true) return true;
+  return facts.evidence
+    .filter((record) => record.kind === 'outbox-figures' && record.service === service && isRecent(facts, record))
+    .some(({ details }) =>
+      String(details['relayedTypes'] ?? '')
+        .split('\n')
+        .includes(type),
+    );
 }
 
 function toConnectorFields(connector?: ConnectorFacts): Pick<ServiceFacts, 'connectorTypes' | 'connectorProblems'> {

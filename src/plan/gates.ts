@@ -1,4 +1,4 @@
-import { bearsCopies, type Stage, type Subscriber } from '../core/finding.js';
+import { type Stage, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord, type SavingFlag } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
@@ -10,6 +10,7 @@ import {
   cutOverOf,
   hasFigures,
   hasOnlyConnector,
+  hasRelayed,
   needsCutOver,
   outboxFigures,
   serviceFacts,
@@ -21,7 +22,8 @@ import { toMissingIdReason } from './missing-ids.js';
 import { distinctRoutes } from './missing-routes.js';
 import { unnotedAdvice } from './cut-over.js';
 import { gateReason } from './reasons.js';
-import { isSubscribed } from './route-subscribers.js';
+import { isRepeated, listServiceCopies } from './copies.js';
+import { bearsCopiesOf, isSubscribed } from './route-subscribers.js';
 import { toUnconfirmedReasons } from './unconfirmed-routes.js';
 import type { RouteEntry } from '../scaffold/node/routes.js';
 import { missingTableCode } from '../scaffold/node/table-code.js';
@@ -32,11 +34,11 @@ export type GateId =
   | 'outbox-table'
   /** An event is stored: a relay has something to deliver. */
   | 'stored-events'
-  /** Every subscriber of the handler's events goes through its inbox. */
+  /** Every subscriber of the handler's events goes through its inbox. Always met where the relay repeats only on request. */
   | 'inboxes'
   /** Rows that the legacy publish has delivered are marked. */
   | 'cut-over'
-  /** The relay keeps up, nothing has failed, and inboxes have turned copies away. */
+  /** The relay can send the handler's routes, keeps up, and has no failed rows. */
   | 'relay-stable'
   /** Every type that the handler stores has a route. Listed only where it is not met. */
   | 'routes'
@@ -55,11 +57,12 @@ export const largestLagSeconds = 60;
 
 /** What must hold before a handler goes to a stage. */
 export function gatesFor(stage: Exclude<Stage, 'legacy'>, handler: HandlerState, facts: ProjectFacts): readonly Gate[] {
-  if (stage === 'dual-publish') return [outboxTable(handler.service, facts)];
+  if (stage === 'dual-publish') return [outboxTable(handler.service, facts), ...inboxesBeforeRewrite(handler, facts)];
   const service = serviceFacts(facts, handler.service);
   const own = (service?.routes ?? []).filter(({ type }) => handler.storedTypes.includes(type));
+  const subscribers = repeatsAll(service) ? withSubscribersOf(own, handler.subscribers, facts) : [];
   return [
-    inboxes({ ...handler, subscribers: withSubscribersOf(own, handler.subscribers, facts) }, facts),
+    inboxes({ ...handler, subscribers }, facts),
     ...(needsCutOver(service) ? [cutOver(handler.service, facts)] : []),
     relayStable(handler, facts),
     ...routes(handler, facts),
@@ -67,12 +70,34 @@ export function gatesFor(stage: Exclude<Stage, 'legacy'>, handler: HandlerState,
   ];
 }
 
+/** Under a relay that repeats every event, a handler's events arrive twice from its first rewrite on. */
+function inboxesBeforeRewrite(handler: HandlerState, facts: ProjectFacts): readonly Gate[] {
+  const service = serviceFacts(facts, handler.service);
+  if (service?.hasRelay !== true || !repeatsAll(service)) return [];
+  const gate = inboxes(handler, facts);
+  return gate.reasons.length === 0 ? [] : [gate];
+}
+
 /** Returns everyone who may get a copy from the relay of a service. */
-export function relaySubscribers(
-  { config, handlers, routes: all }: ServiceFacts,
-  facts: ProjectFacts,
-): readonly Subscriber[] {
-  return withSubscribersOf(all, subscribersOfStored(handlers, config.name), facts);
+export function relaySubscribers(service: ServiceFacts, facts: ProjectFacts): readonly Subscriber[] {
+  const { config, handlers, routes: all } = service;
+  if (repeatsAll(service)) return withSubscribersOf(all, subscribersOfStored(handlers, config.name), facts);
+  const repeated = listServiceCopies(service, facts).filter((copy) => isRepeated(copy, service));
+  return [...new Set(repeated.flatMap(({ subscribers }) => subscribers))];
+}
+
+/** Whether the service's relay or connector, or a new relay, sends every event a second time. */
+export function repeatsAll(service: ServiceFacts | null): boolean {
+  return service === null || service.repeat === 'all';
+}
+
+/** Whether a second copy of any stored event does no harm to a subscriber. */
+export function bearsStoredCopies(subscriber: Subscriber, { services }: ProjectFacts): boolean {
+  const all = subscriber.inboxJobs === undefined ? [] : services.flatMap((service) => service.routes);
+  return bearsCopiesOf(
+    subscriber,
+    all.filter((route) => isSubscribed(subscriber, route)),
+  );
 }
 
 /** A route can allow more destinations than the scan sees in its handler. */
@@ -153,7 +178,7 @@ export function inboxes(
   { subscribers, events }: Pick<HandlerState, 'subscribers'> & Partial<Pick<HandlerState, 'events'>>,
   facts: ProjectFacts,
 ): Gate {
-  const open = subscribers.filter((subscriber) => !bearsCopies(subscriber));
+  const open = subscribers.filter((subscriber) => !bearsStoredCopies(subscriber, facts));
   const idless = facts.missingIds.filter(({ subscriber, isStored }) => isStored && subscribers.includes(subscriber));
   const reasons = open.map((subscriber) =>
     gateReason(
@@ -207,6 +232,8 @@ export function inboxRemedy(
 ): string {
   if (subscriber.scanFile !== undefined)
     return `add one in its repository and deploy it, then refresh '${subscriber.scanFile}' with a new scan`;
+  if (subscriber.unread !== undefined)
+    return `its function cannot be read (${subscriber.unread.replace(/\.$/, '')}), so subscribe with a function of this project, and give that the inbox`;
   const writes = (subscriber.unguardedWrites ?? []).map(({ file, line }) => `${file}:${line}`);
   const isPhp = subscriber.file.endsWith('.php');
   if (writes.length > 0 && isPhp) return `move its writes at ${writes.join(', ')} into the callback of 'handleOnce'`;
@@ -236,10 +263,18 @@ export function cutOver(service: string, facts: ProjectFacts): Gate {
 }
 
 export function relayStable(
-  handler: Pick<HandlerState, 'service' | 'subscribers'> & Partial<Pick<HandlerState, 'events'>>,
+  handler: Pick<HandlerState, 'service' | 'subscribers'> & Partial<Pick<HandlerState, 'events' | 'storedTypes'>>,
   facts: ProjectFacts,
 ): Gate {
   const known = serviceFacts(facts, handler.service);
+  if (known !== null && !repeatsAll(known)) {
+    const types = handler.storedTypes ?? listServiceCopies(known, facts).map(({ route }) => route.type);
+    return {
+      id: 'relay-stable',
+      title: 'a relay that can send it',
+      reasons: checkSending(known, [...new Set(types)], facts),
+    };
+  }
   const ways = [
     ...(hasOnlyConnector(known) ? [] : [relayReasons(handler.service, facts)]),
     ...(known?.connectorTypes === undefined ? [] : [connectorReasons(handler.service, handler.events ?? [], facts)]),
@@ -249,6 +284,39 @@ export function relayStable(
     title: 'relay stable',
     reasons: [...(ways.some(({ length }) => length === 0) ? [] : ways.flat()), ...duplicateReasons(handler, facts)],
   };
+}
+
+/** Returns what is missing of the evidence that a relay which repeats only on request can send these types. */
+function checkSending(service: ServiceFacts, types: readonly string[], facts: ProjectFacts): readonly Reason[] {
+  const { config, hasRelay, recovery } = service;
+  const health = relayReasons(config.name, facts).filter(({ code }) => code !== 'relay-silent');
+  if (!hasRelay) return health;
+  if (recovery?.relay !== 'inside') {
+    const unsent = types.filter((type) => !hasRelayed(facts, config.name, type));
+    return [...unsent.map((type) => describeUnsent(service, type, facts)), ...health];
+  }
+  const withoutClient = recovery.unoffered
+    .filter(({ type }) => types.includes(type))
+    .map(({ type, client }) =>
+      gateReason(
+        'no-relay',
+        `The relay inside '${config.name}' has no client for '${type}': where the service makes it, add recoverWith('${client}', (send) => send(client)).`,
+      ),
+    );
+  // It sends through the client that the direct publish has been using, so figures can only speak against it.
+  return [...withoutClient, ...health.filter(({ code }) => code !== 'no-figures')];
+}
+
+function describeUnsent(service: ServiceFacts, type: string, facts: ProjectFacts): Reason {
+  const { name } = service.config;
+  const flags = `--service ${shellWord(name)} ${facts.saving ?? '--write'}`;
+  const isInTrial = listServiceCopies(service, facts).some(
+    (copy) => copy.route.type === type && isRepeated(copy, service),
+  );
+  const remedy = isInTrial
+    ? `Deploy the service and the relay, wait for that event, and run '${invocation} status --service ${shellWord(name)} --db <url> --record'.`
+    : `Try it with both copies: '${invocation} relay --repeat ${shellWord(type)} ${flags}'. Or use the service's own client, which needs no trial: '${invocation} relay --inside ${flags}'.`;
+  return gateReason('relay-silent', `The relay of '${name}' has not sent a row of '${type}' yet. ${remedy}`);
 }
 
 function connectorReasons(service: string, events: readonly string[], facts: ProjectFacts): readonly Reason[] {
@@ -307,7 +375,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
   ];
 }
 
-/** At dual-publish both paths deliver, so an inbox that has dropped no duplicate has not seen the relay's messages. */
+/** Where both paths deliver, an inbox that has dropped no duplicate has not seen the relay's messages. */
 function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, facts: ProjectFacts): readonly Reason[] {
   return subscribers
     .filter(({ inbox, scanFile }) => inbox && scanFile === undefined)

@@ -1,10 +1,13 @@
 import { bearsCopies, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord } from '../core/invocation.js';
+import type { Reason } from '../core/outcome.js';
 import { labelOf, onePerFunction, subscriberSubject } from '../core/subject.js';
+import { isRepeated, listServiceCopies } from './copies.js';
 import { cutOverOf, hasOnlyConnector, needsCutOver, type ProjectFacts, type ServiceFacts } from './facts.js';
-import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers } from './gates.js';
+import { cutOver, gateFor, inboxes, outboxTable, relayStable, relaySubscribers, repeatsAll } from './gates.js';
 import { subscribersOfStored, type HandlerState } from './handlers.js';
 import { isSecondHalfOptional, lacksRecovery, SECOND_HALF } from './recovery.js';
+import { repeatGate } from './repeat-gate.js';
 import { withSubscriberArgs } from './subscriber-args.js';
 
 export type StepId =
@@ -18,6 +21,7 @@ export type StepId =
   | 'inbox'
   | 'cut-over'
   | 'relay'
+  | 'repeat'
   | 'relay-stable'
   | 'outbox-only';
 
@@ -68,7 +72,26 @@ export function describeRest({ handlers }: ProjectFacts): string {
   return `Recovery sends what the rewritten handlers have stored. ${those}, in which a crash still loses the event. ${SECOND_HALF}`;
 }
 
-const secondHalf: readonly StepId[] = ['inbox-table', 'inbox', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
+const firstHalf: readonly StepId[] = ['init', 'plan', 'baseline', 'outbox-table', 'dual-publish', 'recovery'];
+const secondHalf: readonly StepId[] = [
+  'cut-over',
+  'relay',
+  'outbox-only',
+  'repeat',
+  'relay-stable',
+  'inbox-table',
+  'inbox',
+];
+/** The second half where a relay repeats every event. */
+const inboxesFirst: readonly StepId[] = [
+  'inbox-table',
+  'inbox',
+  'cut-over',
+  'relay',
+  'repeat',
+  'relay-stable',
+  'outbox-only',
+];
 
 /** All that can be done now, in the order of the work; the first is what comes next. None: everything is done, or waits for people. */
 export function nextSteps(progress: Progress): readonly NextStep[] {
@@ -99,74 +122,53 @@ export function nextLine(progress: Progress): string | null {
 export function* eachStep(progress: Progress): Generator<NextStep, undefined> {
   const { facts, hasConfig, hasPlan, hasBaseline } = progress;
   const services = byPain(facts);
-  const finders: readonly (() => NextStep | null)[] = [
-    () => step('init', hasConfig ? [] : [whole('init')]),
-    () => step('plan', hasPlan ? [] : [whole('plan')]),
-    () => step('baseline', hasBaseline ? [] : [whole('check', '--update-baseline')]),
-    () =>
-      step(
-        'outbox-table',
-        services
-          .filter(
-            (service) =>
-              service.obstacle === undefined &&
-              service.handlers.some(({ stage }) => stage === 'legacy') &&
-              outboxTable(service.config.name, facts).reasons.length > 0,
-          )
-          .map((service) => forTable(service, 'outbox')),
-      ),
-    () => step('dual-publish', rewritable(progress, 'legacy', 'dual-publish')),
-    () =>
-      step(
-        'recovery',
-        services.filter(lacksRecovery).map((service) => forService(service, ['recovery'], ['--write'])),
-      ),
-    () =>
-      step(
-        'inbox-table',
-        services
-          .filter(
-            (service) =>
-              service.obstacle === undefined &&
-              service.subscribers.some((subscriber) => !bearsCopies(subscriber)) &&
-              !service.inbox.hasCode,
-          )
-          .map((service) => forTable(service, 'inbox')),
-      ),
-    () => step('inbox', openSubscribers(progress)),
-    () =>
-      step(
-        'cut-over',
-        services
-          .filter(
-            (service) => isReadyForRelay(service, facts) && cutOver(service.config.name, facts).reasons.length > 0,
-          )
-          .map((service) => withDatabase(service, ['ops', 'cut-over'], ['--write'])),
-      ),
-    () =>
-      step(
-        'relay',
-        services
-          .filter(
-            (service) =>
-              isReadyForRelay(service, facts) &&
-              (!needsCutOver(service) || cutOverOf(facts, service.config.name) !== null) &&
-              !service.hasRelay &&
-              !hasOnlyConnector(service),
-          )
-          .map((service) => forService(service, ['relay'], ['--write'])),
-      ),
-    () =>
-      step(
-        'relay-stable',
-        services
-          .filter((service) => isWatched(service, facts) && !isJustRecorded(service, progress))
-          .map((service) => withDatabase(service, ['status'], ['--record'])),
-      ),
-    () => step('outbox-only', rewritable(progress, 'dual-publish', 'outbox-only')),
-  ];
-  for (const find of finders) {
-    const found = find();
+  const finders: Readonly<Record<StepId, () => readonly Target[]>> = {
+    init: () => (hasConfig ? [] : [whole('init')]),
+    plan: () => (hasPlan ? [] : [whole('plan')]),
+    baseline: () => (hasBaseline ? [] : [whole('check', '--update-baseline')]),
+    'outbox-table': () =>
+      services
+        .filter(
+          (service) =>
+            service.obstacle === undefined &&
+            service.handlers.some(({ stage }) => stage === 'legacy') &&
+            outboxTable(service.config.name, facts).reasons.length > 0,
+        )
+        .map((service) => forTable(service, 'outbox')),
+    'dual-publish': () => rewritable(progress, 'legacy', 'dual-publish'),
+    recovery: () => services.filter(lacksRecovery).map((service) => forService(service, ['recovery'], ['--write'])),
+    'inbox-table': () =>
+      services
+        .filter(
+          (service) =>
+            service.obstacle === undefined && service.subscribers.some(canUseInbox) && !service.inbox.hasCode,
+        )
+        .map((service) => forTable(service, 'inbox')),
+    inbox: () => openSubscribers(progress),
+    'cut-over': () =>
+      services
+        .filter((service) => isReadyForRelay(service, facts) && cutOver(service.config.name, facts).reasons.length > 0)
+        .map((service) => withDatabase(service, ['ops', 'cut-over'], ['--write'])),
+    relay: () =>
+      services
+        .filter(
+          (service) =>
+            isReadyForRelay(service, facts) &&
+            (!needsCutOver(service) || cutOverOf(facts, service.config.name) !== null) &&
+            !service.hasRelay &&
+            !hasOnlyConnector(service),
+        )
+        .flatMap(listRelayTargets),
+    repeat: () => services.flatMap((service) => listTrialTargets(service, facts)),
+    'relay-stable': () =>
+      services
+        .filter((service) => isWatched(service, facts) && !isJustRecorded(service, progress))
+        .map((service) => withDatabase(service, ['status'], ['--record'])),
+    'outbox-only': () => rewritable(progress, 'dual-publish', 'outbox-only'),
+  };
+  const needsInboxes = services.some((service) => storesEvents(service) && repeatsAll(service));
+  for (const id of [...firstHalf, ...(needsInboxes ? inboxesFirst : secondHalf)]) {
+    const found = step(id, finders[id]());
     if (found === null) continue;
     const isOptional = secondHalf.includes(found.id) && isSecondHalfOptional(facts);
     yield withSubscriberArgs(isOptional ? asOptional(found) : found, facts);
@@ -209,19 +211,23 @@ const texts: Readonly<Record<StepId, { readonly title: string; readonly why: str
   },
   inbox: {
     title: 'Add an inbox',
-    why: 'Every subscriber of an event needs one before a relay may deliver it.',
+    why: 'The subscriber then skips a duplicate. It needs that before a relay repeats its events.',
   },
   'cut-over': {
     title: 'Cut over',
-    why: 'Marks stored events as sent if they were already published directly; the relay delivers the others. Every inbox must be live in production first.',
+    why: 'Marks stored events as sent if they were already published directly; the relay delivers the others. If it repeats events, their inboxes must be live first.',
   },
   relay: {
     title: 'Generate the relay',
-    why: 'Writes the process that publishes the stored events, and its deployment files.',
+    why: 'The relay sends the events of handlers at outbox-only. It runs inside the service, or as a separate process.',
+  },
+  repeat: {
+    title: 'Try both copies',
+    why: 'The relay sends the event too, with the same id. That shows that it and the inboxes work. Deploy the inboxes first.',
   },
   'relay-stable': {
     title: "Record the relay's health",
-    why: 'Records lag, failed rows and dropped duplicates. The rewrite to outbox-only needs these figures.',
+    why: 'Records what the relay has sent, its lag and its failed rows, for the gate before outbox-only.',
   },
   'outbox-only': {
     title: 'Rewrite to outbox-only',
@@ -245,6 +251,27 @@ function forService({ config }: ServiceFacts, args: readonly string[], flags: re
     database: null,
     args: [...args, '--service', config.name, ...flags],
   };
+}
+
+/** Whether `relay --inside` is all that the service's handlers need before outbox-only. */
+export function canRelayInside(service: ServiceFacts): boolean {
+  return !repeatsAll(service) && service.recovery?.unrecoveredTypes.length === 0;
+}
+
+function listRelayTargets(service: ServiceFacts): readonly Target[] {
+  const separate = forService(service, ['relay'], ['--write']);
+  if (!canRelayInside(service)) return [separate];
+  return [
+    { ...forService(service, ['relay', '--inside'], ['--write']), remark: 'inside the service' },
+    { ...separate, remark: 'a separate process, which can keep the order' },
+  ];
+}
+
+function listTrialTargets(service: ServiceFacts, facts: ProjectFacts): readonly Target[] {
+  if (!service.hasRelay) return [];
+  return listServiceCopies(service, facts)
+    .filter((copy) => !isRepeated(copy, service) && repeatGate([copy], facts).length === 0)
+    .map(({ name }) => ({ ...forService(service, ['relay', '--repeat', name], ['--write']), remark: name }));
 }
 
 function forTable(service: ServiceFacts, role: 'outbox' | 'inbox'): Target {
@@ -276,10 +303,18 @@ export function handlerTarget(handler: HandlerState, to: 'dual-publish' | 'outbo
   };
 }
 
+function canUseInbox(subscriber: Subscriber): boolean {
+  return !bearsCopies(subscriber) && subscriber.unread === undefined;
+}
+
+/** Those of stored events come first, since a trial waits for them. */
 function openSubscribers({ facts, canInbox }: Progress): readonly Target[] {
+  const awaited = new Set(facts.services.flatMap(storedSubscribers));
   const open = facts.services
     .filter(({ inbox }) => inbox.hasCode)
-    .flatMap(({ subscribers }) => subscribers.filter((subscriber) => !bearsCopies(subscriber) && canInbox(subscriber)));
+    .flatMap(({ subscribers }) => subscribers.filter(canUseInbox))
+    .sort((a, b) => Number(awaited.has(b)) - Number(awaited.has(a)))
+    .filter((subscriber) => canInbox(subscriber));
   return onePerFunction(open).map((subscriber) => subscriberTarget(subscriber, facts));
 }
 
@@ -298,11 +333,12 @@ export function storedSubscribers({ config, handlers }: ServiceFacts): readonly 
   return subscribersOfStored(handlers, config.name);
 }
 
+function storesEvents({ handlers }: ServiceFacts): boolean {
+  return handlers.some(({ stage }) => stage !== 'legacy');
+}
+
 function isReadyForRelay(service: ServiceFacts, facts: ProjectFacts): boolean {
-  return (
-    service.handlers.some(({ stage }) => stage !== 'legacy') &&
-    inboxes({ subscribers: relaySubscribers(service, facts) }, facts).reasons.length === 0
-  );
+  return storesEvents(service) && inboxes({ subscribers: relaySubscribers(service, facts) }, facts).reasons.length === 0;
 }
 
 function isWatched(service: ServiceFacts, facts: ProjectFacts): boolean {
@@ -312,8 +348,18 @@ function isWatched(service: ServiceFacts, facts: ProjectFacts): boolean {
     waits &&
     (service.hasRelay || hasOnlyConnector(service)) &&
     cutOver(name, facts).reasons.length === 0 &&
-    relayStable({ service: name, subscribers: storedSubscribers(service) }, facts).reasons.length > 0
+    findUnrecorded(service, facts).length > 0
   );
+}
+
+/** Returns the reasons against outbox-only that new figures could settle. A separate relay sends nothing before a trial. */
+function findUnrecorded(service: ServiceFacts, facts: ProjectFacts): readonly Reason[] {
+  const repeated = listServiceCopies(service, facts).filter((copy) => isRepeated(copy, service));
+  const awaitsTrial = !repeatsAll(service) && service.recovery?.relay === 'process' && repeated.length === 0;
+  if (awaitsTrial) return [];
+  const storedTypes = repeated.map(({ route }) => route.type);
+  return relayStable({ service: service.config.name, subscribers: storedSubscribers(service), storedTypes }, facts)
+    .reasons;
 }
 
 function isJustRecorded({ config }: ServiceFacts, { facts, hasRecorded }: Progress): boolean {
@@ -325,9 +371,6 @@ export function unmetAfterRecording(progress: Progress): readonly string[] {
   const { facts } = progress;
   const reasons = facts.services
     .filter((service) => isJustRecorded(service, progress) && isWatched(service, facts))
-    .flatMap(
-      (service) =>
-        relayStable({ service: service.config.name, subscribers: storedSubscribers(service) }, facts).reasons,
-    );
+    .flatMap((service) => findUnrecorded(service, facts));
   return [...new Set(reasons.map(({ message }) => message))];
 }

@@ -28,7 +28,7 @@ function risksOf({ handlers, mails }: ProjectFacts): readonly string[] {
   const risks: readonly (readonly [number, string, string])[] = [
     [countOf('lost-event'), 'handler', 'can lose an event in a crash after the commit.'],
     [countOf('phantom-event'), 'handler', 'can announce a change that is then rolled back.'],
-    [open, 'subscriber', 'would process a duplicate as a new message; add an inbox before the relay starts.'],
+    [open, 'subscriber', 'would process a duplicate as a new message; an inbox prevents that.'],
   ];
   const sentences = risks
     .filter(([count]) => count > 0)

@@ -1,7 +1,7 @@
 // Who may get the relay's copy of a message. The gates of `status`, the cut-over and `relay` all go by this rule.
 import type { ServiceConfig } from '../core/config.js';
-import type { Subscriber } from '../core/finding.js';
-import { mergeJobs, takesJobs } from '../core/jobs.js';
+import { bearsCopies, type Subscriber } from '../core/finding.js';
+import { mergeJobs, takesJobs, type JobNames } from '../core/jobs.js';
 import type { ScanResult } from '../core/report.js';
 import { shortName } from '../ir/php.js';
 import { readRouteFiles, toRouteEntry } from '../scaffold/node/captured-routes.js';
@@ -10,6 +10,7 @@ import { readRoutes, type RouteEntry } from '../scaffold/node/routes.js';
 import { readSymfonyRoutes } from '../scaffold/symfony/whitelist.js';
 import type { Workspace } from '../workspace/workspace.js';
 import { isSubscription, queueBuses } from './subscriptions.js';
+import { supertypes } from './symfony-routes.js';
 
 /** Returns the routes of a service in either language. */
 export function readServiceRoutes(workspace: Workspace, service: ServiceConfig): readonly RouteEntry[] {
@@ -31,6 +32,32 @@ export function withJobNames(routes: readonly RouteEntry[], { stored = [] }: Sca
   }));
 }
 
+/** Returns the routes of a service with the job names or classes that the code stores under each. */
+export function readStoredRoutes(
+  workspace: Workspace,
+  service: ServiceConfig,
+  result: ScanResult,
+): readonly RouteEntry[] {
+  const routes = withJobNames(readServiceRoutes(workspace, service), result);
+  if (service.orm !== 'doctrine') return routes;
+  const stored = [...new Set((result.stored ?? []).flatMap(({ type }) => type ?? []))];
+  const parents = new Map(stored.map((name) => [name, supertypes(workspace, service, name)]));
+  return routes.map((route) => ({
+    ...route,
+    classes: stored.filter((name) => parents.get(name)?.includes(shortName(route.type))),
+  }));
+}
+
+/** Whether a second copy of these messages does no harm to a subscriber, whose inbox may cover only some job names. */
+export function bearsCopiesOf(subscriber: Subscriber, messages: readonly JobNames[]): boolean {
+  if (subscriber.unread !== undefined) return false;
+  if (bearsCopies(subscriber)) return true;
+  const { inboxJobs } = subscriber;
+  const { jobs } = mergeJobs(messages);
+  if (inboxJobs === undefined || jobs === undefined) return false;
+  return jobs.every((job) => inboxJobs.includes(job) || !takesJobs(subscriber, { jobs: [job] }));
+}
+
 /** A subscriber that does not tell its destination may be one of the event's. */
 export function isSubscribed(subscriber: Subscriber, route: RouteEntry): boolean {
   if (!takesJobs(subscriber, route)) return false;
@@ -41,7 +68,9 @@ export function isSubscribed(subscriber: Subscriber, route: RouteEntry): boolean
   if (route.captured !== undefined && route.transport === 'amqp' && /amqp|rabbit/.test(subscriber.bus)) return true;
   const allowed = route.captured?.destinations ?? [];
   if (allowed.some((pattern) => mayOverlap(pattern, destination))) return true;
-  return [route.destination, route.type, ...allowed].some((name) => name !== null && isSubscription(destination, name));
+  return [route.destination, route.type, ...allowed, ...(route.classes ?? [])].some(
+    (name) => name !== null && isSubscription(destination, name),
+  );
 }
 
 /** Whether a route's destination with `*` and a subscription, which may have wildcards too, can mean the same name. */

@@ -1,7 +1,7 @@
 import type { ProjectFacts } from './facts.js';
 import type { NextStep, StepId, Target } from './next.js';
 
-const readsSubscribers: readonly StepId[] = ['plan', 'cut-over', 'relay', 'relay-stable', 'outbox-only'];
+const readsSubscribers: readonly StepId[] = ['plan', 'cut-over', 'relay', 'repeat', 'relay-stable', 'outbox-only'];
 
 /** Repeats `--subscribers` in the commands of a step: without it, they would not see the same gates. */
 export function withSubscriberArgs(step: NextStep, { subscriberArgs }: ProjectFacts): NextStep {

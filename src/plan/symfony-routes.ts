@@ -36,7 +36,7 @@ export function findMissingSymfonyRoutes(
 }
 
 /** Follows `extends` and `implements` through the files that PSR-4 names after their classes. */
-function supertypes(workspace: Workspace, { root }: ServiceConfig, type: string): readonly string[] {
+export function supertypes(workspace: Workspace, { root }: ServiceConfig, type: string): readonly string[] {
   // The loop also visits the names that it adds.
   const types = new Set([type]);
   for (const name of types) {

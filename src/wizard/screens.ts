@@ -19,11 +19,11 @@ const PHASES: readonly { readonly title: string; readonly about: string; readonl
     about: 'each handler stores its event, and the service resends a lost one',
     steps: ['dual-publish', 'recovery'],
   },
-  { title: 'Inboxes', about: 'each subscriber drops duplicates', steps: ['inbox-table', 'inbox'] },
+  { title: 'Relay', about: 'inside the service, or as a separate process', steps: ['cut-over', 'relay'] },
   {
-    title: 'Relay',
-    about: 'every stored event is published from the outbox',
-    steps: ['cut-over', 'relay', 'relay-stable'],
+    title: 'Inboxes',
+    about: 'subscribers skip duplicates; a separate relay is tried with both copies',
+    steps: ['inbox-table', 'inbox', 'repeat', 'relay-stable'],
   },
   { title: 'Outbox-only', about: 'each handler stops publishing directly', steps: ['outbox-only'] },
 ];

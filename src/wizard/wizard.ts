@@ -183,11 +183,15 @@ async function runStep(
       { value: 'no', label: 'Not now' },
       { value: 'yes', label: 'Yes, change these rows' },
     ];
-    if ((await session.asker.choose({ message: 'Is every inbox live in production?', choices })) !== 'yes') return;
+    if (
+      (await session.asker.choose({ message: 'Is the inbox of every repeated event live in production?', choices })) !==
+      'yes'
+    )
+      return;
   }
   const saving = await chooseSaving(session, {
     message: `${step.title}?`,
-    offered: ['relay', 'recovery', 'inbox-table'].includes(step.id)
+    offered: ['relay', 'repeat', 'recovery', 'inbox-table'].includes(step.id)
       ? ['pr', 'branch', 'commit', 'write']
       : ['commit', 'write'],
   });

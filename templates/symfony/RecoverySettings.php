@@ -6,7 +6,7 @@ namespace App\Outbox;
 
 final class RecoverySettings
 {
-    /** 'recover' sends only messages whose own send was never confirmed. 'relay' sends all, and needs the inboxes. */
+    /** 'recover' sends only messages whose own send was never confirmed. 'relay' is needed for outbox-only. */
     public const MODE = 'recover';
     public const KEEP_SENT_DAYS = 14;
 }

@@ -1,6 +1,6 @@
 import type { CutOverResult } from '../../ops/cut-over.js';
 import { version } from '../../workspace/package.js';
-import { quoteProse, type Description, type Quote } from './description.js';
+import { quoteMarkup, quoteProse, type Description, type Quote } from './description.js';
 
 // The descriptions of the commands that do not rewrite a handler or subscriber.
 
@@ -122,10 +122,21 @@ export function alertsSummary(service: string): Description {
   ]);
 }
 
-export function relaySummary(service: string, kind: 'relay' | 'connector', force: string | undefined): Description {
-  return summary(`outbox: add the ${kind} of ${service}`, `${kind}-${service}`, (quote) => [
+export function relaySummary(
+  service: string,
+  kind: 'relay' | 'connector',
+  force: string | undefined,
+  repeats?: { readonly summary: string; readonly isAdjustment: boolean },
+): Description {
+  const [subject, branch] =
+    repeats?.isAdjustment === true
+      ? [`change what the relay of ${service} repeats`, `repeat-${service}`]
+      : [`add the ${kind} of ${service}`, `${kind}-${service}`];
+  return summary(`outbox: ${subject}`, branch, (quote) => [
     `Once deployed, the ${kind} publishes the events that ${quote(service)} stores in its outbox, at least once each.`,
-    'Deploy the inbox of every subscriber first: handlers in dual-publish still publish too, so events arrive twice.',
+    repeats === undefined
+      ? 'Deploy the inbox of every subscriber first: handlers in dual-publish still publish too, so events arrive twice.'
+      : quoteMarkup(repeats.summary, quote),
     ...(force === undefined ? [] : [`Gate passed by hand: ${quote(force)}`]),
   ]);
 }
@@ -152,9 +163,15 @@ export function cutOverSummary(
   ]);
 }
 
-export function undoSummary({ stage, name }: { readonly stage: string; readonly name: string }): Description {
+export function undoSummary(
+  { stage, name }: { readonly stage: string; readonly name: string },
+  warnings: readonly string[] = [],
+): Description {
   return summary(`outbox: undo ${stage} ${name}`, `undo-${stage}-${name}`, (quote) => [
     `Restores ${quote(name)} as it was before its ${stage} rewrite.`,
-    ...(stage === 'inbox' ? ['It no longer drops duplicates. Do not deploy this while a relay delivers to it.'] : []),
+    ...warnings.map((text) => quoteMarkup(text, quote)),
+    ...(stage === 'inbox'
+      ? ['It no longer drops duplicates. Do not deploy this while a relay repeats its events.']
+      : []),
   ]);
 }

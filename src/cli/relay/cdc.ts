@@ -111,7 +111,7 @@ async function write(
   );
 }
 
-type Printed = Omit<RelayResult, 'steps' | 'hasModule' | 'needsCutOver'> & Pick<Delivery, 'headers'>;
+type Printed = Omit<RelayResult, 'repeats' | 'steps' | 'hasModule' | 'needsCutOver'> & Pick<Delivery, 'headers'>;
 
 function print(
   { out }: CommandContext,

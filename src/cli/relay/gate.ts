@@ -1,12 +1,12 @@
-import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import type { Subscriber } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
 import { describeSubscriber, inboxRemedy } from '../../plan/gates.js';
 import { toMissingIdReason, type MissingId } from '../../plan/missing-ids.js';
-import { isSubscribed } from '../../plan/route-subscribers.js';
+import { bearsCopiesOf, isSubscribed } from '../../plan/route-subscribers.js';
 import type { RouteEntry } from '../../scaffold/node/routes.js';
 
 /**
- * What stands against a relay: it delivers each event a second time next to the legacy publish, so every subscriber of
+ * What stands against a relay or connector that repeats every event: every subscriber of
  * the recorded events needs its inbox first. `ofHandlers` are those that the scan links to the handlers that store events.
  */
 export function relayGate(
@@ -33,8 +33,8 @@ export function relayGate(
       };
     });
   const unguarded = subscribers.flatMap((subscriber) => {
-    if (bearsCopies(subscriber)) return [];
     const matching = routes.filter((route) => isSubscribed(subscriber, route));
+    if (bearsCopiesOf(subscriber, matching)) return [];
     if (matching.length > 0) return [withoutInbox(subscriber, subscribers, matching)];
     return ofHandlers.includes(subscriber) ? [withoutInbox(subscriber, subscribers, 'the whitelist')] : [];
   });

@@ -15,7 +15,9 @@ import { isAsRecorded } from '../../editing/same-code.js';
 import { readRouteFiles, toRouteEntry } from '../../scaffold/node/captured-routes.js';
 import { refuseCopy } from '../../scaffold/node/copy-limits.js';
 import { codeFile, findCodeFile } from '../../scaffold/common/language.js';
-import { planRelaySetting } from '../../scaffold/node/recovery.js';
+import { readRecovery } from '../../scaffold/node/recovery.js';
+import { planRelaySettings } from '../../generate/relay/settings.js';
+import { listCopies } from '../../plan/copies.js';
 import { hasTableCode } from '../../scaffold/node/table-code.js';
 import { readRoutes, type RouteEntry } from '../../scaffold/node/routes.js';
 import { hasSymfonyCode } from '../../scaffold/common/php-application.js';
@@ -38,6 +40,7 @@ import { relayGate } from './gate.js';
 import { generateRelay, type Generated } from '../../generate/relay/generate.js';
 import { olderCode } from '../../generate/relay/older-code.js';
 import { runInsideRelay } from './inside.js';
+import { connectorGate, planRepeat, type Audience, type RepeatPlan } from './repeat.js';
 import { report } from './report.js';
 import { usesPackage } from '../../workspace/runtime-package.js';
 import { runSymfonyRelay } from './symfony.js';
@@ -54,24 +57,36 @@ export async function runRelay(options: RelayOptions): Promise<ExitCode> {
   const routes = routesOf(context, service);
   // Who names a transport can have the types of its routes first, and write them down then.
   const { result } = await analyseProject(context);
-  const reasons = (await gate(context, service, routes, result)).filter(
-    ({ code }) => code !== 'no-routes' || options.transport === undefined,
-  );
-  if (options.inside === true) return runInsideRelay(context, options, { service, gate: reasons });
+  const repeats = planRepeat(context.workspace, options, await readAudience(context, service, routes, result));
+  const reasons = repeats.gate.filter(({ code }) => code !== 'no-routes' || options.transport === undefined);
+  const staysInside = repeats.isAdjustment && readRecovery(context.workspace, service)?.relay === 'inside';
+  if (options.inside === true || staysInside) return runInsideRelay(context, options, service, repeats);
   const { module, transport, leader, deploy } = options;
   const open = [
     ...(options.force === undefined ? reasons : []),
+    ...repeats.obstacles,
     ...(await olderCode(context, service)),
     ...refuseCopy(context.workspace, service),
   ];
   const generated =
     open.length > 0
       ? null
-      : await generateRelay(context, { service, routes, module, transport, leader, deploy, with: options.with });
-  const outcome = generated === null ? refused(open) : await apply(context, options, { service, ...generated });
+      : await generateRelay(context, {
+          service,
+          routes,
+          module,
+          transport,
+          leader,
+          deploy,
+          with: options.with,
+          repeatsOnRequest: repeats.repeat !== 'all',
+        });
+  const outcome =
+    generated === null ? refused(open) : await apply(context, options, { service, ...generated }, repeats);
   report(context, options, {
     outcome,
     service,
+    repeats,
     passed: options.force ? reasons : [],
     warnings: [...findWarnings(context, service, result), ...(generated?.warnings ?? [])],
     steps: generated?.steps ?? [],
@@ -167,20 +182,31 @@ async function deliveryOf(context: CommandContext, service: ServiceConfig): Prom
     headers,
     obstacles: [...connectorReasons(service, routes), ...problems.map(({ code, message }) => ({ code, message }))],
     warnings: headers === undefined ? [] : [capturedWarning],
-    open: await gate(context, service, routes, (await analyseProject(context)).result),
+    open: connectorGate(
+      workspace,
+      await readAudience(context, service, routes, (await analyseProject(context)).result),
+    ),
   };
 }
 
-async function gate(
+async function readAudience(
   context: CommandContext,
   service: ServiceConfig,
   routes: readonly RouteEntry[],
   result: ScanResult,
-): Promise<readonly Reason[]> {
+): Promise<Audience> {
   const subscribers = [...result.subscribers, ...(await subscribersBeside(context)), ...externalSubscribers(context)];
   const handlers = handlersOf({ ...result, subscribers }, resolveServices(context.workspace, context.config));
   const missingIds = findMissingIds(context, result, subscribers);
-  return relayGate(withJobNames(routes, result), subscribers, missingIds, subscribersOfStored(handlers, service.name));
+  const stored = withJobNames(routes, result);
+  const own = handlers.filter((handler) => handler.service === service.name);
+  return {
+    service,
+    subscribers,
+    missingIds,
+    copies: listCopies({ routes: stored, handlers: own }, subscribers),
+    gate: relayGate(stored, subscribers, missingIds, subscribersOfStored(handlers, service.name)),
+  };
 }
 
 /** The relay of one member of a workspace delivers to the others, too. */
@@ -201,6 +227,7 @@ async function apply(
   context: CommandContext,
   options: RelayOptions,
   { service, files, additions, generated, byHand }: Generated & { readonly service: ServiceConfig },
+  repeats: RepeatPlan,
 ): Promise<ChangeOutcome> {
   // The record has what is there as it would be written today, whatever was edited since.
   const different = files.filter(
@@ -224,10 +251,10 @@ async function apply(
       context,
       options,
       await withExemptions(context, [
-        ...planRelaySetting(workspace, service, 'process'),
+        ...(await planRelaySettings(workspace, service, { relay: 'process', repeat: repeats.repeat })),
         ...(await formatNewChanges(workspace, [...changes, ...records])),
       ]),
-      relaySummary(service.name, 'relay', options.force),
+      relaySummary(service.name, 'relay', options.force, repeats),
     )),
     reasons: byHand,
   };

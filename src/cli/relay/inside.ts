@@ -1,14 +1,14 @@
 import type { ServiceConfig } from '../../core/config.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
 import type { ChangeOutcome, Reason } from '../../core/outcome.js';
-import { planRelaySetting } from '../../scaffold/node/recovery.js';
 import { readServiceRecovery, type ServiceRecovery } from '../../generate/relay/service-recovery.js';
-import { planRelayMode } from '../../scaffold/symfony/recovery.js';
+import { planRelaySettings } from '../../generate/relay/settings.js';
 import { recoveryCommand } from '../../plan/recovery.js';
 import type { CommandContext } from '../context.js';
 import { saveChanges } from '../git/save.js';
 import { relaySummary } from '../git/summaries.js';
 import type { RelayOptions } from '../options.js';
+import type { RepeatPlan } from './repeat.js';
 import { report } from './report.js';
 
 const NO_ORDER: Reason = {
@@ -16,34 +16,43 @@ const NO_ORDER: Reason = {
   message: "The relay inside the service does not keep the order of events. For that, run 'relay' without '--inside'.",
 };
 
-/** `outboxify relay --inside`: recovery sends every row from now on. `gate` has what stands against any relay. */
+/** `outboxify relay --inside`: recovery does the relay's work too. Only its settings change. */
 export async function runInsideRelay(
   context: CommandContext,
   options: RelayOptions,
-  { service, gate }: { readonly service: ServiceConfig; readonly gate: readonly Reason[] },
+  service: ServiceConfig,
+  repeats: RepeatPlan,
 ): Promise<ExitCode> {
   const { workspace } = context;
   const recovery = readServiceRecovery(workspace, service);
-  const reasons = [...findObstacles(service, recovery), ...(options.force === undefined ? gate : [])];
+  const { gate, repeat, isAdjustment } = repeats;
+  const obstacles = [...repeats.obstacles, ...(isAdjustment ? [] : findObstacles(service, recovery))];
+  const reasons = [...obstacles, ...(options.force === undefined ? gate : [])];
   const isSymfony = service.orm === 'doctrine';
-  const changes = isSymfony ? planRelayMode(workspace, service) : planRelaySetting(workspace, service, 'inside');
+  const changes = await planRelaySettings(workspace, service, { relay: 'inside', repeat });
   const outcome: ChangeOutcome =
     reasons.length > 0
       ? { outcome: 'refused', reasons, files: [], patch: '' }
       : {
-          ...(await saveChanges(context, options, changes, relaySummary(service.name, 'relay', options.force))),
+          ...(await saveChanges(
+            context,
+            options,
+            changes,
+            relaySummary(service.name, 'relay', options.force, repeats),
+          )),
           reasons: [],
         };
   report(context, options, {
     outcome,
     service,
+    repeats,
     passed: options.force === undefined ? [] : gate,
-    warnings: reasons.length > 0 ? [] : [NO_ORDER],
+    warnings: reasons.length > 0 || isAdjustment ? [] : [NO_ORDER],
     steps: [],
     hasModule: false,
     needsCutOver: recovery?.needsCutOver === true,
     startSteps: [
-      `deploy the inboxes first, then this: ${isSymfony ? 'the Messenger workers then send' : 'the service then sends'} every stored event`,
+      `deploy this: ${isSymfony ? 'the Messenger workers then send' : 'the service then sends'} the events of handlers at outbox-only`,
       ...(recovery?.relay === 'process' ? ['stop the relay process'] : []),
       "schedule 'outboxify ops purge --table inbox' for each database that has an inbox",
     ],

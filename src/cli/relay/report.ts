@@ -5,11 +5,13 @@ import { printable } from '../../report/text.js';
 import { joinPath } from '../../workspace/paths.js';
 import type { CommandContext } from '../context.js';
 import type { RelayOptions } from '../options.js';
+import type { RepeatPlan } from './repeat.js';
 
 /** What the command did for a service. */
 export interface RelayResult {
   readonly outcome: ChangeOutcome;
   readonly service: ServiceConfig;
+  readonly repeats: RepeatPlan;
   /** Reasons that `--force` passed over. */
   readonly passed: readonly Reason[];
   /** Limits of the relay's guarantees in this service. */
@@ -60,8 +62,22 @@ function nextSteps({
   hasModule,
   needsCutOver,
   startSteps,
+  repeats,
 }: Omit<RelayResult, 'passed' | 'warnings'>): string {
-  const lines = outcome.outcome === 'dry-run' ? ['Run it again with --write to create these files.'] : [];
+  const lines = [
+    ...(outcome.outcome === 'dry-run' ? ['Run it again with --write to create these files.'] : []),
+    printable(repeats.summary),
+  ];
+  const isSeparate = startSteps === undefined;
+  if (repeats.isAdjustment) {
+    const status = `outboxify status --service ${shellWord(service.name)} --db <url> --record`;
+    return [
+      ...lines,
+      `Next: deploy the service${isSeparate ? ', then the relay' : ''}. After some events, run: ${status}`,
+    ].join('\n');
+  }
+  const trial = `before outbox-only, try it with both copies: 'outboxify relay --repeat --service ${shellWord(service.name)} --write'`;
+  const needsTrial = isSeparate && repeats.repeat !== 'all' && repeats.repeat.length === 0;
   const cutOver = [
     `run 'outboxify ops cut-over --service ${shellWord(service.name)} --write', unless that is done: it marks the directly published rows as sent, and prints the instant`,
     'set OUTBOX_CUT_OVER_AT to that instant; without it the relay does not start',
@@ -70,7 +86,7 @@ function nextSteps({
     `start ${service.orm === 'doctrine' ? "'bin/console app:outbox:dispatch'" : 'the relay'} as a process of its own (units in ${joinPath(service.root, 'deploy')})${hasModule ? ", or with RelayModule in the application's module" : ''}`,
     'schedule the purges with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ];
-  const numbered = [...steps, ...(needsCutOver ? cutOver : []), ...start].map(
+  const numbered = [...steps, ...(needsCutOver ? cutOver : []), ...start, ...(needsTrial ? [trial] : [])].map(
     (step, index) => `  ${index + 1}. ${step}`,
   );
   return [...lines, 'Next, to put the relay into service:', ...numbered].join('\n');

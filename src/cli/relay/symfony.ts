@@ -7,13 +7,14 @@ import { refused, type ChangeOutcome, type Reason } from '../../core/outcome.js'
 import type { ScanResult } from '../../core/report.js';
 import { readSymfonySettings } from '../../frontends/symfony/read-settings.js';
 import { handlersOf, subscribersOfStored } from '../../plan/handlers.js';
-import { isSubscribed, readServiceRoutes } from '../../plan/route-subscribers.js';
+import { isSubscribed, readServiceRoutes, readStoredRoutes } from '../../plan/route-subscribers.js';
 import { distinctRoutes, findMissingRoutes } from '../../plan/missing-routes.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { isSameCode } from '../../editing/same-code.js';
 import { hasSymfonyCode, outboxNamespace } from '../../scaffold/common/php-application.js';
 import { renderSymfonyRelay } from '../../scaffold/symfony/place.js';
-import { planRelayMode } from '../../scaffold/symfony/recovery.js';
+import { planRelaySettings } from '../../generate/relay/settings.js';
+import { listCopies } from '../../plan/copies.js';
 import { readSymfonyRoutes } from '../../scaffold/symfony/whitelist.js';
 import { classFile, readClass } from '../../scaffold/common/php-layout.js';
 import { symfonyRelayParts, testClasses } from '../../scaffold/symfony/optional-parts.js';
@@ -33,6 +34,7 @@ import { withoutInbox } from './gate.js';
 import { olderCode } from '../../generate/relay/older-code.js';
 import { describeOrder, findOrderedKinds } from '../../generate/relay/order.js';
 import { runInsideRelay } from './inside.js';
+import { connectorGate, planRepeat, type Audience, type RepeatPlan } from './repeat.js';
 import { report } from './report.js';
 import { symfonyDelivery } from './symfony-cdc.js';
 import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
@@ -55,22 +57,32 @@ export async function runSymfonyRelay(
     });
   }
   const { result } = await analyseProject(context);
-  const reasons = gate(context, service, {
+  const audience = readAudience(context, service, {
     ...result,
     subscribers: [...result.subscribers, ...externalSubscribers(context)],
   });
-  if (options.inside === true) return runInsideRelay(context, options, { service, gate: reasons });
   if (options.cdc !== undefined || options.switch !== undefined)
-    return runConnector(context, options, { ...symfonyDelivery(context, options, service), open: reasons });
-  const open = [...(options.force === undefined ? reasons : []), ...(await olderCode(context, service))];
+    return runConnector(context, options, {
+      ...symfonyDelivery(context, options, service),
+      open: connectorGate(context.workspace, audience),
+    });
+  const repeats = planRepeat(context.workspace, options, audience);
+  if (options.inside === true || repeats.isAdjustment) return runInsideRelay(context, options, service, repeats);
+  const reasons = repeats.gate;
+  const open = [
+    ...(options.force === undefined ? reasons : []),
+    ...repeats.obstacles,
+    ...(await olderCode(context, service)),
+  ];
   const orderedKinds = findOrderedKinds(context.workspace, service, [{ transport: 'messenger' }]);
   const parts = [...(options.with ?? []), ...(orderedKinds.length > 0 ? ['ordering'] : [])];
-  const outcome = open.length > 0 ? refused(open) : await write(context, { ...options, with: parts }, service);
+  const outcome = open.length > 0 ? refused(open) : await write(context, { ...options, with: parts }, service, repeats);
   const recovery = readServiceRecovery(context.workspace, service);
   const hasRecovery = recovery !== null;
   report(context, options, {
     outcome,
     service,
+    repeats,
     passed: options.force === undefined ? [] : reasons,
     warnings: [...findWarnings(context, service, result), ...describeOrder(orderedKinds, false)],
     steps: [
@@ -102,7 +114,7 @@ function listStartSteps(service: ServiceConfig, parts: readonly string[], option
     ...(parts.includes('ordering') && !hasLeader ? ['set OUTBOX_ORDER for every worker and command alike'] : []),
     hasLeader
       ? `start ${command}, and give the Messenger workers OUTBOX_RECOVERY=off: a worker cannot lead`
-      : `deploy the inboxes first, then this, and restart the Messenger workers, which then send every stored message; without workers, run ${command}`,
+      : `deploy this, and restart the Messenger workers, which then relay too; without workers, run ${command}`,
     'schedule the purge of the inbox with an outbox-purge unit, and set INBOX_MESSAGE_DAYS and INBOX_RETRY_DAYS for it',
   ];
 }
@@ -122,7 +134,17 @@ function assertOptions(options: RelayOptions, { name }: ServiceConfig): void {
   });
 }
 
-/** The relay delivers each event a second time, so every subscriber of a stored event needs its inbox first. */
+function readAudience(context: CommandContext, service: ServiceConfig, result: ScanResult): Audience {
+  const { workspace, config } = context;
+  const { subscribers } = result;
+  const handlers = handlersOf(result, resolveServices(workspace, config)).filter(
+    (each) => each.service === service.name,
+  );
+  const copies = listCopies({ routes: readStoredRoutes(workspace, service, result), handlers }, subscribers);
+  return { service, subscribers, copies, missingIds: [], gate: gate(context, service, result) };
+}
+
+/** If each event arrives a second time, every subscriber of a stored event needs its inbox first. */
 function gate({ workspace, config }: CommandContext, service: ServiceConfig, result: ScanResult): readonly Reason[] {
   const routes = readServiceRoutes(workspace, service);
   if (routes.length === 0) {
@@ -164,7 +186,12 @@ function findWarnings(
   return [...routes, ...serializers, ...ports];
 }
 
-async function write(context: CommandContext, options: RelayOptions, service: ServiceConfig): Promise<ChangeOutcome> {
+async function write(
+  context: CommandContext,
+  options: RelayOptions,
+  service: ServiceConfig,
+  repeats: RepeatPlan,
+): Promise<ChangeOutcome> {
   const { workspace, config } = context;
   const known = readGenerated(workspace, service);
   const tables = tablesOf(config, known);
@@ -187,9 +214,10 @@ async function write(context: CommandContext, options: RelayOptions, service: Se
   const generated = recordFiles(workspace, { ...service, ...known?.stack }, { files, tables });
   const records = options.write === true ? [writeGenerated(workspace, service, generated)] : [];
   const formatted = await formatNewChanges(workspace, [...changes, ...records]);
-  const all = await withExemptions(context, [...planRelayMode(workspace, service), ...formatted]);
+  const settings = await planRelaySettings(workspace, service, { relay: 'process', repeat: repeats.repeat });
+  const all = await withExemptions(context, [...settings, ...formatted]);
   return {
-    ...(await saveChanges(context, options, all, relaySummary(service.name, 'relay', options.force))),
+    ...(await saveChanges(context, options, all, relaySummary(service.name, 'relay', options.force, repeats))),
     reasons: [],
   };
 }

@@ -23,6 +23,7 @@ import type { Job } from './job.js';
 import { noteLines } from './notes.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt, type Delivered } from './stack.js';
 import { findPendingBranches } from '../git/pending.js';
+import { describeRemovedRoutes } from './removed-routes.js';
 import { removedConsumerNotes } from './earlier-consumer.js';
 
 /** Prints the patch of one rewrite, or writes and commits it as the flags say. */
@@ -73,8 +74,10 @@ export async function undoChange(
     ...(await formatUndoRecords(context.workspace, plan.changes)),
     ...(writes ? recordSupportFiles(context, plan.changes) : []),
   ];
-  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record));
+  const unsent = describeRemovedRoutes(context, plan.changes);
+  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record, unsent));
   const notes = typeNotes(verification.typesChecked, changes);
+  notes.push(...unsent.map((text) => note('task', text)));
   if (record.stage === 'inbox')
     notes.push(
       note('task', `'${record.name}' no longer drops duplicates. Do not deploy this while a relay repeats its events.`),

@@ -1,7 +1,9 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { Finding } from '../../core/finding.js';
 import type { Reason } from '../../core/outcome.js';
-import { gateFor, uncountedNote } from '../../plan/gates.js';
+import { bearsStoredCopies, describeSubscriber, gateFor, repeatsAll, uncountedNote } from '../../plan/gates.js';
+import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
+import type { HandlerState } from '../../plan/handlers.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { printable } from '../../report/text.js';
 import type { CommandContext } from '../context.js';
@@ -36,9 +38,25 @@ export async function gateReasons(
   const facts = projectFacts(context, analysis, figures);
   const handler = handlerOf(facts);
   if (handler === undefined) return [];
-  const note = uncountedNote(handler.subscribers);
-  if (note !== null) context.out.note(printable(note));
+  for (const note of listAdvice(handler, facts)) context.out.note(printable(note));
   return gateFor(to, handler, facts);
+}
+
+/** Returns what the gate does not check. */
+function listAdvice({ service: name, subscribers }: HandlerState, facts: ProjectFacts): readonly string[] {
+  const service = serviceFacts(facts, name);
+  if (repeatsAll(service)) return [uncountedNote(subscribers) ?? []].flat();
+  const open = subscribers.filter((each) => !bearsStoredCopies(each, facts)).map(describeSubscriber);
+  const sender = service?.config.orm === 'doctrine' ? "a Messenger worker or 'app:outbox:dispatch'" : 'the service';
+  const cutOver = service?.recovery?.needsCutOver === true ? ' and OUTBOX_CUT_OVER_AT set' : '';
+  return [
+    ...(open.length === 0
+      ? []
+      : [`An inbox is advised for ${open.join(', ')}: after a crash, the relay can send an event again.`]),
+    ...(service?.recovery?.relay === 'inside'
+      ? [`At outbox-only, events are sent only while ${sender} runs with recovery on${cutOver}.`]
+      : []),
+  ];
 }
 
 /** The answer of a rewrite whose gate is closed. */

@@ -4,6 +4,7 @@ import { isMail, type Finding, type Subscriber } from '../../core/finding.js';
 import { isSameFunction, handlerSubject } from '../../core/subject.js';
 import { outcomeStage } from '../../rewrite/engine/undo-records.js';
 import { serviceFacts, type ProjectFacts } from '../../plan/facts.js';
+import { repeatsAll } from '../../plan/gates.js';
 import { isPhp } from '../../rewrite/engine/languages.js';
 import { needsOnlyTransaction } from '../../rewrite/php/shared/rules/own-database.js';
 import { findingsOfHandler } from '../../rewrite/planner.js';
@@ -28,6 +29,7 @@ import { adviserOf } from './adviser.js';
 import { prepareRewriteOnce } from './prepare.js';
 import { findProof, subjectAfter } from './proof.js';
 import { publishProof } from './publish-proof.js';
+import { checkAgainstRepeats } from './repeated.js';
 import { wantsCommit } from '../git/flags.js';
 import { readProofs } from '../../workspace/proofs.js';
 import { isOneOff } from '../../core/one-off.js';
@@ -152,11 +154,14 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
         );
       });
       const prepared = checkMatch(match, options);
-      return checkAgainstConnector(context, prepared, {
+      const isForced = options.force !== undefined;
+      const checked = checkAgainstConnector(context, prepared, {
         service,
-        isForced: options.force !== undefined,
+        isForced,
         findSubscribers: () => (finding.stage === 'legacy' ? subscribersIn(projectFacts(context, analysis)) : []),
       });
+      const addsCopies = finding.stage === 'legacy' && to === 'dual-publish';
+      return addsCopies ? checkAgainstRepeats(context, checked, { handler, isForced }) : checked;
     },
     sections(prepared, quote) {
       const facts = projectFacts(context, analysis);
@@ -172,6 +177,7 @@ function handlerJob({ context, analysis }: Analysed, finding: Finding, request: 
           table: known?.outbox,
           subscribers,
           hasRelay,
+          repeatsOnRequest: !repeatsAll(known),
           hasConnector: known?.connectorTypes !== undefined,
           recovery: known?.recovery,
           force: options.force,

@@ -7,6 +7,7 @@ import { SCOPE_CALL } from '../../core/scope-names.js';
 import type { ServiceFacts, TableFacts } from '../../plan/facts.js';
 import { recoveryCommand } from '../../plan/recovery.js';
 import { INBOX_CLAIM } from '../../rewrite/engine/inbox-kind.js';
+import { bearsCopiesOf } from '../../plan/route-subscribers.js';
 import type { Prepared } from '../../rewrite/execute.js';
 import { needsOnlyTransaction } from '../../rewrite/php/shared/rules/own-database.js';
 import { quoteMarkup, type Quote, type Section } from '../git/description.js';
@@ -25,6 +26,8 @@ export interface HandlerChange {
   readonly force: string | undefined;
   /** Whether the service already has a relay or a connector. */
   readonly hasRelay: boolean;
+  /** Whether its relay sends a second copy only of the events that it is asked to. */
+  readonly repeatsOnRequest?: boolean;
   readonly hasConnector?: boolean;
   readonly recovery?: ServiceFacts['recovery'] | undefined;
 }
@@ -55,6 +58,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   const handler = quote(findings[0]?.handler.name ?? name);
   const inboxes = subscribers.length === 0 ? '' : `: ${subscribers.map((each) => quote(each.name)).join(', ')}`;
   const everyInbox = `The inbox of every subscriber${inboxes}. Check other repositories too.`;
+  const repeatsAll = change.repeatsOnRequest !== true;
   const texts = findings.every(needsOnlyTransaction)
     ? { changes: [], first: [], back: 'Nothing else has to be undone.' }
     : to === 'dual-publish'
@@ -68,7 +72,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
           ],
           first: [
             tableLine('outbox', change, quote, isQuiet(prepared) ? NOTHING_STORED : FAILS),
-            ...(change.hasRelay ? [everyInbox] : []),
+            ...(change.hasRelay && repeatsAll ? [everyInbox] : []),
           ],
           back: 'The outbox table and its rows can stay.',
         }
@@ -79,9 +83,9 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
           ],
           first: [
             `The relay of ${quote(service)}${change.recovery?.needsCutOver === false ? '' : ', after its cut-over'}. Without it, nothing is delivered.`,
-            everyInbox,
+            ...(repeatsAll ? [everyInbox] : adviseInboxes(change, quote)),
           ],
-          back: `The handler then publishes directly again, ${describeDuplicates(change, quote)}`,
+          back: `The handler then publishes directly again, ${repeatsAll ? describeDuplicates(change, quote) : 'and recovery sends what that misses.'}`,
         };
   const isFirstStage = to === 'dual-publish';
   const losses = [
@@ -94,7 +98,9 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
       title: 'Why',
       lines: isFirstStage
         ? describeRisks(findings, quote)
-        : [`Today ${handler} sends ${events}, and the relay sends the stored copy too. One path is enough.`],
+        : [
+            `Today ${handler} sends ${events}, and ${repeatsAll ? 'the relay sends the stored copy' : 'stores it'} too. One path is enough.`,
+          ],
       block: isFirstStage ? listSteps(findings) : [],
     },
     {
@@ -186,7 +192,7 @@ export function outcomeSections(name: string, prepared: Prepared, quote: Quote):
 
 /** Says who sends a stored event whose direct publish has failed. */
 function describeDelivery(
-  { hasRelay, hasConnector, recovery, service, findings }: HandlerChange,
+  { hasRelay, repeatsOnRequest, hasConnector, recovery, service, findings }: HandlerChange,
   prepared: Prepared,
   quote: Quote,
 ): string {
@@ -196,7 +202,7 @@ function describeDelivery(
   const withdrawn = withdraws
     ? 'If that fails, the stored event is deleted, and the code gets the error, as today. '
     : '';
-  if (hasRelay)
+  if (hasRelay && repeatsOnRequest !== true)
     return `${withdrawn}The service has a relay, so subscribers get each event twice once the relay has its route.`;
   const byRelay = `${withdrawn}A stored event is delivered only once the relay runs.`;
   const isPhp = findings[0]?.handler.file.endsWith('.php') === true;
@@ -239,6 +245,14 @@ function addsOption({ changes }: Prepared, name: 'quiet' | 'withdraw' | 'sendFir
   const option = new RegExp(String.raw`^(?!\s*(?:/?\*|//)).*\b(?:${name}: true\b${implied})`, 'gm');
   const countIn = (source: string | null): number => source?.match(option)?.length ?? 0;
   return changes.some(({ before, after }) => before !== null && countIn(after) > countIn(before));
+}
+
+function adviseInboxes({ subscribers, findings }: HandlerChange, quote: Quote): readonly string[] {
+  const messages = findings.map(({ publish }) => publish);
+  const open = subscribers.filter((each) => !bearsCopiesOf(each, messages)).map(({ name }) => quote(name));
+  return open.length === 0
+    ? []
+    : [`An inbox is advised for ${open.join(', ')}: after a crash, the relay can send an event again.`];
 }
 
 function describeDuplicates({ subscribers, force }: HandlerChange, quote: Quote): string {

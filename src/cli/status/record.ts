@@ -70,6 +70,7 @@ function outboxDetails({
   sent,
   oldestPendingSeconds,
   lastSentAt,
+  relayedTypes,
 }: OutboxFigures): EvidenceRecord['details'] {
   return {
     pending: pending.count,
@@ -77,5 +78,6 @@ function outboxDetails({
     sent: sent.count,
     ...(oldestPendingSeconds === null ? {} : { oldestPendingSeconds: Math.round(oldestPendingSeconds) }),
     ...(lastSentAt === null ? {} : { lastSentAt }),
+    ...(relayedTypes.length === 0 ? {} : { relayedTypes: relayedTypes.join('\n') }),
   };
 }

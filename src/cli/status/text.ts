@@ -1,5 +1,5 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
-import { bearsCopies } from '../../core/finding.js';
+import { bearsCopies, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
 import type { Figures } from '../../ops/figures.js';
@@ -12,6 +12,8 @@ import {
   type ServiceFacts,
 } from '../../plan/facts.js';
 import { countHandedOver, unnotedAdvice } from '../../plan/cut-over.js';
+import { isRepeated, listServiceCopies } from '../../plan/copies.js';
+import { checkRepeated } from '../../plan/repeat-gate.js';
 import { nextGates, uncountedNote } from '../../plan/gates.js';
 import type { HandlerState } from '../../plan/handlers.js';
 import { countMails, MAIL_ADVICE } from '../../plan/mails.js';
@@ -96,6 +98,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
       ? []
       : [
           line('relay', relayText(service)),
+          ...repeatLines(service, facts),
           line(
             'cut-over',
             cutOver === null
@@ -120,6 +123,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
             'inbox',
             `${table(service.inbox)}; ${service.subscribers.filter(({ inbox }) => inbox).length} of ${service.subscribers.length} subscribers use it${blind.size === 0 ? '' : `, but ${blind.size} ${blind.size === 1 ? 'gets' : 'get'} messages without an id`}`,
           ),
+          ...service.subscribers.flatMap(coverageLines),
           ...idless.map((each) => line('warning', printable(describeMissingId(each)))),
         ]),
     ...(figures === undefined ? [] : figureLines(figures, service.recovery !== null)),
@@ -148,6 +152,31 @@ function relayText({ config, hasRelay, recovery }: ServiceFacts): string {
   if (recovery?.relay === 'inside') return 'inside the service';
   if (hasRelay) return `${config.outbox}/${config.orm === 'doctrine' ? placedName(config, 'Relay') : 'relay'}`;
   return recovery?.unrecoveredTypes.length === 0 ? 'none (optional)' : 'no code yet';
+}
+
+function repeatLines(service: ServiceFacts, facts: ProjectFacts): readonly string[] {
+  if (!service.hasRelay) return [];
+  if (service.repeat === 'all') {
+    const canStop = service.recovery !== null && service.connectorTypes === undefined;
+    return [
+      line('repeats', `every event at dual-publish${canStop ? "; 'outboxify relay --no-repeat' stops that" : ''}`),
+    ];
+  }
+  const names = listServiceCopies(service, facts)
+    .filter((copy) => isRepeated(copy, service))
+    .map(({ name }) => printable(name));
+  return [
+    line('repeats', names.length === 0 ? 'nothing' : names.join(', ')),
+    ...checkRepeated(service, facts).map(({ message }) => line('warning', printable(message))),
+  ];
+}
+
+function coverageLines({ name, file, line: at, unread, inboxJobs }: Subscriber): readonly string[] {
+  const who = `'${name}' (${file}:${at})`;
+  if (unread !== undefined) return [line('warning', printable(`${who} cannot be read: ${unread}`))];
+  return inboxJobs === undefined
+    ? []
+    : [line('note', printable(`${who} has an inbox only for ${inboxJobs.join(', ')}`))];
 }
 
 /** The subscribers of other repositories that can receive an event of this one, by scan file. */
@@ -260,12 +289,13 @@ export function toJsonStatus(progress: Progress): object {
     schemaVersion: 1,
     tool: { name: 'outboxify', version: version() },
     services: facts.services.map(
-      ({ config, outbox, inbox, hasRelay, recovery, connectorTypes, unconfirmedRoutes, missingRoutes }) => ({
+      ({ config, outbox, inbox, hasRelay, repeat, recovery, connectorTypes, unconfirmedRoutes, missingRoutes }) => ({
         name: config.name,
         root: config.root,
         outbox,
         inbox,
         relay: hasRelay,
+        ...(hasRelay ? { repeat } : {}),
         recovery,
         ...(connectorTypes === undefined
           ? {}

@@ -151,7 +151,7 @@ function describe({ workspace, out: { style } }: CommandContext, subject: Subjec
   }
   const { name, file, line, destination } = subject;
   const handles = printable(`(${file}:${line}) handles ${destination ?? 'a message'}`);
-  return `\n${style.bold(printable(name))} ${handles}. Once a relay runs, it can receive the same message twice.`;
+  return `\n${style.bold(printable(name))} ${handles}. After a crash, or in a trial of the relay, it can receive the same message twice.`;
 }
 
 interface Request {

@@ -22,7 +22,7 @@ import { adapt, renderRoutesFile, renderWithImports } from '../../scaffold/node/
 import { relayFrame, renderRelayFiles } from '../../scaffold/node/relay-files.js';
 import { publishers, publishersIn, settingsIn, type RelayTransport } from '../../scaffold/node/publishers.js';
 import { relayBuildStep } from '../../scaffold/node/relay-entry.js';
-import { findParts, relayParts } from '../../scaffold/node/relay-parts.js';
+import { findParts, relayParts, withRepeatOnRequest } from '../../scaffold/node/relay-parts.js';
 import { withChosenUnits, type UnitWishes } from '../../scaffold/common/relay-units.js';
 import { routeTransports, withRouteTypes } from '../../scaffold/legacy/route-types.js';
 import { packageName, usesPackage } from '../../workspace/runtime-package.js';
@@ -55,6 +55,7 @@ export interface Wanted extends UnitWishes {
   readonly transport: readonly string[] | undefined;
   /** Server by which relays can agree on who leads. */
   readonly leader: LeaderServer | undefined;
+  readonly repeatsOnRequest?: boolean;
 }
 
 export interface Generated {
@@ -75,7 +76,7 @@ export interface Generated {
 /** The relay's files for the publishers that it needs. */
 export async function generateRelay(
   context: Project,
-  { service: given, routes, module, transport = [], leader, ...wishes }: Wanted,
+  { service: given, routes, module, transport = [], leader, repeatsOnRequest = false, ...wishes }: Wanted,
 ): Promise<Generated> {
   const { workspace, config } = context;
   const known = readGenerated(workspace, given);
@@ -114,6 +115,8 @@ export async function generateRelay(
   const skipsCutOver =
     present.skipsCutOver === true ||
     (readServiceRecovery(workspace, service)?.needsCutOver === false && canChooseParts(context, service, known));
+  const hasOwnParts = !canChooseParts(context, service, known);
+  const recorded = findParts((name) => known?.files.get(name + extensionOf(style.language)));
   const plan = {
     style,
     transports,
@@ -121,6 +124,7 @@ export async function generateRelay(
     parts: relayParts.filter((part) => parts.includes(part)),
     isOrdered,
     skipsCutOver,
+    repeatsOnRequest: hasOwnParts ? recorded.repeatsOnRequest === true : repeatsOnRequest,
     appModule: appModuleFor(context, { service, module: module ?? known?.module ?? undefined, transports }),
     hasCheck: hasOutboxCheck(known?.files.keys()),
     hasDelivery: hasScope(workspace, service),
@@ -176,6 +180,7 @@ export async function generateRelay(
     },
     ...(extended === null ? [] : [{ file: publishersFile, before: own, after: extended }]),
     ...replaced.filter(({ file }) => file !== publishersFile),
+    ...(hasOwnParts && repeatsOnRequest ? editOwnParts(context, service) : []),
   ];
   const opensDatabase = relayFrame(service, plan.appModule) !== 'nest';
   const driver = opensDatabase ? relayDriver(service) : null;
@@ -253,6 +258,12 @@ function canChooseParts({ workspace }: Project, service: ServiceConfig, known: G
   const text = workspace.read(file);
   const written = known?.files.get(path.posix.relative(service.outbox, file)) ?? '';
   return layoutOf(service).choosesParts && (text === null || isAsRecorded(file, written, text));
+}
+
+function editOwnParts({ workspace }: Project, service: ServiceConfig): readonly Change[] {
+  const file = codeFile(workspace, service, 'relay/parts');
+  const before = workspace.read(file);
+  return before === null ? [] : [{ file, before, after: withRepeatOnRequest(before) }];
 }
 
 /** A file that is as it was written, and would be written otherwise now. The whitelist is replaced even if it was edited. */

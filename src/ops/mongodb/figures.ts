@@ -41,6 +41,13 @@ export async function readOutboxFigures(
     { $match: { last_error: null } },
     { $group: { _id: null, at: { $max: '$sent_at' } } },
   ]);
+  const relayed = await read<Waiting>(outbox, [
+    { $match: { status: 'sent' } },
+    { $sort: { occurred_at: -1 } },
+    { $limit: searchLimit },
+    { $match: { last_error: null, ...ofTypes(types) } },
+    byType,
+  ]);
   const age = (waiting: Waiting | undefined): number | null =>
     waiting === undefined ? null : Math.max(0, now - waiting.oldest.getTime()) / 1000;
   const total = (all: readonly Waiting[]): number => all.reduce((sum, each) => sum + each.count, 0);
@@ -70,6 +77,7 @@ export async function readOutboxFigures(
       isCapped: (await count(outbox, newest)) >= searchLimit,
     },
     oldestPendingSeconds: age(pending[0]),
+    relayedTypes: relayed.map(({ _id }) => _id).sort(),
     lastSentAt: last?.at?.toISOString() ?? null,
     types: waiting.toSorted((a, b) => b.pending + b.failed - a.pending - a.failed),
   };

@@ -45,7 +45,7 @@ export interface RewriteWishes {
 const relayUnknown: Reason = {
   code: 'gate-not-met',
   message:
-    'Nothing says that the relay delivers: it has to run, with the cut-over done and an inbox at every subscriber, before the direct publish may go.',
+    'Nothing says that the relay delivers: it has to be able to send the event before the direct publish may go.',
 };
 
 const keptAnswersOf = oncePerObject(readKeptAnswers);

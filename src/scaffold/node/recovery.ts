@@ -15,7 +15,7 @@ import { adapt, importsOf, renderWithImports } from './place.js';
 
 /** The options of `startRecovery`. */
 export interface Recovery {
-  /** Who sends every row. With `none`, only those whose send was never confirmed are sent. */
+  /** Where the relay runs. With `none`, only rows whose send was never confirmed are sent. */
   readonly relay: 'none' | 'inside' | 'process';
   /** The outbox has rows from before recovery. */
   readonly needsCutOver: boolean;
@@ -55,7 +55,7 @@ export function withCutOverNeeded(text: string): string {
   return text.replace(/\brelay:\s*['"]\w+['"]/, '$&, needsCutOver: true');
 }
 
-/** Returns the edit that says who sends every row. */
+/** Returns the edit that says where the relay runs. */
 export function planRelaySetting(workspace: Workspace, service: Layout, relay: Recovery['relay']): readonly Change[] {
   const file = readRecovery(workspace, service) === null ? null : findCodeFile(workspace, service, 'recovery');
   const before = file === null ? null : workspace.read(file);

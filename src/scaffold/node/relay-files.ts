@@ -38,6 +38,7 @@ export interface RelayPlan {
   readonly parts?: readonly RelayPart[];
   readonly isOrdered?: boolean;
   readonly skipsCutOver?: boolean;
+  readonly repeatsOnRequest?: boolean;
   /** The application's root module: its file, relative to the project root, and the exported class. Null: the relay opens the database by itself. */
   readonly appModule: AppModule | null;
   /** Whether the table has the column `delivery`; missing: it may not. */

@@ -15,10 +15,19 @@ export interface ChosenParts {
   readonly isOrdered?: boolean;
   /** Whether the relay starts without `OUTBOX_CUT_OVER_AT`. */
   readonly skipsCutOver?: boolean;
+  /** Whether it sends a second copy only if the service asks for one. */
+  readonly repeatsOnRequest?: boolean;
 }
 
 /** The file that `relay/parts.ts` imports for a part. */
 const stems = { ordering: 'in-order', leader: 'lead-by-row', 'wake-up': 'listen', 'low-priority': 'back-pressure' };
+
+const ON_REQUEST = /\brepeat: ['"]on-request/;
+
+/** Adds that option to a `relay/parts` that the team has edited. */
+export function withRepeatOnRequest(text: string): string {
+  return ON_REQUEST.test(text) ? text : text.replace(/\bconst parts\b[^=]*=\s*\{(\s*)/, "$&repeat: 'on-request',$1");
+}
 
 /** Returns the parts of a relay. `read` gives a file such as `relay/parts`. A flat relay keeps all when it moves: any may be in use. */
 export function findParts(read: (name: string) => string | null | undefined): ChosenParts {
@@ -32,6 +41,7 @@ export function findParts(read: (name: string) => string | null | undefined): Ch
     leaders: leadersIn(text),
     isOrdered: /defaultOrder: ['"]aggregate/.test(text),
     skipsCutOver: /\bneedsCutOver: false/.test(text),
+    repeatsOnRequest: ON_REQUEST.test(text),
   };
 }
 
@@ -59,6 +69,7 @@ export function renderParts(service: ServiceConfig, chosen: ChosenParts): string
   if (has('ordering')) fields.push(use('ordering', stems.ordering));
   if (chosen.isOrdered === true) fields.push("defaultOrder: 'aggregate'");
   if (chosen.skipsCutOver === true) fields.push('needsCutOver: false');
+  if (chosen.repeatsOnRequest === true) fields.push("repeat: 'on-request'");
   if (leads.length > 0) fields.push(`leaders: [\n${leads.map((lead) => `    ${lead},\n`).join('')}  ]`);
   if (has('wake-up'))
     fields.push(

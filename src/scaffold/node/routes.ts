@@ -14,6 +14,8 @@ export interface RouteEntry {
   readonly settings?: readonly string[];
   /** The names of the jobs that are stored under it, if a scan has told. */
   readonly jobs?: readonly string[] | undefined;
+  /** On Symfony: the short names of the stored classes that it allows, if a scan has told. */
+  readonly classes?: readonly string[];
   /** Set for a file in `routes/`: the destinations that its rows may choose, where `*` stands for any text. */
   readonly captured?: { readonly file: string; readonly destinations: readonly string[] };
 }

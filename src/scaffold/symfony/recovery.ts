@@ -1,4 +1,5 @@
 import type { Config, ServiceConfig, TablesConfig } from '../../core/config.js';
+import { withLineEndsOf } from '../../core/line-ends.js';
 import type { NewFile } from '../../core/outcome.js';
 import { formatNewChanges, formatNewFiles } from '../../editing/format.js';
 import { readGenerated, tablesOf } from '../../workspace/generated.js';
@@ -9,6 +10,7 @@ import { renderSymfonyRecovery } from './place.js';
 
 const SETTINGS = 'RecoverySettings.php';
 const MODE = /^([\t ]*(?:\w+\s+)*const\s+(?:string\s+)?MODE\s*=\s*)([^;]*)/m;
+const REPEAT = /^([\t ]*(?:\w+\s+)*const\s+(?:array\s+)?REPEAT\s*=\s*)([^;]*)/m;
 
 /** Returns what the service's workers do with its outbox. Like the runtime, it takes any other word for `recover`. */
 export function readSymfonyRecoveryMode(
@@ -61,9 +63,35 @@ export async function planSymfonyRecovery(
   };
 }
 
-/** Returns the edit that makes recovery send every stored message. */
+/** Returns the edit that makes the workers relay too. */
 export function planRelayMode(workspace: Pick<Workspace, 'read'>, service: Placed): readonly Change[] {
   const before = readClass(workspace, service, SETTINGS);
   if (before === null || readSymfonyRecoveryMode(workspace, service) === 'relay') return [];
   return [{ file: classFile(service, SETTINGS), before, after: before.replace(MODE, "$1'relay'") }];
+}
+
+/** Returns null if `REPEAT` is missing, or is not a list of full class names. Any message may then be repeated. */
+export function readSymfonyRepeat(workspace: Pick<Workspace, 'read'>, service: Placed): readonly string[] | null {
+  const list = REPEAT.exec(readClass(workspace, service, SETTINGS) ?? '')?.[2];
+  if (list === undefined) return null;
+  const entries = list.split(/[\s,[\]]+/).filter((entry) => entry !== '');
+  const classes = entries.flatMap((entry) => /^\\(.+)::class$/.exec(entry)?.[1] ?? []);
+  return classes.length === entries.length ? classes : null;
+}
+
+export function planSymfonyRepeat(
+  workspace: Pick<Workspace, 'read'>,
+  service: Placed,
+  classes: readonly string[],
+): readonly Change[] {
+  const before = readClass(workspace, service, SETTINGS);
+  if (before === null || readSymfonyRepeat(workspace, service)?.join() === classes.join()) return [];
+  const lines = classes.map((name) => `        \\${name}::class,\n`);
+  const list = withLineEndsOf(before, classes.length === 0 ? '[]' : `[\n${lines.join('')}    ]`);
+  const about =
+    'The relay sends these a second time, so their handlers need an inbox. Without this constant, it repeats all.';
+  const added = withLineEndsOf(before, `\n    /** ${about} */\n    public const REPEAT = [];\n}`);
+  const declared = REPEAT.test(before) ? before : before.replace(/\}(?=[^}]*$)/, added);
+  const after = declared.replace(REPEAT, (_, start: string) => start + list);
+  return [{ file: classFile(service, SETTINGS), before, after }];
 }

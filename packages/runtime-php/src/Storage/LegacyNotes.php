@@ -29,7 +29,8 @@ final class LegacyNotes
     public const IS_UNCONFIRMED = "last_error LIKE '" . self::NOT_CONFIRMED . "%'";
 
     /** The rows that are not recovery's to send or to mark as sent. */
-    public const IS_FOR_RELAY = "(last_error IS NULL OR last_error NOT LIKE 'legacy publish: %' OR last_error = '" . self::TO_REPEAT . "')";
+    public const IS_FOR_RELAY =
+        "(last_error IS NULL OR last_error NOT LIKE 'legacy publish: %' OR last_error = '" . self::TO_REPEAT . "')";
 
     /** A row of a backlog has its destination after this, in quotes. */
     private const WAITS_FOR = self::NOT_CONFIRMED . '; waits for ';
@@ -125,9 +126,11 @@ final class LegacyNotes
             return [];
         }
         [$table, $type] = [$this->sql->tableById(self::TABLE), StorageSettings::OUTBOX_TYPE_COLUMN];
-        $rows = $this->entityManager->getConnection()->fetchAllNumeric(
-            "SELECT {$this->sql->hex('id')}, $type FROM $table WHERE id IN ({$this->sql->ids($ids)})",
-        );
+        $rows = $this->entityManager
+            ->getConnection()
+            ->fetchAllNumeric(
+                "SELECT {$this->sql->hex('id')}, $type FROM $table WHERE id IN ({$this->sql->ids($ids)})",
+            );
         $repeated = array_filter($rows, static fn(array $row): bool => RecoveryMode::repeats($row[1]));
 
         return array_map([EventId::class, 'fromHex'], array_column($repeated, 0));

@@ -165,7 +165,7 @@ export const questionKinds: ReadonlyMap<string, QuestionKind> = new Map(
     },
     duplicates: {
       choices: ['yes'],
-      about: 'Consumers get each message twice while both the service and the relay send it.',
+      about: 'Consumers can get a message twice after a crash, and do while a relay repeats it.',
       example: ['$this->producer->publish($body); // No stamp carries an id.'],
     },
     repeat: {

@@ -65,7 +65,7 @@ export function clientDuplicatesText({ call, isAmqp }: Readonly<{ call: string; 
 
 export const BEAR_DUPLICATES: Choice = {
   value: 'yes',
-  text: 'From the cut-over until outbox-only, each message arrives twice, and after that whenever the relay retries. No inbox can skip the copy, so its consumer repeats the work.',
+  text: 'A message arrives twice while a relay repeats it, and whenever recovery or the relay retries. No inbox can skip the copy, so its consumer repeats the work.',
 };
 
 export function portDuplicatesText(message: string, port: string): string {
@@ -116,7 +116,7 @@ export function repeatQuestion({
     ? ''
     : "A message that is one JSON object gains 'eventId'. outboxify may neither find its subscribers nor give them an inbox, so they have to drop the copy themselves. ";
   return {
-    text: `The relay has no publisher for ${call}, and would repeat that call. Can its subscribers take each message twice, as they will while both the service and the relay send?`,
+    text: `The relay has no publisher for ${call}, and would repeat that call. Can its subscribers take each message twice, as they can after a crash, and will if a relay repeats it?`,
     choices: [{ value: 'yes', text: `${REPEATS} ${copies}${caveat}`.trim() }],
   };
 }

@@ -46,7 +46,11 @@ export function startRecovery(options: RecoveryOptions): () => Promise<number> {
     closeRows: marksSent(options) ? close : null,
     repeats: {
       includes: (row) => isRepeated(row, loop),
-      request: (handle, ids) => markUnsent(handle, ids.map((id) => ({ id, reason: repeatNote, attempts: 0, retryInMs: 0 }))),
+      request: (handle, ids) =>
+        markUnsent(
+          handle,
+          ids.map((id) => ({ id, reason: repeatNote, attempts: 0, retryInMs: 0 })),
+        ),
       wake: () => wakeRelay(loop),
     },
     onHold: () => (isTest() ? undefined : watchSignals()),

@@ -74,11 +74,16 @@ export class Relay {
     this.destinations = findDestinations(parts.routes, parts.publishers, parts.capturedRoutes);
     partsOf(parts.options).lowPriority?.assertTypes(parts.options, [...this.destinations.keys()]);
     this.breaker = new Breaker(parts.options.brokerWaitMs, parts.options.brokerWaitMaxMs);
-    this.turns = new Turns(parts.database, parts.options, {
-      destinations: this.destinations,
-      breaker: this.breaker,
-      timeoutMs: parts.options.publishTimeoutMs,
-    }, Object.keys(parts.routes));
+    this.turns = new Turns(
+      parts.database,
+      parts.options,
+      {
+        destinations: this.destinations,
+        breaker: this.breaker,
+        timeoutMs: parts.options.publishTimeoutMs,
+      },
+      Object.keys(parts.routes),
+    );
     this.dispatcher = new Dispatcher({
       source: { next: () => this.nextTurn(), afterCycle: () => this.sample(), isOver: () => this.stopping },
       reporter: reportTo(parts.log),

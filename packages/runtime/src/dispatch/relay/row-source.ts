@@ -140,7 +140,7 @@ export class Turns {
     if (doubtful !== null) return { leases: await this.leaseDoubtful(transaction, doubtful) };
     if (!canLock || hold === 'lease' || refused !== null || this.batchesInDoubt > 0) {
       if (refused === null) this.batchesInDoubt -= 1;
-      return { leases: [await leaseRows(transaction, refused ?? rows, this.leaseMs)] };
+      return { leases: [await leaseRows(transaction, refused ?? rows, this.leaseMs, 1, graceMs)] };
     }
     const publishing = this.publish(rows);
     // An ordered claim would find its aggregates held up by this batch, and a leader's row is locked by it.
@@ -168,12 +168,15 @@ export class Turns {
   }
 
   private async leaseDoubtful(transaction: Transaction, [row, ...others]: Doubtful): Promise<readonly Lease[]> {
+    const { graceMs } = this.options;
     const lease = await leaseRows(
       transaction,
       [row],
       Math.max(this.leaseMs, findRetryDelay(row.attempts, this.options) ?? 0),
+      1,
+      graceMs,
     );
-    return others.length === 0 ? [lease] : [lease, await leaseRows(transaction, others, this.leaseMs, 0)];
+    return others.length === 0 ? [lease] : [lease, await leaseRows(transaction, others, this.leaseMs, 0, graceMs)];
   }
 
   private async publish(claimed: readonly ClaimedRow[]): Promise<BatchResult> {

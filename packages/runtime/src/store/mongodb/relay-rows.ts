@@ -139,6 +139,7 @@ export async function leaseRows(
   rows: readonly ClaimedRow[],
   milliseconds: number,
   attempt: 0 | 1 = 1,
+  graceMs?: number,
 ): Promise<Lease> {
   const until = randomUUID();
   const ids = rows.map(({ id }) => id);
@@ -152,7 +153,7 @@ export async function leaseRows(
     },
   ];
   const { matchedCount } = await documentsOf(transaction).updateMany(
-    { _id: { $in: ids }, $expr: { $and: [store.isPending, isDue.$expr] } },
+    { _id: { $in: ids }, $expr: { $and: [store.isPending, { $lte: [dueAt(graceMs), '$$NOW'] }] } },
     taking,
     { session: transaction, ...majority },
   );
@@ -192,7 +193,11 @@ export async function markRowsSent(
 }
 
 /** Marks rows as sent that the direct publish has delivered. */
-export async function markRowsDelivered(transaction: Transaction, rowIds: readonly string[], clears: boolean): Promise<void> {
+export async function markRowsDelivered(
+  transaction: Transaction,
+  rowIds: readonly string[],
+  clears: boolean,
+): Promise<void> {
   await store.markSent(transaction, rowIds, { note: sentNote, clears });
 }
 

@@ -193,6 +193,7 @@ export async function leaseRows(
   rows: readonly ClaimedRow[],
   milliseconds: number,
   attempt: 0 | 1 = 1,
+  _graceMs?: number,
 ): Promise<Lease> {
   const {
     rows: [row],
@@ -214,7 +215,11 @@ export async function markRowsSent(
 }
 
 /** Marks rows as sent that the direct publish has delivered. */
-export async function markRowsDelivered(transaction: Transaction, rowIds: readonly string[], clears: boolean): Promise<void> {
+export async function markRowsDelivered(
+  transaction: Transaction,
+  rowIds: readonly string[],
+  clears: boolean,
+): Promise<void> {
   await store.markSent(on(transaction), rowIds, { note: sentNote, clears });
 }
 

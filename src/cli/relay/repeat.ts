@@ -1,0 +1,137 @@
+// Decides what a relay repeats after this command, and which gate that has to meet.
+import type { ServiceConfig } from '../../core/config.js';
+import { UsageError } from '../../core/errors.js';
+import type { Subscriber } from '../../core/finding.js';
+import { invocation, shellWord } from '../../core/invocation.js';
+import type { Reason } from '../../core/outcome.js';
+import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
+import { canChooseRepeats, readRepeat, type Repeat } from '../../generate/relay/settings.js';
+import { isRepeated, type Copy } from '../../plan/copies.js';
+import { hasConnector } from '../../plan/connector.js';
+import { hasRelay } from '../../plan/facts.js';
+import type { MissingId } from '../../plan/missing-ids.js';
+import { findMissingInboxes, findUnknownSubscribers, repeatGate } from '../../plan/repeat-gate.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import type { RelayOptions } from '../options.js';
+
+/** Who gets the events of a service. */
+export interface Audience {
+  readonly service: ServiceConfig;
+  readonly copies: readonly Copy[];
+  readonly subscribers: readonly Subscriber[];
+  readonly missingIds: readonly MissingId[];
+  /** What stands against a relay that repeats every event. */
+  readonly gate: readonly Reason[];
+}
+
+export interface RepeatPlan {
+  readonly repeat: Repeat;
+  /** What `--force` overrides. */
+  readonly gate: readonly Reason[];
+  /** What it does not. */
+  readonly obstacles: readonly Reason[];
+  /** Says which events arrive twice from now on. */
+  readonly summary: string;
+  /** Whether the flags only change what an existing relay repeats. */
+  readonly isAdjustment: boolean;
+}
+
+const OF_ANY_RELAY: readonly string[] = ['no-routes', 'unresolved-route'];
+const PROCESS_FLAGS = ['module', 'transport', 'leader', 'deploy', 'with'] as const;
+
+export function planRepeat(workspace: Workspace, options: RelayOptions, audience: Audience): RepeatPlan {
+  const { service, copies } = audience;
+  const exists = hasRelay(workspace, service);
+  const recovery = readServiceRecovery(workspace, service);
+  const isStopping = options.repeat === false;
+  const moves =
+    options.inside === true ? recovery?.relay !== 'inside' : PROCESS_FLAGS.some((flag) => options[flag] !== undefined);
+  const isAdjustment = exists && options.repeat !== undefined && !moves;
+  const asked = selectCopies(audience, options.repeat);
+  const kept = isStopping && canChooseRepeats(workspace, service) ? [] : readRepeat(workspace, service, exists);
+  if (kept === 'all') {
+    const cause = explainRepeatingAll(workspace, service);
+    return {
+      repeat: 'all',
+      gate: isStopping ? [] : [...findUnknownSubscribers(asked), ...audience.gate],
+      obstacles: isStopping ? [cause] : [],
+      summary: `Every event at dual-publish arrives twice, so deploy the inbox of every subscriber first. ${cause.message}`,
+      isAdjustment,
+    };
+  }
+  const repeat = [...new Set([...kept, ...asked.map(({ entry }) => entry)])];
+  const unrecovered = isAdjustment ? [] : copies.filter((copy) => isRepeated(copy, { repeat: [], recovery }));
+  const gated = [...new Set([...asked, ...unrecovered])];
+  return {
+    repeat,
+    gate: [
+      ...audience.gate.filter(({ code }) => OF_ANY_RELAY.includes(code) && !isAdjustment),
+      ...findUnknownSubscribers(gated.filter((copy) => asked.includes(copy) || isPublished(copy))),
+      ...findMissingInboxes(gated, audience),
+      ...suggestFewer(asked, audience),
+    ],
+    obstacles: [],
+    summary: describeRepeated(copies.filter((copy) => isPublished(copy) && isRepeated(copy, { repeat, recovery }))),
+    isAdjustment,
+  };
+}
+
+/** A connector sends every row. One that exists, or that is for a service of an earlier release, keeps the gate that it had. */
+export function connectorGate(workspace: Workspace, { service, copies, gate }: Audience): readonly Reason[] {
+  const addsCopies =
+    !hasConnector(workspace, service) && readRepeat(workspace, service, hasRelay(workspace, service)) !== 'all';
+  return [...(addsCopies ? findUnknownSubscribers(copies.filter(isPublished)) : []), ...gate];
+}
+
+function isPublished({ handlers }: Copy): boolean {
+  return handlers.length > 0;
+}
+
+function selectCopies({ service, copies }: Audience, wanted: RelayOptions['repeat']): readonly Copy[] {
+  if (wanted === undefined || wanted === false || copies.length === 0) return [];
+  if (wanted === true) return copies.filter(isPublished);
+  return wanted.flatMap((word) => {
+    const exact = copies.filter(({ entry, name, route }) => [entry, name, route.type].includes(word));
+    const loose = copies.filter(({ route }) =>
+      [route.destination, ...(route.jobs ?? []), ...(route.classes ?? [])].includes(word),
+    );
+    const found = exact.length > 0 ? exact : loose;
+    // The other jobs of a queue may be at outbox-only already.
+    if (found.length > 0) return found.some(isPublished) ? found.filter(isPublished) : found;
+    throw new UsageError(`'${service.name}' stores no event or job called '${word}'.`, {
+      code: 'option-not-possible',
+      hint: `'--repeat' takes ${listNames(copies)}. Any other event needs its handler at dual-publish first.`,
+    });
+  });
+}
+
+function suggestFewer(asked: readonly Copy[], audience: Audience): readonly Reason[] {
+  const ready = asked.filter((copy) => repeatGate([copy], audience).length === 0);
+  if (ready.length === 0 || ready.length === asked.length) return [];
+  const names = ready.map(({ name }) => shellWord(name)).join(' ');
+  return [{ code: 'gate-not-met', message: `To repeat only the events that are ready, use: --repeat ${names}` }];
+}
+
+function describeRepeated(copies: readonly Copy[]): string {
+  if (copies.length === 0)
+    return 'The relay does not repeat an event that its handler has published, so it needs no inbox.';
+  return `The relay sends a second copy of ${listNames(copies)}, with the same event id. Deploy the subscribers' inboxes first.`;
+}
+
+function explainRepeatingAll(workspace: Workspace, service: ServiceConfig): Reason {
+  const flags = `--service ${shellWord(service.name)} --write`;
+  if (readServiceRecovery(workspace, service) === null)
+    return {
+      code: 'no-recovery',
+      message: `'${service.name}' has no recovery, so its relay has to repeat every event.`,
+    };
+  const stop = `'${invocation} relay --no-repeat ${flags}' stops the second copies`;
+  const message = canChooseRepeats(workspace, service)
+    ? `${stop}.`
+    : `${stop}, after '${invocation} update ${flags}'. If the runtime is a package, install its new version first.`;
+  return { code: 'older-code', message };
+}
+
+function listNames(copies: readonly Copy[]): string {
+  return copies.map(({ name }) => `'${name}'`).join(', ');
+}

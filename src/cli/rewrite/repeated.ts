@@ -1,0 +1,64 @@
+import { analyseState } from '../../analysis/recent.js';
+import type { Handler } from '../../core/finding.js';
+import { invocation, shellWord } from '../../core/invocation.js';
+import { note } from '../../core/note.js';
+import type { ServiceConfig } from '../../core/config.js';
+import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
+import { readRepeat } from '../../generate/relay/settings.js';
+import { isRepeated, listServiceCopies } from '../../plan/copies.js';
+import { hasConnector } from '../../plan/connector.js';
+import { hasRelay, serviceFacts } from '../../plan/facts.js';
+import { findMissingInboxes, findUnknownSubscribers } from '../../plan/repeat-gate.js';
+import type { Prepared } from '../../rewrite/execute.js';
+import { withChanges } from '../../workspace/changes.js';
+import { resolveServices, serviceOf } from '../../workspace/services.js';
+import type { Workspace } from '../../workspace/workspace.js';
+import type { CommandContext } from '../context.js';
+import { projectFacts } from '../facts.js';
+
+/** A rewrite to dual-publish onto a route that is repeated has to meet the gate of `relay --repeat`. */
+export function checkAgainstRepeats(
+  context: CommandContext,
+  prepared: Prepared,
+  { handler, isForced }: { readonly handler: Handler; readonly isForced: boolean },
+): Prepared {
+  const config = serviceOf(resolveServices(context.workspace, context.config), handler.file);
+  if (config == null || prepared.changes.length === 0) return prepared;
+  const workspace = withChanges(context.workspace, prepared.changes);
+  if (!repeatsAny(workspace, config)) return prepared;
+  // Only the rewritten code tells its routes and job names.
+  const facts = projectFacts({ ...context, workspace }, analyseState('proposed', workspace, context.config));
+  const service = serviceFacts(facts, config.name);
+  if (service === null) return prepared;
+  const copies = listServiceCopies(service, facts)
+    .filter((copy) => isRepeated(copy, service))
+    .filter(({ handlers }) => handlers.some(({ file, name }) => file === handler.file && name === handler.name));
+  if (copies.length === 0) return prepared;
+  const missing = findMissingInboxes(copies, facts);
+  const reasons = [...findUnknownSubscribers(copies), ...missing];
+  // A relay of an earlier release was never asked for the subscribers of other repositories.
+  const blocking = readRepeat(workspace, config, service.hasRelay) === 'all' ? missing : reasons;
+  const twice = `Subscribers get ${copies.map(({ name }) => `'${name}'`).join(', ')} twice, from the handler and from the outbox.`;
+  if (blocking.length > 0 && !isForced) {
+    const canStop = service.recovery !== null && service.connectorTypes === undefined;
+    const stop = canStop
+      ? ` '${invocation} relay --no-repeat --service ${shellWord(config.name)} --write' stops that for the events that recovery covers.`
+      : '';
+    const hint = { code: 'gate-not-met', message: `${twice}${stop} '--force <why>' overrides this gate.` };
+    return { changes: [], reasons: [...blocking, hint], codemod: null, followUps: [], typesChecked: false };
+  }
+  const notes = [
+    ...(service.repeat === 'all' ? [] : [`${twice} Their inboxes must be live first.`]),
+    ...reasons.map(({ message }) => `Before this goes live: ${message}`),
+  ];
+  return { ...prepared, followUps: [...notes.map((text) => note('deploy', text)), ...prepared.followUps] };
+}
+
+function repeatsAny(workspace: Workspace, service: ServiceConfig): boolean {
+  if (hasConnector(workspace, service)) return true;
+  if (!hasRelay(workspace, service)) return false;
+  const repeat = readRepeat(workspace, service, true);
+  if (repeat === 'all' || repeat.length > 0) return true;
+  const recovery = readServiceRecovery(workspace, service);
+  return recovery?.relay === 'process' && recovery.unrecoveredTypes.length > 0;
+}
