@@ -60,6 +60,12 @@ export function isRepeated(
   return repeat.includes(entry) || repeat.includes(route.type);
 }
 
+/** A route of the explicit form keeps the gate of earlier releases, which passes without a known subscriber. */
+export function needsKnownSubscriber({ route, handlers }: Copy): boolean {
+  const isExplicit = route.captured === undefined && route.transport !== 'messenger';
+  return handlers.length > 0 && !isExplicit;
+}
+
 function splitByJob(route: RouteEntry): readonly RouteEntry[] {
   // The job names of a scope are also listed on its routes to other brokers.
   const jobs = route.transport?.startsWith('bull') === true ? route.jobs : undefined;

@@ -338,7 +338,9 @@ function storesEvents({ handlers }: ServiceFacts): boolean {
 }
 
 function isReadyForRelay(service: ServiceFacts, facts: ProjectFacts): boolean {
-  return storesEvents(service) && inboxes({ subscribers: relaySubscribers(service, facts) }, facts).reasons.length === 0;
+  return (
+    storesEvents(service) && inboxes({ subscribers: relaySubscribers(service, facts) }, facts).reasons.length === 0
+  );
 }
 
 function isWatched(service: ServiceFacts, facts: ProjectFacts): boolean {

@@ -64,8 +64,8 @@ groups:
         annotations:
           summary: The relay of example-service has not read its table for five minutes.
           description: Its gauges are out of date. A query hangs, on a lock for example, or the database is unreachable.
-      # While handlers publish beside the outbox, each event arrives twice and an inbox drops one copy. Delete this rule when
-      # the last handler is at outbox-only. Where the inboxes of other services report as well, name the subscribers' jobs.
+      # While the relay repeats an event, that arrives twice and an inbox drops one copy. Delete this rule when no handler
+      # at dual-publish has its events repeated. Where the inboxes of other services report as well, name the subscribers' jobs.
       - alert: OutboxCopiesMissing
         expr: sum(increase(inbox_duplicates_total[15m])) == 0 and sum(increase(outbox_published_total{job="example-service-outbox-relay"}[15m])) > 0
         for: 15m

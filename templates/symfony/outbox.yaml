@@ -1,5 +1,4 @@
-# The services of the outbox and the inbox. They keep working if config/services.yaml registers the same classes again,
-# provided that it autowires and autoconfigures them.
+# The services of the outbox and the inbox. If config/services.yaml has them too, it must autowire and autoconfigure.
 services:
     _defaults:
         autowire: true

@@ -85,6 +85,16 @@ module.exports = { place, pay, trace, undo, branch, mail, ship, listen };
     });
     await runOk(root, ['migration', 'outbox', '--manual', '--write']);
     expect((await rewrite(root, 'place')).stdout).toContain("With 'acks: 0' (src/orders.js)");
+    expect((await run(root, ['relay', '--cdc', 'debezium', '--write'])).stdout).toContain('no-known-subscriber');
+    const audit = (topic: string): string => `exports.${topic} = async function ${topic}() {
+  const consumer = kafka.consumer({ groupId: '${topic}' });
+  await consumer.subscribe({ topic: '${topic}' });
+  await consumer.run({ eachMessage: async ({ message }) => {
+    // outboxify-idempotent: it only logs
+    console.log(message.key);
+  } });
+};\n`;
+    editFile(root, 'src/orders.js', (text) => text + audit('placed') + audit('paid'));
     await runOk(root, ['relay', '--cdc', 'debezium', '--write']);
     expect(await mismatches(root)).toEqual([]);
 

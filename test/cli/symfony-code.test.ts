@@ -447,14 +447,14 @@ final class Bill
     expect(await (await storing('App\\DomainEvent')).run('check')).toMatchObject({ code: 0 });
   });
 
-  test('gets its relay only when the subscriber has an inbox', async () => {
+  test('gets a second copy only when the subscriber has an inbox', async () => {
     const shop = await storing('App\\DomainEvent');
-    expect(await shop.run('relay', '--write')).toMatchObject({
+    expect(await shop.run('relay', '--repeat', 'OrderPlaced', '--write')).toMatchObject({
       code: 1,
       stdout: expect.stringMatching(/subscriber-without-inbox +'Bill\.__invoke'/),
     });
     shop.write('src/Bill.php', handler(`$this->inbox->handleOnce($message, 'bill', function (): void { ${save} });`));
-    expect((await shop.run('relay', '--write')).code).toBe(0);
+    expect((await shop.run('relay', '--repeat', 'OrderPlaced', '--write')).code).toBe(0);
     expect((await shop.run('status', '--format', 'json')).stdout).toContain('"relay": true');
   });
 });

@@ -109,8 +109,7 @@ export const listen = (name) => new Worker(name, async function mail() {
   expect((await write('inbox', '--transaction', 'bill')).code).toMatch(/keep: true[^}]*record: 'last'[^]*commitSoFar/);
   const partialCommits = ['keep', 'commit-so-far'];
   expect((await run('scan')).findings).toMatchObject([{ stage: 'dual-publish', partialCommits }]);
-  for (const command of ['status', 'relay'])
-    expect(JSON.stringify(await run(command))).toMatch(/'mail' \(src[^"]*the route (?:of )?'\w/);
+  expect(JSON.stringify(await run('relay', '--repeat'))).toMatch(/'mail' \(src[^"]*has no inbox for '\w/);
   await write('rewrite', 'bill', '--to', 'outbox-only', '--force', 'test');
   expect((await run('scan')).safe).toContainEqual(expect.objectContaining({ partialCommits }));
   expect((await run('status')).handlers).toMatchObject([{ partialCommits }]);

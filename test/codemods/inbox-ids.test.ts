@@ -95,7 +95,7 @@ test('the gates wait for each inbox that cannot read an id beside the body', asy
 
   edit('src/broker.js', 'fromMessage(msg, body)', 'body');
   expect(await causes()).toEqual(['wrapper']);
-  expect(JSON.stringify(await run('relay'))).toContain("Let it pass 'fromMessage(message, body)'");
+  expect(JSON.stringify(await run('relay', '--repeat'))).toContain("Let it pass 'fromMessage(message, body)'");
   edit('src/bells.js', 'message: event', 'message: event.data');
   expect(await causes()).toEqual(['body-only']);
   // A released scope puts the id into the body.

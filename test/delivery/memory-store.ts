@@ -10,7 +10,8 @@ export function createMemoryStore(now, onChange = (row) => row) {
   let pending = [];
   const failed = [];
   const find = (ids) => ids.flatMap((id) => rows.get(id) ?? []);
-  const isDue = (row, dueAfterMs) => row.availableAt <= now() - dueAfterMs;
+  const hasGrace = ({ attempts, note }) => attempts > 0 || note?.startsWith(unconfirmed);
+  const isDue = (row, dueAfterMs) => row.availableAt <= now() - (hasGrace(row) ? dueAfterMs : 0);
   const select = ({ isAll, cutOverAt }) =>
     (pending = pending.filter(({ status }) => status === 'pending')).filter(
       (row) => (isAll || row.note?.startsWith(unconfirmed)) && row.storedAt >= cutOverAt.getTime(),

@@ -1,5 +1,7 @@
 import { rmSync } from 'node:fs';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { readRelayOptions } from '../../packages/runtime/src/dispatch/relay/read-options.js';
+import { RelayMetrics } from '../../packages/runtime/src/telemetry/relay-metrics.js';
 import { sendNotes } from '../../src/ops/figures.js';
 import { itIsARecoveryStore } from '../delivery/store-contract.js';
 import { joined, placeRuntime } from './runtime.js';
@@ -12,7 +14,7 @@ const bus = {
       {
         id: newId(),
         payload: JSON.stringify({ id: args[0], text: '🙂' }),
-        delivery: { destination: 'items', encoding: 'json' },
+        delivery: { destination: 'items', name: args[0], encoding: 'json' },
       },
     ],
     args,
@@ -54,6 +56,8 @@ async function occupyConnection(queries) {
 export function describeRecovery(stack, engine, server) {
   describe.skipIf(!server.available)(`recovery with ${stack.name} on ${engine}`, { timeout: 60_000 }, () => {
     let runtime, database, queries, recoverOnce, resent, onResend, warn;
+    // The separate relay has one set of statements for each database.
+    const hasRelay = ['pg', 'mysql2', 'mongodb'].includes(stack.orm);
     const start = (options) => (recoverOnce = runtime.load('./recovery/start.js').startRecovery(options));
     /** The recovery of another process, whose timers are this many times as fast. By default, a busy machine ends no wait. */
     const loop = (speed = 0.01, own = {}) => {
@@ -89,7 +93,7 @@ export function describeRecovery(stack, engine, server) {
     };
 
     beforeAll(async () => {
-      runtime = joined(placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs, stack.hasOldTypeorm));
+      runtime = joined(placeRuntime(stack.orm, engine, stack.tool, stack.hasPostgresJs, stack.hasOldTypeorm, hasRelay));
       database = await createDatabase(engine, server.url);
       start({ relay: 'none' });
       queries = await stack.connect(runtime, database);
@@ -322,6 +326,60 @@ export function describeRecovery(stack, engine, server) {
       }
       vi.stubEnv('OUTBOX_CUT_OVER_AT', '');
     });
+
+    /** Leaves a row of each kind, under a relay that repeats the job 'listed'. */
+    async function storeEachKind(relay) {
+      start({ relay });
+      await handle('noted', succeed);
+      await runtime.flushSendNotes();
+      start({ relay, repeat: ['item.added#listed', 'other'] });
+      await handle('up', succeed);
+      await handle('listed', succeed);
+      await handle('down', fail);
+      await handle('only', succeed, { stage: 'outbox-only' });
+      await wait(1);
+    }
+    const relayed = { noted: sent, up: sent, listed: 'sent: null', down: notConfirmed, only: 'sent: null' };
+
+    it('repeats only the listed job as the relay inside, and recovers after the grace period', async () => {
+      await storeEachKind('inside');
+      onResend = fail;
+      expect(await recoverOnce()).toBe(0);
+      onResend = succeed;
+      await wait(10);
+      await Promise.all([recoverOnce(), recoverOnce()]);
+      expect([resent.toSorted(), await states()]).toEqual([['listed', 'only'], relayed]);
+      await wait(3_700).then(recoverOnce);
+      expect([resent.slice(2), await states()]).toEqual([['down'], { ...relayed, down: 'sent: recovered' }]);
+    });
+
+    it.runIf(hasRelay).each(['none', 'aggregate'])(
+      'a separate relay does the same, with the order %s',
+      async (order) => {
+        await storeEachKind('process');
+        const unrecovered = { ...route, type: 'item.produced' };
+        await handle('mute', () => true, { method: 'produce', events: [unrecovered] });
+        const opened = await runtime.load('./relay/open-database.js').openDatabase(database.url);
+        const { ordering } = runtime.load('./relay/in-order.js');
+        const env = { ...process.env, OUTBOX_ORDER: order, OUTBOX_IDLE_MAX_MS: '20' };
+        const publishCaptured = async (_, message) => void resent.push(idOf(message));
+        const relay = new (runtime.load('./relay/relay.js').Relay)({
+          database: opened.database,
+          routes: {},
+          capturedRoutes: [route, unrecovered],
+          publishers: [{ brokerOfCaptured: () => 'test', publishCaptured }],
+          options: readRelayOptions(env, { ordering, needsCutOver: false, repeat: 'on-request' }),
+          metrics: new RelayMetrics(),
+          log: () => undefined,
+        });
+        void relay.start();
+        onTestFinished(() => relay.stop().then(opened.close));
+        await expect.poll(states, { timeout: 30_000 }).toEqual({ ...relayed, mute: 'sent: null' });
+        await wait(3_700);
+        await expect.poll(states, { timeout: 30_000 }).toMatchObject({ down: 'sent: null' });
+        expect(resent).toEqual(['listed', 'only', 'mute', 'down']);
+      },
+    );
 
     it('writes a waiting note before the pool closes, and then stops', async () => {
       let deliver;

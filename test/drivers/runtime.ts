@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import type { OrmId, ServiceConfig } from '../../src/core/config.js';
 import { defaultTables } from '../../src/sql/tables.js';
 import { inLanguage } from '../../src/scaffold/node/javascript/convert.js';
-import { placeWithImports } from '../../src/scaffold/node/place.js';
+import { importsOf, placeTemplate, placeWithImports } from '../../src/scaffold/node/place.js';
+import { variantOf } from '../../src/scaffold/node/variants.js';
 import type * as Capture from '../../packages/runtime/src/scope/capture/capture.js';
 import type * as Enlist from '../../packages/runtime/src/scope/enlist/enlist.js';
 import type * as Scope from '../../packages/runtime/src/scope/api.js';
@@ -81,6 +82,7 @@ export function placeRuntime(
   tool?: InstalledTool,
   hasPostgresJs = false,
   hasOldTypeorm = false,
+  hasRelay = false,
 ): Runtime {
   const folder = createFolder(tool);
   const service = { orm, database, outbox: '.', databaseUrlEnv: 'DATABASE_URL' } as ServiceConfig;
@@ -94,7 +96,18 @@ export function placeRuntime(
     'join.ts',
     'recovery/start.ts',
   ];
-  for (const { file, content } of placeWithImports({ service, tables: defaultTables, style }, names)) {
+  const surroundings = { service, tables: defaultTables, style };
+  const variants = (hasRelay ? ['rows.ts', 'open-database.ts'] : []).map((name) =>
+    placeTemplate(surroundings, { template: `outbox/relay/${variantOf(name, service)}`, target: `relay/${name}` }),
+  );
+  if (hasRelay)
+    names.push(
+      'relay/relay.ts',
+      'relay/in-order.ts',
+      ...variants.flatMap(({ file, content }) => importsOf(file, content)),
+    );
+  const has = (name: string): boolean => variants.some(({ file }) => file === name);
+  for (const { file, content } of [...variants, ...placeWithImports({ ...surroundings, has }, names)]) {
     const text = cachedText([converter, content], () => inLanguage([{ file, content }], style)[0]?.content ?? '');
     mkdirSync(path.join(folder, file, '..'), { recursive: true });
     writeFileSync(path.join(folder, file.replace(/\.ts$/, '.js')), text);

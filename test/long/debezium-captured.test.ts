@@ -107,7 +107,7 @@ describe.each(databases.filter(({ server }) => server.available && kafka.availab
       await runOk(root, ['rewrite', 'placeOrder', '--to', 'dual-publish', '--write']);
       const explicit = `routes = { noted: { transport: 'kafka', topic: '${name}.paid' },`;
       editFile(root, 'src/outbox/routes.js', (text) => text.replace('routes = {', explicit));
-      await runOk(root, ['relay', '--cdc', 'debezium', '--write']);
+      await runOk(root, ['relay', '--cdc', 'debezium', '--force', 'the test subscribes', '--write']);
       await runSql('sql');
       await runSql('captured.sql');
       await database.query(
@@ -174,10 +174,10 @@ describe.each(databases.filter(({ server }) => server.available && kafka.availab
       expect([row, others]).toMatchObject([{ topic: `${name}.paid`, key: Buffer.from('7'), body: { a: 1 } }, []]);
       expect(row?.headers).toEqual({ id: Buffer.from(id), eventId: Buffer.from(id), eventType: Buffer.from('noted') });
 
-      await runOk(root, ['rewrite', 'payOrder', '--to', 'dual-publish', '--write']);
+      await runOk(root, ['rewrite', 'payOrder', '--to', 'dual-publish', '--force', 'the test subscribes', '--write']);
       expect((await run(root, ['check'])).stdout).toContain("The connector lacks the header 'X-Tenant'");
       for (const suffix of ['json', 'strimzi.yaml', 'captured.sql']) rmSync(file(suffix));
-      await runOk(root, ['relay', '--cdc', 'debezium', '--write']);
+      await runOk(root, ['relay', '--cdc', 'debezium', '--force', 'the test subscribes', '--write']);
       await runSql('captured.sql');
       const { config } = JSON.parse(read('json')) as { readonly config: object };
       const updated = await fetch(`${worker.url}/connectors/${name}-outbox/config`, {

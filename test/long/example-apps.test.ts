@@ -216,7 +216,7 @@ sender.${sendMethod} = function (...args) {
     await example.migrate(app, url);
     await app.outboxify('rewrite', example.handler, '--to', 'dual-publish', '--write');
     await app.outboxify('inbox', example.subscriber, '--write');
-    await app.outboxify('relay', '--write');
+    await app.outboxify('relay', '--repeat', '--write');
     await this.addQuery();
     const output = await app.outboxify('ops', 'cut-over', '--db', url, '--write');
     this.cutOverAt = (output as { instant: string }).instant;

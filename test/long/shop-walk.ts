@@ -127,7 +127,7 @@ export function testWalk(demo: Demo, brokerUrl: string, urlOf: UrlOf): void {
     await stop();
     for (const subscriber of subscribers) await change('inbox', subscriber);
     for (const service of services) {
-      await outboxify('relay', '--service', service, '--write');
+      await outboxify('relay', '--repeat', '--service', service, '--write');
       const output = await outboxify('ops', 'cut-over', '--service', service, '--db', urlOf(service), '--write');
       context.cutOverAt[service] = (output as { instant: string }).instant;
     }

@@ -351,7 +351,7 @@ describe('what comes next', () => {
 });
 
 test('every reason of a gate is documented, and every documented one is used', () => {
-  const source = ['gates', 'checklist', 'unconfirmed-routes', 'missing-ids']
+  const source = ['gates', 'repeat-gate', 'checklist', 'unconfirmed-routes', 'missing-ids']
     .map((name) => readFileSync(`src/plan/${name}.ts`, 'utf8'))
     .join('');
   const used = new Set([...source.matchAll(/gateReason\(\s*'([a-z-]+)'/g)].map(([, code = '']) => code));

@@ -30,13 +30,17 @@ it.each([
   ["queue.addBulk(id.map((each) => ({ name: 'sell', data: { each } })))", 'retire computed'],
   ["queue.addBulk([...flag, { name: 'sell', data: { id } }])", 'feed retire unnamed computed'],
   ["queue.add(flag || 'feed', { id })", 'feed retire unnamed computed'],
-])('after %s, the relay waits for: %s', async (publish, expected) => {
+])('after %s, a second copy waits for: %s', async (publish, expected) => {
   const { run, rewrite } = await project(script(head, { lend: `await ${publish};` }), ['bull']);
   await rewrite('lend');
-  expect(listBlocking(await run('relay'))).toBe(expected);
+  expect(
+    listBlocking(await run('relay', '--repeat'))
+      .split(' ')
+      .sort(),
+  ).toEqual(expected.split(' ').sort());
 });
 
-it("goes by the names of Nest's processors at each stage, also in another repository", async () => {
+it("goes by the names of Nest's processors, also in another repository", async () => {
   const work = "(job: Job) { await db('done').insert(job.data); }";
   const source = `import { InjectQueue, Process, Processor } from '@nestjs/bull';
 import { Job, Queue } from 'bull';
@@ -65,14 +69,13 @@ export class Chores {
   const scan = await run('scan');
   expect(scan.findings.map(({ publish }) => publish.job)).toEqual(['feed', 'paint']);
   await rewrite('Hives.settle');
-  const finish = ['rewrite', 'Hives.settle', '--to', 'outbox-only', '--write'];
-  expect(listBlocking(await run(...finish))).toBe('feed');
-  expect(await run(...finish, '--force', 'a test')).toMatchObject({ outcome: 'written' });
-  expect(listBlocking(await run('relay'))).toBe('feed');
+  expect(listBlocking(await run('relay', '--repeat'))).toBe('feed');
   await rewrite('Hives.paint');
   const subscribers = scan.subscribers.map((each) => ({ ...each, name: `${each.name}There`, file: 'worker.ts' }));
   write('worker.json', JSON.stringify({ ...scan, root: '/worker', subscribers }));
-  expect(listBlocking(await run('relay', '--subscribers', 'worker.json'))).toBe('feed rest feedThere restThere');
+  expect(listBlocking(await run('relay', '--repeat', '--subscribers', 'worker.json'))).toBe(
+    'feed feedThere restThere rest',
+  );
 });
 
 it('names the job that a crash loses, and its queue', async () => {

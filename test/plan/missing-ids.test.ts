@@ -56,9 +56,7 @@ test('an inbox that gets no ids is named, and does not open the gate for a messa
   ]);
   expect(await notesOf('rewrite place --to dual-publish --write')).toEqual([]);
 
-  const { handlers, missingIds } = await run('status');
-  const reasons = handlers.map(({ name, gates }) => [name, gates[0].reasons.map(({ code }) => code)]);
-  expect(Object.fromEntries(reasons)).toEqual({ close: ['message-without-id'], place: [] });
+  const { missingIds } = await run('status');
   expect(missingIds.map(({ subscriber: name, cause }) => `${name} ${cause}`)).toEqual([
     'closed no-room',
     'pinged no-write',
@@ -66,5 +64,8 @@ test('an inbox that gets no ids is named, and does not open the gate for a messa
   expect((await outboxify(['status'], { cwd })).stdout).toContain(
     '3 of 3 subscribers use it, but 2 get messages without an id',
   );
-  expect((await run('relay --write')).reasons.map(({ code }) => code)).toContain('message-without-id');
+  expect((await run('relay --repeat --write')).reasons).toMatchObject([
+    { code: 'message-without-id' },
+    { message: expect.stringMatching(/--repeat \S*placed$/) },
+  ]);
 });

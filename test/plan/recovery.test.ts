@@ -58,6 +58,7 @@ describe('a handler at dual-publish', () => {
     ],
     ['whose route is not recovered', { isRecovered: false }, false, ['no-cut-over', 'no-relay'], ['cut-over']],
     ['without recovery', { options: null }, false, ['no-cut-over', 'no-relay'], ['recovery', 'cut-over']],
+    ['with a new relay inside', { options: "relay: 'inside', repeat: []" }, true, [], ['outbox-only']],
     ['with the relay inside', { options: "relay: 'inside'" }, true, ['no-figures'], ['relay-stable']],
     [
       'whose route the relay inside cannot send',
@@ -89,10 +90,14 @@ test.each([
 });
 
 test('status and relay agree on a subscriber that only a wide route reaches', () => {
-  const all = project({ destination: '*', subscribers: [subscriber('Mails.onPaid', 'order.paid')] });
+  const all = project({
+    options: "relay: 'inside'",
+    destination: '*',
+    subscribers: [subscriber('Mails.onPaid', 'order.paid')],
+  });
   expect(relayGate(all.services[0]!.routes, all.subscribers)).toMatchObject([{ code: 'subscriber-without-inbox' }]);
   expect(unmet(all)).toContain('subscriber-without-inbox');
-  expect(steps(all)).toEqual(['inbox-table?']);
+  expect(steps(all)).toEqual(['inbox-table', 'relay-stable']);
 });
 
 test('a forced outbox-only names the subscribers that would process a duplicate', () => {

@@ -166,7 +166,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     await query(database.url, 'DELETE FROM outbox');
 
     for (const subscriber of subscribers) await rewrite('inbox', `${subscriber}.__invoke`);
-    await app.outboxify('relay', '--write');
+    await app.outboxify('relay', '--repeat', '--write');
     const cutOver = await app.outboxify('ops', 'cut-over', '--db', database.url, '--write');
     cutOverAt = (cutOver as { instant: string }).instant;
     await deploy();

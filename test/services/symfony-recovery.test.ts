@@ -1,5 +1,6 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { editFile } from '../release/fixture.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
@@ -386,7 +387,34 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await states()).toEqual([`pending ${unconfirmed}`]);
       });
 
-      it('sends every stored message from the workers once `relay` has switched the mode', async () => {
+      it.each(['none', 'aggregate'])(
+        'relays from the workers without a second copy, with the order %s',
+        async (order) => {
+          await shop.outboxify('relay', '--with', 'ordering', '--write');
+          if (order === 'aggregate') rmSync(`${shop.root}/var/cache`, { recursive: true });
+          await shop.run(
+            `${scoped}(new OrderPlaced(1)); ${unsent}(new OrderPlaced(2)); $this->store(new OrderPlaced(3));`,
+          );
+          await work({ OUTBOX_ORDER: order, OUTBOX_RECOVERY_GRACE_MS: '3600000' });
+          expect(await states()).toEqual([`sent ${sent}`, `pending ${unconfirmed}`, 'sent null']);
+          await work({ OUTBOX_ORDER: order, ...noGrace });
+          expect([orders(), (await states())[1]]).toEqual([[1, 3, 2], 'sent recovered']);
+        },
+      );
+
+      it('sends a second copy of a class that `relay --repeat` has listed', async () => {
+        await shop.outboxify('relay', '--repeat', 'OrderPlaced', '--force', 'no scan needed', '--write');
+        await shop.run(`${scoped}(new OrderPlaced(1)); $this->store(new OrderPlaced(2));`);
+        expect(await states()).toEqual([`pending ${sent}; to be repeated`, 'pending null']);
+        await work({});
+        expect([orders(), await states()]).toEqual([
+          [1, 1, 2],
+          ['sent null', 'sent null'],
+        ]);
+      });
+
+      it('repeats every message with the settings of an earlier relay, also after `relay` has run again', async () => {
+        editFile(shop.root, 'src/Outbox/RecoverySettings.php', (text) => text.replace(/public const REPEAT[^;]*;/, ''));
         await shop.outboxify('relay', '--force', 'no scan needed', '--write');
         await shop.run(`${scoped}(new OrderPlaced(1)); $this->store(new OrderPlaced(2));`);
         expect(await states()).toEqual([`pending ${sent}`, 'pending null']);

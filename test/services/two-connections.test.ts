@@ -42,7 +42,7 @@ it.skipIf(!postgres.available || !redis.available)(
     await run('init');
     await run('migration', 'outbox', '--write');
     await run('rewrite', 'place', '--to', 'dual-publish', '--write', ...answers);
-    await run('relay', '--force', 'test', '--write');
+    await run('relay', '--repeat', '--force', 'test', '--write');
     await run('update', '--write');
 
     const database = await createDatabase('postgresql', postgres.url);
@@ -61,7 +61,8 @@ it.skipIf(!postgres.available || !redis.available)(
       OUTBOX_CUT_OVER_AT: '2020-01-01T00:00:00Z',
       OUTBOX_MONITORING_PORT: '0',
     };
-    const place = "require('./src/orders').place('a').then(() => process.exit(0))";
+    const place =
+      "require('./src/orders').place('a').then(() => require('./src/db').db.destroy()).then(() => process.exit(0))";
     await promisify(execFile)(process.execPath, ['-e', place], { cwd, env });
     // Only the relay's copies are to be seen.
     for (const each of admins) await each.del(await each.keys('bull:order-*'));

@@ -6,7 +6,7 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import type { Reason } from '../../core/outcome.js';
 import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
 import { canChooseRepeats, readRepeat, type Repeat } from '../../generate/relay/settings.js';
-import { isRepeated, type Copy } from '../../plan/copies.js';
+import { isRepeated, needsKnownSubscriber, type Copy } from '../../plan/copies.js';
 import { hasConnector } from '../../plan/connector.js';
 import { hasRelay } from '../../plan/facts.js';
 import type { MissingId } from '../../plan/missing-ids.js';
@@ -37,6 +37,11 @@ export interface RepeatPlan {
 }
 
 const OF_ANY_RELAY: readonly string[] = ['no-routes', 'unresolved-route'];
+const NOTHING_TO_REPEAT: Reason = {
+  code: 'no-stored-events',
+  message:
+    "No handler at dual-publish was found, so there is nothing to repeat. Name the event after '--repeat', or leave that out.",
+};
 const PROCESS_FLAGS = ['module', 'transport', 'leader', 'deploy', 'with'] as const;
 
 export function planRepeat(workspace: Workspace, options: RelayOptions, audience: Audience): RepeatPlan {
@@ -66,9 +71,10 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
     repeat,
     gate: [
       ...audience.gate.filter(({ code }) => OF_ANY_RELAY.includes(code) && !isAdjustment),
-      ...findUnknownSubscribers(gated.filter((copy) => asked.includes(copy) || isPublished(copy))),
+      ...findUnknownSubscribers(gated.filter((copy) => asked.includes(copy) || needsKnownSubscriber(copy))),
       ...findMissingInboxes(gated, audience),
       ...suggestFewer(asked, audience),
+      ...(options.repeat === true && asked.length === 0 ? [NOTHING_TO_REPEAT] : []),
     ],
     obstacles: [],
     summary: describeRepeated(copies.filter((copy) => isPublished(copy) && isRepeated(copy, { repeat, recovery }))),
@@ -80,7 +86,7 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
 export function connectorGate(workspace: Workspace, { service, copies, gate }: Audience): readonly Reason[] {
   const addsCopies =
     !hasConnector(workspace, service) && readRepeat(workspace, service, hasRelay(workspace, service)) !== 'all';
-  return [...(addsCopies ? findUnknownSubscribers(copies.filter(isPublished)) : []), ...gate];
+  return [...(addsCopies ? findUnknownSubscribers(copies.filter(needsKnownSubscriber)) : []), ...gate];
 }
 
 function isPublished({ handlers }: Copy): boolean {

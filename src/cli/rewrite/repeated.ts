@@ -5,7 +5,7 @@ import { note } from '../../core/note.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
 import { readRepeat } from '../../generate/relay/settings.js';
-import { isRepeated, listServiceCopies } from '../../plan/copies.js';
+import { isRepeated, listServiceCopies, needsKnownSubscriber } from '../../plan/copies.js';
 import { hasConnector } from '../../plan/connector.js';
 import { hasRelay, serviceFacts } from '../../plan/facts.js';
 import { findMissingInboxes, findUnknownSubscribers } from '../../plan/repeat-gate.js';
@@ -37,7 +37,8 @@ export function checkAgainstRepeats(
   const missing = findMissingInboxes(copies, facts);
   const reasons = [...findUnknownSubscribers(copies), ...missing];
   // A relay of an earlier release was never asked for the subscribers of other repositories.
-  const blocking = readRepeat(workspace, config, service.hasRelay) === 'all' ? missing : reasons;
+  const isEarlier = readRepeat(workspace, config, service.hasRelay) === 'all';
+  const blocking = [...findUnknownSubscribers(isEarlier ? [] : copies.filter(needsKnownSubscriber)), ...missing];
   const twice = `Subscribers get ${copies.map(({ name }) => `'${name}'`).join(', ')} twice, from the handler and from the outbox.`;
   if (blocking.length > 0 && !isForced) {
     const canStop = service.recovery !== null && service.connectorTypes === undefined;

@@ -88,9 +88,8 @@ export function planSymfonyRepeat(
   if (before === null || readSymfonyRepeat(workspace, service)?.join() === classes.join()) return [];
   const lines = classes.map((name) => `        \\${name}::class,\n`);
   const list = withLineEndsOf(before, classes.length === 0 ? '[]' : `[\n${lines.join('')}    ]`);
-  const about =
-    'The relay sends these a second time, so their handlers need an inbox. Without this constant, it repeats all.';
-  const added = withLineEndsOf(before, `\n    /** ${about} */\n    public const REPEAT = [];\n}`);
+  const about = 'Sent a second time. Without this constant, the relay repeats every message.';
+  const added = withLineEndsOf(before, `    public const REPEAT = []; // ${about}\n}`);
   const declared = REPEAT.test(before) ? before : before.replace(/\}(?=[^}]*$)/, added);
   const after = declared.replace(REPEAT, (_, start: string) => start + list);
   return [{ file: classFile(service, SETTINGS), before, after }];
