@@ -46,3 +46,10 @@ it("names the project's own inbox that has no claim, and still gives it the tran
   expect(followUps).toContainEqual(expect.stringMatching(/^Warning: .*'tests\/OwnInbox.php'/));
   expect(shop.read('Subject')).toContain('->handleOnce(');
 });
+
+it('counts the answer about the effect for a transaction that a late flush rules out', async () => {
+  const answers = { [`effect:src/Service/Subject.php:${subject}`]: 'record-after' };
+  const shop = openInbox('$this->em->persist(new Order());');
+  const prepared = await shop.rewrite(subject, 'inbox', { answers, transaction: true });
+  expect([outcomeOf(prepared), prepared.answers]).toEqual(['transaction-handed-in', answers]);
+});

@@ -57,7 +57,7 @@ export function planInboxScope(plan: Plan, subscriber: Subscriber): CodemodResul
   const isAlwaysInTransaction = isUnderMiddleware(plan, handler);
   const lateFlush = isAlwaysInTransaction ? null : findFlushAfterInbox(plan, steps);
   // Without a write, no transaction ties the work to the inbox's record, so the owner decides.
-  const isAsked = !writes && (lateFlush === null || answerTo(plan, 'effect') === 'idempotent');
+  const isAsked = !writes && (lateFlush === null || answerTo(plan, 'effect') !== undefined);
   if (isAsked && askAboutEffect(plan, region !== null && !publishes) === 'idempotent')
     return isBlocked(plan) ? blocked(plan, SNIPPET) : markIdempotent(plan, handler, 'a second delivery does no harm');
   if (lateFlush !== null) verdict.refuse('transaction-handed-in', lateFlush);
