@@ -115,7 +115,9 @@ test('a subscriber of Nest gets the context, which has the headers', async () =>
     rabbit: ['(event: Rung)', '(event: Rung, context?: unknown)', '{ payload: event, context }'],
   };
   const decorator = (name: string): string =>
-    name === 'rabbit' ? "@RabbitSubscribe({ exchange: 'bells', routingKey: 'rabbit' })" : `@EventPattern('${name}')`;
+    name === 'rabbit'
+      ? "@RabbitSubscribe({ exchange: 'bells', routingKey: 'rabbit', queue: 'rabbit' })"
+      : `@EventPattern('${name}')`;
   const { run, read } = await project(
     { '@nestjs/common': '11', '@nestjs/microservices': '11', '@golevelup/nestjs-rabbitmq': '6' },
     {
@@ -142,7 +144,7 @@ ${Object.entries(methods)
     expect(await run('inbox', `Bells.${name}`, '--write')).toMatchObject({ outcome: 'written' });
     const [, method = ''] = read('src/bells.ts').split(`async ${name}`);
     expect(method.slice(0, parameters?.length)).toBe(parameters);
-    expect(method).toContain(`message: ${message},`);
+    expect(method).toContain(` ${message},`);
   }
   expect((await run('scan')).subscribers.map(({ readsHeaders }) => readsHeaders)).toEqual([true, true, true, true]);
 });

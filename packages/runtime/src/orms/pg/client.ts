@@ -5,7 +5,6 @@ import { inTrace } from '../../prove/trace.js';
 import { classify } from '../../scope/connection/classify-statement.js';
 import { ignore, isAnswer, isJoinable, joined } from '../../scope/connection/pool.js';
 import { settleBefore } from '../../scope/join/closing.js';
-import { findRecovery } from '../../scope/sends/recovery-link.js';
 import { bindToScope, outside } from '../../scope/state/frames.js';
 import { log } from '../../telemetry/logger.js';
 import { belowOverrides, checkEarlierWrapper } from '../shared/checkout.js';
@@ -100,7 +99,7 @@ function submit(route: Route<Raw>, query: Submittable, rest: readonly unknown[])
   return query;
 }
 
-/** Recovery keeps a connection open in an idle service. Without a listener, a restart of the database would then end the process. */
+/** Recovery and claims leave a connection open in a process that had none. Without a listener, a restart of the database would then end the process. */
 function onIdleError(pool: DriverPool, error: unknown): void {
   if (pool.listenerCount?.('error') === 1) log.warn(`an idle connection was lost.`, error);
 }
@@ -127,7 +126,7 @@ export function joinDriverPool(given: unknown): void {
   });
   settleBefore(target, 'end', pool);
   target.on?.('release', (error, raw) => pool.noteRelease(raw, Boolean(error)));
-  if (findRecovery() !== null) target.on?.('error', (error) => onIdleError(target, error));
+  target.on?.('error', (error) => onIdleError(target, error));
   methods.connect = (callback): Promise<Raw> | undefined => {
     const borrowed = pool.borrow();
     if (callback === undefined) return borrowed ?? outside(acquire).then((raw) => pool.watch(raw));
