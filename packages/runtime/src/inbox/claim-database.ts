@@ -28,7 +28,7 @@ export function isUnitTest(): boolean {
 let failures = 0;
 
 export function choosePool(): Pool {
-  const pools = (findJoin()?.findPools?.() ?? []) as readonly Pool[];
+  const pools = (findJoin()?.findPools?.(true) ?? []) as readonly Pool[];
   const pool = pools[failures % pools.length];
   if (pool !== undefined) return pool;
   throw new Error('This process has no open joined pool. Call joinPool, and connect, before it takes messages.');

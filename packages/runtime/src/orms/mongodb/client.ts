@@ -90,8 +90,9 @@ export function joinClients(
   const isVersion3 = hasMethod(collection, 'findAndModify');
   if (isVersion3) joinTopology(getClient);
   tests.push((each) => each !== undefined && each === getClient());
-  lateJoins.push(() => {
-    const pool = propertyOf(getClient(), 'topology') === undefined ? null : poolOf(getClient());
+  lateJoins.push((mayConnect) => {
+    const isConnected = propertyOf(getClient(), 'topology') !== undefined;
+    const pool = isConnected || (mayConnect && !isVersion3) ? poolOf(getClient()) : null;
     if (pool !== null) notePool(pool, 'joined');
   });
   activate(transact);

@@ -18,7 +18,7 @@ const known = processWide<{ joined: Pool | null; used: Pool | null }>('pools', {
 const open = processWide('openPools', new Set<Pool>());
 const maxOpen = 8;
 /** Callbacks for clients that connect after `joinPool`. Each registers its pool if that exists by now. */
-export const lateJoins = processWide<(() => void)[]>('lateJoins', []);
+export const lateJoins = processWide<((mayConnect: boolean) => void)[]>('lateJoins', []);
 
 export function notePool(pool: Pool, state: 'joined' | 'used' | 'closed'): void {
   if (state === 'closed') return void open.delete(pool);
@@ -26,8 +26,9 @@ export function notePool(pool: Pool, state: 'joined' | 'used' | 'closed'): void 
   if (open.add(pool).size > maxOpen) open.delete(Array.from(open)[0] ?? pool);
 }
 
-export function findOpenPools(): readonly Pool[] {
-  if (known.joined === null && known.used === null) for (const join of lateJoins) join();
+/** With `mayConnect`, a client that connects at its first command counts as open before that. */
+export function findOpenPools(mayConnect = false): readonly Pool[] {
+  if (known.joined === null && known.used === null) for (const join of lateJoins) join(mayConnect);
   return Array.from(open);
 }
 

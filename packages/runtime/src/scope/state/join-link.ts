@@ -11,7 +11,7 @@ export interface Join {
   /** Awaited when the work of a scope of one transaction has thrown, before the rollback. */
   afterError(scope: Scope): Promise<void>;
   /** Returns the joined pools that are open. */
-  findPools(): readonly unknown[];
+  findPools(mayConnect?: boolean): readonly unknown[];
 }
 
 /** Packages that share a pool share this object, even if their runtimes are of different releases. Keep its fields: `selfTest` is their name for the join check. */
