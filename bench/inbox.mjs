@@ -1,7 +1,8 @@
 // What a claim costs beside the same two statements by hand, as a ratio in one run, and how many connections it holds
 // during the work. See "Inboxes" in docs/measurements.md.
-//   npm run build && npm run test-tools && node bench/inbox.mjs [--stacks pg,mysql2,mongodb] [--rounds 40]
-// It starts its own databases. Exits with 1 if a ratio is above its limit, or a connection is held.
+//   npm run build && npm run test-tools && node bench/inbox.mjs [--stacks pg,mysql2,mongodb] [--rounds 40] [--no-flush]
+// It starts its own databases, which flush each commit to disk as they do by default; with --no-flush, the SQL ones do not.
+// Exits with 1 if a ratio is above its limit, or a connection is held.
 import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -9,12 +10,14 @@ import { rmSync } from 'node:fs';
 import { register } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { refuse, startKeeper } from './oracle-kit.mjs';
+import { createServers } from './faults/servers.mjs';
+import { refuse } from './oracle-kit.mjs';
 
 register('./test-hooks.mjs', import.meta.url);
 const limit = 1.3;
 const callsPerTurn = 100;
 const workers = 20;
+const holder = randomUUID();
 
 /** `byHand` inserts a claim, and marks it as done. `countHeld` returns a gauge of the connections in use. */
 const stacks = {
@@ -22,8 +25,9 @@ const stacks = {
     engine: 'postgresql',
     open: (load, url) => new (load('pg').Pool)({ connectionString: url }),
     async byHand(db, id) {
-      await db.query('INSERT INTO inbox (event_id, consumer, duplicates) VALUES ($1, $2, -1) ON CONFLICT DO NOTHING', [id, 'hand']);
-      await db.query('UPDATE inbox SET duplicates = 0, processed_at = now() WHERE event_id = $1 AND consumer = $2', [id, 'hand']);
+      const claim = [id, 'hand', holder];
+      await db.query('INSERT INTO inbox (event_id, consumer, message_type, duplicates) VALUES ($1, $2, $3, -1) ON CONFLICT (event_id, consumer) DO NOTHING', claim);
+      await db.query("UPDATE inbox SET duplicates = 0, message_type = 'done', processed_at = now() WHERE event_id = $1 AND consumer = $2 AND message_type = $3", claim);
     },
     countHeld: (db) => () => db.totalCount - db.idleCount,
   },
@@ -31,9 +35,9 @@ const stacks = {
     engine: 'mariadb',
     open: (load, url) => load('mysql2/promise').createPool(url),
     async byHand(db, id) {
-      const key = [id.replaceAll('-', ''), 'hand'];
-      await db.query('INSERT IGNORE INTO inbox (event_id, consumer, duplicates) VALUES (UNHEX(?), ?, -1)', key);
-      await db.query('UPDATE inbox SET duplicates = 0, processed_at = NOW(6) WHERE event_id = UNHEX(?) AND consumer = ?', key);
+      const key = [id.replaceAll('-', ''), 'hand', holder];
+      await db.query('INSERT IGNORE INTO inbox (event_id, consumer, message_type, duplicates) VALUES (UNHEX(?), ?, ?, -1)', key);
+      await db.query("UPDATE inbox SET duplicates = 0, message_type = 'done', processed_at = NOW(6) WHERE event_id = UNHEX(?) AND consumer = ? AND message_type = ?", key);
     },
     countHeld: ({ pool }) => () => pool._allConnections.length - pool._freeConnections.length,
   },
@@ -42,9 +46,9 @@ const stacks = {
     tool: 'mongodb-6',
     open: (load, url) => new (load('mongodb').MongoClient)(url),
     async byHand(db, id) {
-      const [inbox, key] = [db.db().collection('inbox'), { event_id: id, consumer: 'hand' }];
+      const [inbox, key] = [db.db().collection('inbox'), { event_id: id, consumer: 'hand', message_type: holder }];
       await inbox.updateOne(key, { $setOnInsert: { duplicates: -1 }, $currentDate: { processed_at: true } }, { upsert: true });
-      await inbox.updateOne(key, { $set: { duplicates: 0 }, $currentDate: { processed_at: true } });
+      await inbox.updateOne(key, { $set: { duplicates: 0, message_type: 'done' }, $currentDate: { processed_at: true } });
     },
     countHeld(db) {
       let held = 0;
@@ -55,7 +59,8 @@ const stacks = {
 };
 
 const known = Object.keys(stacks).join();
-const { values } = parseArgs({ options: { stacks: { type: 'string', default: known }, rounds: { type: 'string', default: '40' } } });
+const options = { stacks: { type: 'string', default: known }, rounds: { type: 'string', default: '40' }, 'no-flush': { type: 'boolean' } };
+const { values } = parseArgs({ options });
 if (process.send === undefined) await main();
 else process.send(await measure((await once(process, 'message'))[0]), () => process.exit());
 
@@ -63,17 +68,19 @@ async function main() {
   const names = values.stacks.split(',');
   if (!names.every((name) => name in stacks)) refuse(`--stacks is '${values.stacks}'. Choose from ${known}.`);
   if (!/^[1-9]\d*$/.test(values.rounds)) refuse(`--rounds is '${values.rounds}'. Give a positive whole number.`);
-  const ask = await startKeeper();
+  const flushing = { postgresql: { fsync: 'on', synchronous_commit: 'on' }, mariadb: ['--innodb-flush-log-at-trx-commit=1'] };
+  const servers = createServers({}, values['no-flush'] ? {} : flushing);
   let isWithinLimits = true;
   for (const name of names) {
-    const url = await ask(stacks[name].engine.replace('postgresql', 'postgres'));
+    const { url } = await servers[stacks[name].engine]();
     const child = fork(fileURLToPath(import.meta.url), process.argv.slice(2));
-    child.on('exit', (code) => code !== 0 && process.exit(2));
+    child.on('exit', (code) => code !== 0 && servers.end().then(() => process.exit(2)));
     child.send({ name, url });
     const [{ byHandMs, ratio, held }] = await once(child, 'message');
     console.log(`${name}: by hand ${byHandMs.toFixed(2)} ms; a claim ${ratio.toFixed(2)} times that; ${workers} jobs at work hold ${held} connections`);
     isWithinLimits &&= ratio <= limit && held === 0;
   }
+  await servers.end();
   process.exit(isWithinLimits ? 0 : 1);
 }
 

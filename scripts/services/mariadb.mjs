@@ -6,9 +6,9 @@ import { startMysqlContainer, startMysqlServer } from './mysql-server.mjs';
 import { canInstallPackages, findExecutable, installPackages, runAs } from './system.mjs';
 
 /** Starts a server; `directory` is ours to fill. Answers its address and how to stop it. */
-export async function startMariadb(directory) {
+export async function startMariadb(directory, flags) {
   const given = process.env.OUTBOXIFY_TEST_MARIADB_URL;
-  return given ? { url: given, stop: async () => {} } : startOwn(directory);
+  return given ? { url: given, stop: async () => {} } : startOwn(directory, flags);
 }
 
 /** One that writes a binary log of rows, for those who follow it. */

@@ -10,9 +10,9 @@ import { canInstallPackages, end, freePort, installPackages, run, waitFor } from
 const password = 'test-password';
 
 /** Starts a server; `directory` is ours to fill. Answers its address and how to stop it. */
-export async function startPostgres(directory) {
+export async function startPostgres(directory, settings) {
   const given = process.env.OUTBOXIFY_TEST_POSTGRES_URL;
-  return given ? { url: given, stop: async () => {} } : startOwn(directoryOf(directory, 'postgres'));
+  return given ? { url: given, stop: async () => {} } : startOwn(directoryOf(directory, 'postgres'), settings);
 }
 
 /** One that writes down changes for replication slots. They keep the log of a whole server, so it is not the one that other tests use. */

@@ -114,7 +114,7 @@ export const commandTexts: Readonly<Record<string, CommandText>> = {
   inbox: {
     usage: 'inbox <subscriber> [flags]\n       outboxify inbox --all [flags]',
     about:
-      'Makes one subscriber process each event once: it records the event in the inbox together with its writes, and then acknowledges the message.\nName the subscriber by its function, its queue or topic, or file:line.',
+      'Makes one subscriber skip the copies of an event. It claims each event before its work, or, if the work only queries and publishes, records it in the same transaction.\nName the subscriber by its function, its queue or topic, or file:line.',
     examples: [
       'inbox PaymentsController.onOrderPlaced',
       'inbox PaymentsController.onOrderPlaced --write',

@@ -60,7 +60,7 @@ describe('the README', () => {
     for (const block of blocks) expect(withoutTime(stdout)).toContain(block);
   });
 
-  test('shows the whole patch of a rewrite', async () => {
+  test('shows the user's files of a patch, and says what else it adds', async () => {
     const cwd = temporaryProject(unusedTarball);
     cpSync('fixtures/apps/tickets', cwd, { recursive: true });
     await outboxify(['init', '--runtime', 'package'], { cwd });
@@ -68,7 +68,9 @@ describe('the README', () => {
     const { stdout } = await outboxify(['rewrite', 'TicketService.open', '--to', 'dual-publish'], { cwd });
     // The page leaves out git's extra headers, and the space of an empty context line.
     const patch = stdout.replace(/^(?:diff --git|new file mode) .*\n| $/gm, '');
-    expect(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)).toEqual([patch]);
+    const [service, events, entry, route, ...others] = patch.split(/^(?=--- )/m);
+    expect(matches(read('README.md'), /^```diff\n([^]*?)^```/gm)).toEqual([service + events]);
+    expect([entry.match(/^\+export/gm).length, route.match(/^\+(?!\+)/gm).length, others]).toEqual([2, 15, []]);
   });
 
   test("shows the tutorial's proof, which a long test runs", () => {

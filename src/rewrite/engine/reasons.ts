@@ -139,7 +139,7 @@ export const refusalReasons = {
   'subscriber-shape': 'The subscriber is written in a way that the codemod does not support.',
   'subscriber-result-used': "The bus uses the subscriber's return value.",
   'acknowledge-in-span':
-    'The subscriber acknowledges or rejects its message during the work, and that call cannot move after the commit.',
+    'The subscriber acknowledges or rejects its message during the work, in a way that a duplicate cannot repeat.',
   'closure-unsafe':
     'The PHP between the write and the publish would mean something else inside a closure: it has variable variables, `extract`, `goto`, a static variable or `__METHOD__`.',
   'name-taken': 'A name that the rewrite needs means something else in the file.',
