@@ -60,7 +60,7 @@ describe('the README', () => {
     for (const block of blocks) expect(withoutTime(stdout)).toContain(block);
   });
 
-  test('shows the user's files of a patch, and says what else it adds', async () => {
+  test("shows the user's files of a patch, and says what else it adds", async () => {
     const cwd = temporaryProject(unusedTarball);
     cpSync('fixtures/apps/tickets', cwd, { recursive: true });
     await outboxify(['init', '--runtime', 'package'], { cwd });

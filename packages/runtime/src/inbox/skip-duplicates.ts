@@ -28,7 +28,7 @@ export function skipDuplicates<T>(
   work: () => T | PromiseLike<T>,
 ): Promise<T | undefined>;
 /**
- * For work that answers the broker itself, through the function that it is passed. With `ack`, the message is done only
+ * Options are for work that answers the broker itself, through the function that it is passed. With `ack`, the message is done only
  * if the work has called that. With `done`, the work lasts until it calls that callback, and has failed if it passes
  * an error. For a duplicate, the inbox makes the call.
  */
