@@ -284,6 +284,8 @@ export type SubscriberMatcher =
       readonly picks?: string;
       /** It takes only the jobs that its first argument names, as Bull's `process` does. */
       readonly namesJobs?: boolean;
+      /** In place of the callback it takes the path of a file that exports one, which runs in a process of its own. */
+      readonly takesPath?: boolean;
     }
   /** A loop over a value of these types is the subscriber: `for await (const message of subscription)`. */
   | { readonly by: 'loop'; readonly on: readonly ExternalName[]; readonly bus: string };

@@ -79,6 +79,7 @@ export interface Catalog {
   isHandle(type: string): boolean;
   /** Matchers of functions exported by a module: `module:*` with the function as member. */
   decorator(name: string): Extract<TransactionMatcher, { style: 'decorator' }> | undefined;
+  readonly subscriberCalls: readonly CallSubscriber[];
   subscriberCall(type: string, member: string): CallSubscriber | undefined;
   /** The bus of which a loop over a value of this type takes the messages. */
   subscriberLoop(type: string): string | undefined;
@@ -244,6 +245,7 @@ export function buildCatalog(adapters: readonly StackAdapter[]): Catalog {
     opensByCall: (type) => runners.has(type) && types.get(type)?.isShared !== true,
     decorator,
     isHandle: (type) => transactions.some((t) => t.style === 'callback' && t.handle === type),
+    subscriberCalls: [...new Set(calls.values())],
     subscriberCall: (type, member) => calls.get(`${type}.${member}`),
     subscriberLoop: (type) => loops.get(type),
     isInProcess: (bus) => inProcess.names.has(bus),

@@ -184,7 +184,7 @@ function addWriting(program: Command, commands: Commands, run: Run): void {
       "explicit form: expression for the aggregate's id, such as order.id; by default it is inferred",
     )
     .action((handler, options) => run(commands.rewrite)({ ...options, handler }));
-  change(program.command('inbox').argument('[subscriber]', 'Class.method, or file:line'))
+  change(program.command('inbox').argument('[subscriber]', 'Class.method, Class.method#job, or file:line'))
     .option('--answer <id=value>', 'answer a question of the rewrite; repeatable', appendValue)
     .option('--accept <id>', 'accept a list of risks, by the id that is printed below it; repeatable', appendValue)
     .option(

@@ -197,6 +197,18 @@ export type SafeReason =
   /** In a test. */
   | 'test';
 
+/** The part of a worker that handles the jobs of some names. */
+export interface JobBranch {
+  /** Empty if they are not known, as for a `default`. */
+  readonly jobs: readonly string[];
+  /** From its first label to its last expression. */
+  readonly span: Span;
+  readonly line: number;
+  readonly endLine: number;
+  /** It only logs or throws. */
+  readonly isIdle: boolean;
+}
+
 export interface Subscriber extends Place, JobNames {
   readonly name: string;
   readonly bus: string;
@@ -209,6 +221,12 @@ export interface Subscriber extends Place, JobNames {
   readonly inboxJobs?: readonly string[];
   /** Why its function cannot be read, if so. `inbox` is then false. */
   readonly unread?: string;
+  /** Set if it switches on the job's name. Internal. */
+  readonly branches?: readonly JobBranch[];
+  /** Set by a command that is about the branch of this job only. Internal. */
+  readonly onlyJob?: string;
+  /** For a processor that is given as a path: the file that its own process loads. Internal. */
+  readonly sandbox?: string;
   /** Whether its inbox can read an id that is not in the body. Set in a scan's output, and for a subscriber of another project. */
   readonly readsHeaders?: boolean;
   /** If it asks the inbox, the writes that are not. Internal. */
@@ -229,6 +247,11 @@ export interface Subscriber extends Place, JobNames {
   readonly writes: boolean;
   /** The function. Internal. */
   readonly span: Span;
+}
+
+/** Whether a subscriber has an inbox, for all of its messages or for some jobs. */
+export function usesInbox({ inbox, inboxJobs }: Subscriber): boolean {
+  return inbox || inboxJobs !== undefined;
 }
 
 /** Whether a second copy of a message does no harm to a subscriber. */

@@ -377,7 +377,7 @@ function inboxLines(
 ): readonly Line[] {
   const unsure = isNamed ? '' : condition(subscriber);
   const title = `inbox of ${code(subscriber.name)}${unsure}`;
-  if (subscriber.unread !== undefined)
+  if (subscriber.unread !== undefined && subscriber.idempotent === undefined)
     return [
       { text: `${title}: by hand, because its function cannot be read`, done: false },
       `  ${text(subscriber.unread)}`,

@@ -149,7 +149,8 @@ export function factsOf({
     consumers: new Map(
       result.subscribers.map((subscriber) => [
         subscriber,
-        consumerIn(workspace, subscriber) ?? `${serviceOf(services, subscriber.file)?.name ?? ''}.${subscriber.name}`,
+        consumerIn(workspace, subscriber, result) ??
+          `${serviceOf(services, subscriber.file)?.name ?? ''}.${subscriber.name}`,
       ]),
     ),
   };
@@ -164,9 +165,19 @@ export function hasRelay(workspace: Workspace, service: ServiceConfig): boolean 
 }
 
 /** The name that a subscriber's own code gives to its inbox, by whoever wrote it. Null: it gives none, or not as a text. */
-function consumerIn(workspace: Workspace, { file, span, forwardsTo }: Subscriber): string | null {
+function consumerIn(
+  workspace: Workspace,
+  { file, span, forwardsTo, branches = [] }: Subscriber,
+  { stored = [] }: ScanResult,
+): string | null {
   const text = workspace.read(file) ?? '';
-  return [span, forwardsTo?.span ?? span].flatMap(({ start, end }) => findConsumers(text.slice(start, end)))[0] ?? null;
+  // Only the branch of a stored job gets copies.
+  const storedJobs = stored.flatMap(({ jobs = [] }) => jobs);
+  const fed = branches.filter(({ jobs }) => jobs.some((job) => storedJobs.includes(job))).map((each) => each.span);
+  return (
+    [...fed, span, forwardsTo?.span ?? span].flatMap(({ start, end }) => findConsumers(text.slice(start, end)))[0] ??
+    null
+  );
 }
 
 function obstacleFacts(workspace: Workspace, service: ServiceConfig): Pick<ServiceFacts, 'obstacle'> {

@@ -1,4 +1,4 @@
-import { type Stage, type Subscriber } from '../core/finding.js';
+import { usesInbox, type Stage, type Subscriber } from '../core/finding.js';
 import { invocation, shellWord, type SavingFlag } from '../core/invocation.js';
 import type { Reason } from '../core/outcome.js';
 import { isWithin } from '../core/place.js';
@@ -219,7 +219,7 @@ export function describeSubscriber({ name, file, line, scanFile }: Subscriber): 
 
 /** The gate cannot count the duplicates of these subscribers: their inbox is in another repository's database. */
 export function uncountedNote(subscribers: readonly Subscriber[]): string | null {
-  const uncounted = subscribers.filter(({ scanFile, inbox }) => scanFile !== undefined && inbox);
+  const uncounted = subscribers.filter((each) => each.scanFile !== undefined && usesInbox(each));
   if (uncounted.length === 0) return null;
   return `Dropped duplicates cannot be counted from here for ${uncounted.map(describeSubscriber).join(', ')}. Before outbox-only, check that '${invocation} status --db <url>' shows some in that repository.`;
 }
@@ -233,7 +233,7 @@ export function inboxRemedy(
   if (subscriber.scanFile !== undefined)
     return `add one in its repository and deploy it, then refresh '${subscriber.scanFile}' with a new scan`;
   if (subscriber.unread !== undefined)
-    return `its function cannot be read (${subscriber.unread.replace(/\.$/, '')}), so subscribe with a function of this project, and give that the inbox`;
+    return `its function cannot be read (${subscriber.unread.replace(/\.$/, '')}), so subscribe with a function of this project, and give that the inbox; if duplicates do it no harm, run '${invocation} inbox ${shellWord(subscriberSubject(subscriber, all))} --idempotent <reason> ${saving}'`;
   const writes = (subscriber.unguardedWrites ?? []).map(({ file, line }) => `${file}:${line}`);
   const isPhp = subscriber.file.endsWith('.php');
   if (writes.length > 0 && isPhp) return `move its writes at ${writes.join(', ')} into the callback of 'handleOnce'`;
@@ -378,7 +378,7 @@ function relayReasons(service: string, facts: ProjectFacts): readonly Reason[] {
 /** Where both paths deliver, an inbox that has dropped no duplicate has not seen the relay's messages. */
 function duplicateReasons({ subscribers }: Pick<HandlerState, 'subscribers'>, facts: ProjectFacts): readonly Reason[] {
   return subscribers
-    .filter(({ inbox, scanFile }) => inbox && scanFile === undefined)
+    .filter((each) => usesInbox(each) && each.scanFile === undefined)
     .flatMap((subscriber): Reason[] => {
       const consumer = facts.consumers.get(subscriber) ?? subscriber.name;
       const figures = consumerFigures(facts, consumer);

@@ -50,7 +50,6 @@ export function readStoredRoutes(
 
 /** Whether a second copy of these messages does no harm to a subscriber, whose inbox may cover only some job names. */
 export function bearsCopiesOf(subscriber: Subscriber, messages: readonly JobNames[]): boolean {
-  if (subscriber.unread !== undefined) return false;
   if (bearsCopies(subscriber)) return true;
   const { inboxJobs } = subscriber;
   const { jobs } = mergeJobs(messages);

@@ -1,6 +1,6 @@
 /** Messages of quiet scopes whose id is beside the body, where the inbox of a subscriber does not read it. */
 import type { Config } from '../core/config.js';
-import { isForOutbox, type Subscriber } from '../core/finding.js';
+import { isForOutbox, usesInbox, type Subscriber } from '../core/finding.js';
 import type { Place } from '../core/place.js';
 import type { ScanResult } from '../core/report.js';
 import { projectOf } from '../editing/project.js';
@@ -35,7 +35,7 @@ export function findUnreadIds(
   subscribers: readonly Subscriber[],
 ): readonly UnreadId[] {
   // Redis pub/sub has no headers, so a subscriber of it never gets such a message.
-  const guarded = subscribers.filter(({ inbox, bus }) => inbox && bus !== 'redis');
+  const guarded = subscribers.filter((each) => usesInbox(each) && each.bus !== 'redis');
   if (guarded.length === 0) return [];
   const project = projectOf(checkout.workspace);
   return findings
@@ -56,7 +56,7 @@ export function findUnreadIds(
 /** Returns the subscribers with `readsHeaders`, for a project that has only this list of them. */
 export function withHeaderReading(checkout: Checkout, subscribers: readonly Subscriber[]): readonly Subscriber[] {
   return subscribers.map((each) =>
-    each.inbox && !isPhp(each.file) ? { ...each, readsHeaders: findCause(checkout, each) === null } : each,
+    usesInbox(each) && !isPhp(each.file) ? { ...each, readsHeaders: findCause(checkout, each) === null } : each,
   );
 }
 

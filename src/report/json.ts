@@ -137,6 +137,8 @@ export function toJsonSubscriber({
   idempotent,
   readsHeaders,
   jobs,
+  inboxJobs,
+  unread,
 }: Subscriber): object {
   return {
     file,
@@ -146,6 +148,8 @@ export function toJsonSubscriber({
     destination,
     ...(jobs === undefined ? {} : { jobs }),
     inbox,
+    ...(inboxJobs === undefined ? {} : { inboxJobs }),
+    ...(unread === undefined ? {} : { unread }),
     writes,
     ...(idempotent === undefined ? {} : { idempotent }),
     ...(readsHeaders === undefined ? {} : { readsHeaders }),

@@ -24,12 +24,12 @@ export function renderMarkdown(result: ScanResult): string {
     parts.push('## Safe publishes', table(['where', 'bus', 'reason'], rows));
   }
   if (result.subscribers.length > 0) {
-    const rows = result.subscribers.map(({ file, line, name, destination, inbox, writes }) => [
+    const rows = result.subscribers.map(({ file, line, name, destination, inbox, inboxJobs, unread, writes }) => [
       code(name),
       code(destination ?? '?'),
       code(`${file}:${line}`),
-      yesNo(inbox),
-      yesNo(writes),
+      inboxJobs === undefined ? yesNo(inbox) : `for ${inboxJobs.map((job) => code(job)).join(', ')}`,
+      unread === undefined ? yesNo(writes) : 'unknown',
     ]);
     parts.push('## Subscribers', table(['subscriber', 'event', 'where', 'inbox', 'writes'], rows));
   }

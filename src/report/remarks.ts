@@ -15,7 +15,11 @@ export function remarksOf({
   stacks,
   safe,
   unresolved,
-}: Pick<ScanResult, 'findings' | 'unread' | 'beside' | 'stacks' | 'safe' | 'unresolved'>): readonly string[] {
+  subscribers,
+}: Pick<
+  ScanResult,
+  'findings' | 'unread' | 'beside' | 'stacks' | 'safe' | 'unresolved' | 'subscribers'
+>): readonly string[] {
   const remarks = stackRemarks(stacks, safe.length + unresolved.length > 0);
   const imports = unread.slice(0, shown).map(({ file, line, hint }) => `${file}:${line}: ${hint}`);
   remarks.push(...imports);
@@ -28,7 +32,19 @@ export function remarksOf({
       `${count(beside.findings, 'dual write')} in imported code outside this folder ${beside.findings === 1 ? 'is' : 'are'} not shown here: outboxify scan --cwd ${shellWord(beside.root)}`,
     );
   }
-  return [...remarks, ...partialCommitRemarks({ findings, safe })];
+  return [...remarks, ...subscriberRemarks(subscribers), ...partialCommitRemarks({ findings, safe })];
+}
+
+function subscriberRemarks(subscribers: ScanResult['subscribers']): readonly string[] {
+  const sentences = subscribers.flatMap(({ file, line, unread, idempotent }) =>
+    unread === undefined || idempotent !== undefined
+      ? []
+      : `${file}:${line}: This subscriber cannot be read. ${unread}`,
+  );
+  const rest = sentences.length - shown;
+  const more =
+    rest > 0 ? [`${count(rest, 'more subscriber')} cannot be read: see 'subscribers' in --format json.`] : [];
+  return [...sentences.slice(0, shown), ...more];
 }
 
 function partialCommitRemarks({ findings, safe }: Pick<ScanResult, 'findings' | 'safe'>): readonly string[] {

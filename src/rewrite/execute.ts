@@ -164,7 +164,11 @@ function verifyInbox(
           file === subscriber.file && name === subscriber.name && destination === subscriber.destination,
       );
       if (same === undefined) return null;
-      return planInbox(same, contextFor({ ...input, analysis, workspace }, subscriber.file, wishes));
+      const { onlyJob } = subscriber;
+      return planInbox(
+        onlyJob === undefined ? same : { ...same, onlyJob },
+        contextFor({ ...input, analysis, workspace }, subscriber.file, wishes),
+      );
     },
   });
 }

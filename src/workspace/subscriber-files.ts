@@ -51,7 +51,8 @@ function toSubscriber(entry: unknown, index: number, scanFile: string): Subscrib
   const wrong = (field: string, expected: string): UsageError =>
     badFile(scanFile, `is damaged: 'subscribers[${index}]${field}' must be ${expected}`);
   if (!isObject(entry)) throw wrong('', 'an object');
-  const { file, line, name, bus, destination, inbox, writes, idempotent, readsHeaders, jobs } = entry;
+  const { file, line, name, bus, destination, inbox, writes, idempotent, readsHeaders, jobs, inboxJobs, unread } =
+    entry;
   if (typeof file !== 'string') throw wrong('.file', 'a string');
   if (typeof line !== 'number') throw wrong('.line', 'a number');
   if (typeof name !== 'string') throw wrong('.name', 'a string');
@@ -61,6 +62,8 @@ function toSubscriber(entry: unknown, index: number, scanFile: string): Subscrib
   if (typeof writes !== 'boolean') throw wrong('.writes', 'true or false');
   if (typeof idempotent !== 'string' && idempotent !== undefined) throw wrong('.idempotent', 'a string');
   if (jobs !== undefined && !isNameList(jobs)) throw wrong('.jobs', 'a list of one or more strings');
+  if (inboxJobs !== undefined && !isNameList(inboxJobs)) throw wrong('.inboxJobs', 'a list of one or more strings');
+  if (typeof unread !== 'string' && unread !== undefined) throw wrong('.unread', 'a string');
   return {
     file,
     line,
@@ -68,11 +71,13 @@ function toSubscriber(entry: unknown, index: number, scanFile: string): Subscrib
     bus,
     destination,
     ...(jobs === undefined ? {} : { jobs }),
-    inbox,
+    inbox: inbox && unread === undefined,
+    ...(inboxJobs === undefined ? {} : { inboxJobs }),
+    ...(unread === undefined ? {} : { unread }),
     writes,
     ...(idempotent === undefined ? {} : { idempotent }),
     // An earlier release did not say.
-    ...(inbox ? { readsHeaders: readsHeaders === true } : {}),
+    ...(inbox || inboxJobs !== undefined ? { readsHeaders: readsHeaders === true } : {}),
     scanFile,
     // A scan file has no offsets. The line is enough to tell two subscribers of one file apart.
     span: { file, start: line, end: line },

@@ -2,6 +2,7 @@ import { fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import amqp from 'amqplib';
@@ -9,8 +10,10 @@ import Bull from 'bull';
 import { DelayedError, Queue, Worker } from 'bullmq';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { inboxProject } from '../codemods/inbox-kit.js';
 import { joined, placeRuntime } from '../drivers/runtime.js';
 import { createDatabase } from '../drivers/server.js';
+import { linkPackages } from './example-app.js';
 import { service } from './service.js';
 
 const [postgres, redis, rabbitmq] = [await service('postgres'), await service('redis'), await service('rabbitmq')];
@@ -181,4 +184,39 @@ describe.skipIf(![postgres, redis, rabbitmq].every((each) => each.available))('w
     onTestFinished(() => database.query('ALTER TABLE away RENAME TO inbox'));
     await expect(swallow({ eventId: newId() }, async () => undefined)).rejects.toThrow('inbox');
   });
+
+  it.each(['bull', 'bullmq'])(
+    'a processor that %s loads by its path skips a copy in its own process',
+    async (client) => {
+      const name = randomUUID();
+      const { hostname: host, port } = new URL(redis.url);
+      const connection = JSON.stringify({ host, port: Number(port) });
+      const start = {
+        bull: `const Bull = require('bull');
+const queue = new Bull('${name}', { redis: ${connection} });
+queue.process('greet', __dirname + '/greet.js');
+module.exports = { queue, worker: queue };`,
+        bullmq: `const { Queue, Worker } = require('bullmq');
+exports.queue = new Queue('${name}', { connection: ${connection} });
+exports.worker = new Worker('${name}', require.resolve('./greet'), { connection: ${connection} });`,
+      };
+      const greet = `module.exports = async function greet(job) {
+  require('fs').appendFileSync(__dirname + '/greeted', job.data.to);
+};
+`;
+      const files = {
+        'src/main.js': `exports.loadDatabase = () => require('./db');\n${start[client]}`,
+        'src/greet.js': greet,
+      };
+      const { cwd, run, read } = await inboxProject(files, { url: database.url });
+      await run('inbox', name, '--write');
+      linkPackages(cwd, []);
+      const { queue, worker } = createRequire(import.meta.url)(path.join(cwd, 'src/main.js'));
+      onTestFinished(() => Promise.all([worker.close(), queue.close()]));
+      const ids = { a: newId(), b: newId() };
+      for (const to of 'aab') await queue.add('greet', { to }, { eventId: ids[to], eventFor: `${name}/greet` });
+      await until(() => queue.getCompletedCount()).toBe(3);
+      expect(read('src/greeted')).toBe('ab');
+    },
+  );
 });

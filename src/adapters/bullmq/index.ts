@@ -145,7 +145,7 @@ const bullmq = {
     },
   ],
   subscribers: [
-    { by: 'call', on: ['bullmq:Worker'], call: [''], bus: 'bullmq', destination: [], callback: [1] },
+    { by: 'call', on: ['bullmq:Worker'], call: [''], bus: 'bullmq', destination: [], callback: [1], takesPath: true },
     {
       by: 'call',
       on: ['bull:Queue'],
@@ -153,6 +153,7 @@ const bullmq = {
       bus: 'bullmq',
       destination: [],
       callback: [0, 1, 2],
+      takesPath: true,
       namesJobs: true,
     },
     {

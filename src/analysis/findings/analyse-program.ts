@@ -26,6 +26,7 @@ import { isAboutWriteIn } from './caller-writes.js';
 import { deliveryOf } from './delivery.js';
 import { runEntries } from './entries.js';
 import { findingGroups, type EntryWalk } from './findings.js';
+import { noteMissedSubscriptions } from './missed-subscriptions.js';
 import { observedEvents } from './observers.js';
 import { outsideCallers } from './outside-callers.js';
 import { classifyPublishes } from './safe.js';
@@ -108,6 +109,7 @@ export function analyseProgram({
       (outbox) => file.startsWith(`${outbox}/`) && toModuleName(file.slice(outbox.length + 1)).startsWith('relay/'),
     );
   const joinsAtPool = findJoinedPools(workspace, config, outboxes);
+  if (isJavaScript) noteMissedSubscriptions(state);
   const subscribers = subscribersOf(state, { deliver: deliveryOf(state), workspace, frontend, joinsAtPool });
   const findUnseenCaller = unseenCallers(
     state,

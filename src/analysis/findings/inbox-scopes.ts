@@ -14,12 +14,13 @@ export interface ScopedWrites {
   readonly unguarded: readonly WriteEffect[];
 }
 
-/** Tells how the writes of a subscriber stand to the inboxes that it runs. */
+/** Tells how the writes of a subscriber stand to the inboxes that it runs. The code in `skipped` does not count. */
 export function findScopedWrites(
   own: Span,
   nodes: readonly Node[],
   calls: ScopeCalls,
   { deliver, joinsAtPool }: { readonly deliver: Deliver; readonly joinsAtPool: JoinsAtPool },
+  skipped: readonly Span[] = [],
 ): ScopedWrites {
   const claims = [...calls.claims.values()];
   const inboxes = [...calls.inboxes.values(), ...claims];
@@ -27,6 +28,7 @@ export function findScopedWrites(
   const unguarded = new Set<WriteEffect>();
   const visited = new Map<readonly Node[], Set<boolean>>();
   let writes = false;
+  const isSkipped = (span: Span): boolean => skipped.some((each) => isWithin(span, each));
   let hasInbox = inboxes.some((inbox) => isWithin(inbox, own));
 
   const isInside = (span: Span): boolean => inboxes.some((inbox) => isWithin(span, inbox));
@@ -55,6 +57,7 @@ export function findScopedWrites(
   };
 
   const visit = (node: Node, isScoped: boolean): void => {
+    if ((node.kind === 'write' || node.kind === 'call' || node.kind === 'publish') && isSkipped(node.span)) return;
     if (isClaimed(node)) {
       // A claim covers every write below it, in whichever database or transaction.
       writes ||= findScopedWrites(own, [node], { ...calls, claims: new Map() }, { deliver, joinsAtPool }).writes;

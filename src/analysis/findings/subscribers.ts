@@ -2,7 +2,7 @@ import type { ArgumentPath } from '../../adapters/adapter.js';
 import type { Subscriber } from '../../core/finding.js';
 import { hasIgnoreComment } from '../../core/ignore-comment.js';
 import { ANY_JOB, type JobNames } from '../../core/jobs.js';
-import type { Span } from '../../core/place.js';
+import { isWithin, type Place, type Span } from '../../core/place.js';
 import type { DecoratorFact, FunctionFact } from '../../ir/facts.js';
 import type { AnswerUse, Frontend, Signal } from '../../ir/frontend.js';
 import type { Workspace } from '../../workspace/workspace.js';
@@ -11,6 +11,7 @@ import { givenTo, UNKNOWN, type FunctionValue, type Value } from '../domain/valu
 import { guarded } from '../interpreter/budget.js';
 import { evaluate } from '../interpreter/evaluate.js';
 import { instanceOf } from '../interpreter/instances.js';
+import { memberValue } from '../interpreter/members.js';
 import { moduleFrame } from '../interpreter/modules.js';
 import { functionRef, homeOf, lineAt, type InterpreterState, type Summary } from '../interpreter/state.js';
 import { summarizeFunction } from '../interpreter/summaries.js';
@@ -18,14 +19,16 @@ import { classNamesIn } from '../models/bus/event-classes.js';
 import { forwardedBy } from '../models/bus/forwarded.js';
 import { findDecoratedJobs } from '../models/bus/job-names.js';
 import { busState } from '../models/bus/state.js';
+import { listUnreadSites, NO_FUNCTION, noteSite, type SubscriptionSite } from '../models/bus/subscription-sites.js';
 import { scopeCallsOf } from '../models/libraries/scope-calls.js';
 import { noteDecoratedCompletions } from '../models/middleware/completed-jobs.js';
 import type { Deliver } from '../paths/around.js';
 import { spanOf } from '../symbols/keys.js';
-import { symbolKey } from '../symbols/program.js';
+import { symbolKey, type ClassRef } from '../symbols/program.js';
 import { findUnguardedWrites } from './inbox-coverage.js';
 import type { JoinsAtPool } from './joined-pools.js';
 import { findScopedWrites } from './inbox-scopes.js';
+import { findInboxJobs, findJobBranches } from './job-branches.js';
 import { visitSteps } from '../../ir/visit.js';
 
 /** A function that a bus calls with a message. */
@@ -37,6 +40,7 @@ export interface Listener extends JobNames {
   readonly destination: string | null;
   readonly emitter: Emitter;
   readonly isLoop?: boolean;
+  readonly sandbox?: string | undefined;
 }
 
 /** Functions that a bus calls with a message: by decorator, or as a callback. */
@@ -52,9 +56,9 @@ export function listenersOf(state: InterpreterState): Listener[] {
     ),
   ]);
   const callbacks = [...busState(state).subscribers.values()].map(
-    ({ value, bus, destination: named, source, emitter, jobs, isLoop = false }): Listener => {
+    ({ value, bus, destination: named, source, emitter, jobs, sandbox, isLoop = false }): Listener => {
       const destination = named ?? (source === undefined ? null : busState(state).sources.get(source)) ?? null;
-      return { ...namedFunction(state, value), bus, destination, emitter, jobs, isLoop };
+      return { ...namedFunction(state, value), bus, destination, emitter, jobs, sandbox, isLoop };
     },
   );
   return [...decorated, ...callbacks];
@@ -75,27 +79,87 @@ interface Surroundings {
 
 /** Those whom messages reach from outside of the process, in the order of the files: they need an inbox. */
 export function subscribersOf(state: InterpreterState, surroundings: Surroundings): Subscriber[] {
-  const listeners = listenersOf(state).filter(({ bus }) => !state.catalog.isInProcess(bus));
+  const listeners = [...listenersOf(state), ...findInheritedListeners(state)].filter(
+    ({ bus }) => !state.catalog.isInProcess(bus),
+  );
   const wrappers = new Set(
     listeners.filter(({ value }) => forwardedBy(state, value).length > 0).map(({ fact }) => fact),
   );
-  return listeners
-    .flatMap((listener) => {
-      const taken = findTakenJobs(listener, listeners);
-      const own = { ...toSubscriber(state, listener, surroundings), ...taken };
-      const workers = forwardedBy(state, listener.value).map(({ value, call }) => ({
-        ...toSubscriber(state, { ...listener, ...namedFunction(state, value), isLoop: false }, surroundings),
-        ...taken,
-        via: call,
-      }));
-      const writes = workers.some((each) => each.writes);
-      // A wrapper that asks the inbox for all, or does work of its own, is the subscriber.
-      const asksItself =
-        (own.inbox || own.unguardedWrites !== undefined) &&
-        !workers.some((each) => each.inbox || each.unguardedWrites !== undefined);
-      return !wrappers.has(listener.fact) || asksItself || (own.writes && !writes) ? own : workers;
-    })
-    .sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+  const read = listeners.flatMap((listener) => {
+    const taken = findTakenJobs(listener, listeners);
+    const own = { ...toSubscriber(state, listener, surroundings), ...taken };
+    const workers = forwardedBy(state, listener.value).map(({ value, call }) => ({
+      ...toSubscriber(state, { ...listener, ...namedFunction(state, value), isLoop: false }, surroundings),
+      ...taken,
+      via: call,
+    }));
+    const writes = workers.some((each) => each.writes);
+    // A wrapper that asks the inbox for all, or does work of its own, is the subscriber.
+    const asksItself =
+      (own.inbox || own.unguardedWrites !== undefined) &&
+      !workers.some((each) => each.inbox || each.unguardedWrites !== undefined);
+    if (!wrappers.has(listener.fact) || asksItself || (own.writes && !writes)) return own;
+    const { span, bus, destination } = own;
+    noteSite(state, { span, bus, destination, unread: workers.length === 0 ? NO_FUNCTION : null });
+    return workers;
+  });
+  const unread = listUnreadSites(state)
+    .filter(({ span }) => !state.isGenerated(span.file))
+    // A loop over a subscription needs no callback.
+    .filter(
+      ({ span, bus }) => !read.some((each) => each.isLoop === true && each.bus === bus && isWithin(span, each.span)),
+    )
+    .map((site) => toUnreadSubscriber(state, site, surroundings));
+  return [...read, ...unread].sort((a, b) => (a.file < b.file ? -1 : a.file > b.file ? 1 : a.line - b.line));
+}
+
+function toUnreadSubscriber(
+  state: InterpreterState,
+  { span, bus, destination, unread }: SubscriptionSite,
+  { workspace }: Surroundings,
+): Subscriber {
+  const { file } = span;
+  const line = lineAt(state, file, span.start);
+  const idempotent = readIdempotentReason(workspace.read(file)?.split('\n')[line - 2] ?? '');
+  return {
+    file,
+    line,
+    bus,
+    destination,
+    name: '(unread)',
+    inbox: false,
+    unread: unread ?? NO_FUNCTION,
+    ...(idempotent === undefined ? {} : { idempotent }),
+    writes: false,
+    span,
+  };
+}
+
+function readIdempotentReason(text: string): string | undefined {
+  return /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];
+}
+
+/** Finds the method of each decorated class that does not declare it, such as a `@Processor` with a base class. */
+function findInheritedListeners(state: InterpreterState): readonly Listener[] {
+  return [...state.program.files.values()].flatMap(({ file, classes }) =>
+    classes.flatMap(({ id, decorators }) => decorators.flatMap((each) => byInheritance(state, { file, id }, each))),
+  );
+}
+
+function byInheritance(state: InterpreterState, ref: ClassRef, decorator: DecoratorFact): readonly Listener[] {
+  const symbol = state.program.lookup(ref.file, decorator.name);
+  const matcher = symbol?.kind === 'external' ? state.catalog.subscriberDecorator(symbolKey(symbol)) : undefined;
+  if (matcher?.method === undefined || state.catalog.isInProcess(matcher.bus)) return [];
+  if (state.program.classFact(ref).methods.some(({ name }) => name === matcher.method)) return [];
+  const args = decorator.args.map((arg) => evaluate(state, moduleFrame(state, ref.file), arg));
+  const source = { bus: matcher.bus, destination: firstText(args, matcher.destination) };
+  const value = memberValue(state, moduleFrame(state, ref.file), instanceOf(ref), matcher.method);
+  if (value.kind !== 'function') {
+    const unread = `Its class has no method '${matcher.method}' in this project.`;
+    noteSite(state, { ...source, span: spanOf(ref.file, decorator), unread });
+    return [];
+  }
+  return [{ ...namedFunction(state, value), ...source, emitter: [] }];
 }
 
 /** The processor for `*` gets the jobs that no other takes. Only those of its own class are sure to run in its process. */
@@ -191,20 +255,37 @@ function toSubscriber(
   const isInline = state.isJavaScript && (fact.name === null || listener.isLoop === true);
   const asksInbox = hasGuard || scoped.hasInbox;
   const text = workspace.read(span.file)?.slice(span.start, span.end) ?? '';
-  const idempotent = /(?:\/\/|\/\*)\s*outboxify-idempotent:[ \t]*(\S.*?)\s*(?:\*\/|$)/m.exec(text)?.[1];
+  const idempotent = readIdempotentReason(text);
+  const isReported = ({ file, line }: Place): boolean =>
+    !hasIgnoreComment(workspace.read(file), line, 'write-outside-inbox');
+  const branches = bus === 'bullmq' ? findJobBranches(state, value) : [];
+  const inboxJobs = findInboxJobs(scoped.hasInbox ? branches : [], (branch) => {
+    const others = branches.filter((each) => each !== branch).map((each) => each.span);
+    const own = findScopedWrites(
+      branch.span,
+      summary?.nodes ?? [],
+      scopeCallsOf(state),
+      { deliver, joinsAtPool },
+      others,
+    );
+    return own.hasInbox && !own.unguarded.some(({ span: { file }, line }) => isReported({ file, line }));
+  });
   const unguardedWrites = (
     hasGuard ? findUnguardedWrites(summary.nodes, { deliver, findUse }) : asksInbox ? scoped.unguarded : []
   )
     .map(({ span: { file }, line }) => ({ file, line }))
-    .filter(({ file, line }) => !hasIgnoreComment(workspace.read(file), line, 'write-outside-inbox'));
+    .filter(isReported);
   return {
     file: value.file,
     line: lineAt(state, value.file, fact.start),
     bus,
     destination,
     name,
-    inbox: asksInbox && unguardedWrites.length === 0,
-    ...(unguardedWrites.length === 0 ? {} : { unguardedWrites }),
+    inbox: asksInbox && unguardedWrites.length === 0 && inboxJobs === null,
+    ...(inboxJobs === null || inboxJobs.length === 0 ? {} : { inboxJobs }),
+    ...(branches.length === 0 ? {} : { branches }),
+    ...(listener.sandbox === undefined ? {} : { sandbox: listener.sandbox }),
+    ...(unguardedWrites.length === 0 || inboxJobs !== null ? {} : { unguardedWrites }),
     ...(idempotent === undefined ? {} : { idempotent }),
     ...(state.isJavaScript ? forwardingOf(listener, summary?.nodes ?? []) : {}),
     ...(listener.isLoop === true ? { isLoop: true } : {}),

@@ -29,6 +29,7 @@ import { wantsCommit } from '../git/flags.js';
 import { earlierConsumerNotes } from '../rewrite/earlier-consumer.js';
 import { didYouMean, lookUp } from '../../core/look-up.js';
 import { adviseNext } from '../embedding.js';
+import { assertBranch, splitSubject } from './branch.js';
 
 const NEXT =
   "Next: deploy the subscriber, before any relay repeats events to it. Then run 'outboxify status' to see what is left.";
@@ -74,8 +75,14 @@ export async function runInbox(given: InboxOptions): Promise<ExitCode> {
   assertProject(context);
   assertServices(context);
   const analysis = await analyseProject(context);
-  const subscriber = findSubscriber(analysis.result.subscribers, name);
-  const code = await runJob(context, options, subscriberJob({ context, analysis }, subscriber, { options, answers }));
+  const { subject, job: onlyJob } = splitSubject(analysis.result.subscribers, name);
+  const subscriber = findSubscriber(analysis.result.subscribers, subject);
+  if (onlyJob !== undefined) assertBranch(subscriber, onlyJob);
+  const code = await runJob(
+    context,
+    options,
+    subscriberJob({ context, analysis }, subscriber, { options, answers, onlyJob }),
+  );
   if (code === exitCode.ok && options.format !== 'json' && (options.write === true || wantsCommit(options)))
     for (const line of adviseNext(NEXT)) context.out.note(line);
   return code;
@@ -90,6 +97,8 @@ function withoutInbox({ handlers, subscribers }: ProjectFacts): readonly Subscri
 }
 
 interface Request {
+  /** The job whose branch alone gets the inbox. */
+  readonly onlyJob?: string | undefined;
   readonly options: InboxOptions;
   readonly answers: Readonly<Record<string, string>>;
   /** The answers of an earlier attempt. On another branch, some of its risks may be settled, which changes their list's id. */
@@ -100,7 +109,9 @@ interface Request {
 
 function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, request: Request): Job {
   const { workspace, config } = context;
-  const { options, answers } = request;
+  const { options, answers, onlyJob } = request;
+  const target = onlyJob === undefined ? subscriber : { ...subscriber, onlyJob };
+  const suffix = onlyJob === undefined ? '' : `#${onlyJob}`;
   let { accepted = {}, isTransaction = options.transaction } = request;
   const { idempotent } = options;
   const { file, destination } = subscriber;
@@ -116,27 +127,33 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     rank === null
       ? null
       : createHash('sha256')
-          .update(`${file} ${subscriber.name} ${destination ?? ''} ${rank}`)
+          .update(`${file} ${subscriber.name} ${destination ?? ''} ${rank}${suffix}`)
           .digest('hex')
           .slice(0, 12);
   const title = titleByDestination(subscriber, analysis.result.subscribers);
   const job: Job = {
-    name,
-    ...(title === null ? {} : { branchLabel: title }),
-    label: isAt(name, subscriber) ? subscriber.name : name,
+    name: name + suffix,
+    ...(title === null ? {} : { branchLabel: title + suffix }),
+    label: (isAt(name, subscriber) ? subscriber.name : name) + suffix,
     service,
-    about: { name: subscriber.name, file, destination, stage: 'inbox', id },
+    about: {
+      name: subscriber.name + suffix,
+      file,
+      destination: destination && destination + suffix,
+      stage: 'inbox',
+      id,
+    },
     subject:
       title !== null
-        ? `inbox: ${title}`
-        : `inbox: ${subscriber.name}${destination === null ? '' : ` (${destination})`}`,
+        ? `inbox: ${title}${suffix}`
+        : `inbox: ${subscriber.name}${suffix}${destination === null ? '' : ` (${destination})`}`,
     async prepare(onProgress) {
       const match = (transaction: boolean | undefined): Promise<Match> =>
         matchAnswers(answers, options, (all) => {
           accepted = { ...accepted, ...all };
           const wishes = { answers: accepted, transaction, ...(idempotent === undefined ? {} : { idempotent }) };
           const advise = adviserOf(context, { commits: wantsCommit(options) });
-          return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, subscriber, wishes);
+          return prepareInboxOnce({ workspace, config, analysis, onProgress, advise }, target, wishes);
         });
       const usual = await match(isTransaction);
       // A command that answers the questions of the transaction gets the transaction.
@@ -167,7 +184,7 @@ function subscriberJob({ context, analysis }: Analysed, subscriber: Subscriber, 
     sections(prepared, quote) {
       const table = serviceFacts(projectFacts(context, analysis), service)?.inbox;
       // The rewrite moves lines, so an undo cannot go by them.
-      const undoName = id ?? (isAt(name, subscriber) ? `${file}#${destination ?? subscriber.name}` : name);
+      const undoName = id ?? (isAt(name, subscriber) ? `${file}#${destination ?? subscriber.name}` : name) + suffix;
       const destinations = analysis.result.subscribers
         .filter((each) => isSameFunction(each, subscriber))
         .flatMap((each) => each.destination ?? []);

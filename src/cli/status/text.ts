@@ -1,5 +1,5 @@
 import { distinctRoutes } from '../../plan/missing-routes.js';
-import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import { bearsCopies, usesInbox, type Subscriber } from '../../core/finding.js';
 import { groupBy } from '../../core/group.js';
 import { CRASH_LEAVES } from '../../core/protection.js';
 import type { Figures } from '../../ops/figures.js';
@@ -79,7 +79,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
   const advice = unnotedAdvice(facts, name);
   const problem = findRecoveryProblem(facts, name);
   const idless = facts.missingIds.filter(
-    ({ subscriber }) => subscriber.inbox && service.subscribers.includes(subscriber),
+    ({ subscriber }) => usesInbox(subscriber) && service.subscribers.includes(subscriber),
   );
   const blind = new Set(idless.map(({ subscriber }) => subscriber));
   // Whether it will need a cut-over shows only after its set-up.
@@ -121,7 +121,7 @@ function serviceLines(service: ServiceFacts, facts: ProjectFacts): readonly stri
       : [
           line(
             'inbox',
-            `${table(service.inbox)}; ${service.subscribers.filter(({ inbox }) => inbox).length} of ${service.subscribers.length} subscribers use it${blind.size === 0 ? '' : `, but ${blind.size} ${blind.size === 1 ? 'gets' : 'get'} messages without an id`}`,
+            `${table(service.inbox)}; ${service.subscribers.filter(usesInbox).length} of ${service.subscribers.length} subscribers use it${blind.size === 0 ? '' : `, but ${blind.size} ${blind.size === 1 ? 'gets' : 'get'} messages without an id`}`,
           ),
           ...service.subscribers.flatMap(coverageLines),
           ...idless.map((each) => line('warning', printable(describeMissingId(each)))),

@@ -9,12 +9,12 @@ export function listingsHtml({ safe, subscribers, outboxes = [], unresolved, ski
     listing(
       'Subscribers',
       ['Subscriber', 'Event', 'Location', 'Inbox', 'Writes'],
-      subscribers.map(({ name, destination, file, line, inbox, idempotent, writes }) => [
+      subscribers.map(({ name, destination, file, line, inbox, inboxJobs, unread, idempotent, writes }) => [
         name,
         destination ?? 'unknown',
         `${file}:${line}`,
-        inbox ? 'yes' : idempotent === undefined ? 'no' : 'not needed',
-        writes ? 'yes' : 'no',
+        inbox ? 'yes' : idempotent === undefined ? (inboxJobs?.join(', ') ?? 'no') : 'not needed',
+        writes ? 'yes' : unread === undefined ? 'no' : 'unknown',
       ]),
     ),
     listing(

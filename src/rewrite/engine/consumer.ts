@@ -37,6 +37,7 @@ export function consumerOf(
     ];
   };
   const takenNames = analysis.result.subscribers
+    .filter(({ unread }) => unread === undefined)
     .filter(
       ({ file, span }) => file.startsWith(prefix) && (file !== subscriber.file || span.start !== subscriber.span.start),
     )
@@ -44,7 +45,8 @@ export function consumerOf(
     .flatMap(listCandidates);
   const name = listCandidates(subscriber).find((each) => each !== null && each !== '' && !takenNames.includes(each));
   if (name === undefined) return null;
-  return `${service.name}.${name ?? ''}`.slice(0, 255);
+  const branch = subscriber.onlyJob === undefined ? '' : `.${subscriber.onlyJob.replace(/['"`$\\\s]/g, '')}`;
+  return `${service.name}.${name ?? ''}${branch}`.slice(0, 255);
 }
 
 /**

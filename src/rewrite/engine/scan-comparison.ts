@@ -59,9 +59,12 @@ function compareSubject(after: Analysis, findings: readonly Finding[], stage: St
 /** Returns what a scan after an undo shows besides its subject being back where it was, or null. */
 export function compareUndo(scans: Scans, record: UndoRecord, others: Others): string | null {
   const isInbox = record.stage === 'inbox';
-  const isSubject = (subscriber: Subscriber): boolean => isInbox && isSame(subscriber, record);
+  // The record of a branch is called `Worker.process#job`.
+  const [name = '', job] = record.name.split(/(?<!\.)#(.*)/);
+  const subject = isInbox ? { ...record, name } : record;
+  const isSubject = (subscriber: Subscriber): boolean => isInbox && isSame(subscriber, subject);
   const subscribersWithInbox = ({ result }: Analysis): readonly Subscriber[] =>
-    result.subscribers.filter((each) => isSubject(each) && each.inbox);
+    result.subscribers.filter((each) => isSubject(each) && (each.inbox || hasInboxFor(each, job)));
   const functionsIn = (scan: Analysis): number =>
     new Set(subscribersWithInbox(scan).map(({ span }) => span.start)).size;
   const [guarded] = subscribersWithInbox(scans.after);
@@ -73,16 +76,21 @@ export function compareUndo(scans: Scans, record: UndoRecord, others: Others): s
   const own = isInbox || (others === 'follow' && !staysAtDualPublish) ? [] : findingsOf(scans.after, record);
   return (
     findWrongStage(own, staysAtDualPublish ? 'dual-publish' : 'legacy') ??
-    (others === 'stay' ? compareHandlers(scans, [record], subscribersWithInbox(scans.before)) : null) ??
+    (others === 'stay' ? compareHandlers(scans, [subject], subscribersWithInbox(scans.before)) : null) ??
     compareSubscribers(scans, isSubject)
   );
+}
+
+function hasInboxFor({ inboxJobs = [] }: Subscriber, job: string | undefined): boolean {
+  return job !== undefined && inboxJobs.includes(job);
 }
 
 function compareInbox(scans: Scans, subscriber: Subscriber, others: Others): string | null {
   const own = subscriptionsOf(scans, subscriber);
   const now = scans.after.result.subscribers.filter(own);
+  const isCovered = (each: Subscriber): boolean => bearsCopies(each) || hasInboxFor(each, subscriber.onlyJob);
   const [outside] = now.flatMap(({ unguardedWrites = [] }) => unguardedWrites);
-  if (now[0] === undefined || !now.every(bearsCopies))
+  if (now[0] === undefined || !now.every(isCovered))
     return `'${subscriber.name}' would not be found behind its inbox${outside === undefined ? '' : `: the write at ${outside.file}:${outside.line} would be outside it`}.`;
   // What the subscriber publishes is stored from now on, and a handler's kind may change when its caller gets a
   // transaction.

@@ -1,7 +1,9 @@
 /** Plans a subscriber's inbox in TypeScript and JavaScript: as a claim, or as a transaction in either form. */
 import { bearsCopies, type Subscriber } from '../../core/finding.js';
+import { shellWord } from '../../core/invocation.js';
 import { note } from '../../core/note.js';
 import type { CodemodResult } from '../../core/outcome.js';
+import { subscriberSubject } from '../../core/subject.js';
 import { supports } from '../../scaffold/api-level.js';
 import type { CodemodContext, Planned, SubscriberCodemod } from '../engine/codemod.js';
 import { chooseInbox } from '../engine/inbox-kind.js';
@@ -16,16 +18,19 @@ import { inboxClaim } from './inbox/claim/inbox-claim.js';
 import { inboxScope } from './inbox/inbox-scope.js';
 import { guardSharedQueue, isBroadcast } from './inbox/own-queue.js';
 import { isPlainWork } from './inbox/plain-work.js';
+import { planUnread } from './inbox/unread.js';
 import { inboxCodemods, hasInboxCodemod } from './shared/stacks/supported.js';
 import { Code } from './shared/trace/code.js';
 import { withExplicitCode } from './shared/trace/generated-imports.js';
 
 export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): Planned {
+  if (subscriber.unread !== undefined)
+    return { codemod: inboxScope.id, result: guarded(() => planUnread(subscriber, context)) };
   const code = new Code(context, true);
   const needsInbox = context.idempotent === null && !bearsCopies(subscriber);
   const reason = needsInbox ? findRefusal(() => guardSharedQueue(code, subscriber)) : null;
   if (reason !== null) return { codemod: null, result: { kind: 'skip', reason } };
-  const transaction = (): Planned => planTransactionInbox(subscriber, context);
+  const transaction = (): Planned => withBranchAdvice(planTransactionInbox(subscriber, context), subscriber, context);
   const isPlain = (): boolean => isPlainWork(code, subscriber) && !isBroadcast(code, subscriber);
   const claim = (): Planned => {
     const obstacle = explainWhyNoClaim(code);
@@ -49,6 +54,19 @@ function explainWhyNoClaim({ context: { workspace, service, advise }, isJoined }
 function withWarning({ codemod, result }: Planned, text: string): Planned {
   if (result.kind !== 'edits') return { codemod, result };
   return { codemod, result: { ...result, followUps: [...result.followUps, note('warning', text)] } };
+}
+
+/** What keeps a whole worker from one transaction may concern only one of its branches. */
+function withBranchAdvice(planned: Planned, subscriber: Subscriber, { analysis }: CodemodContext): Planned {
+  const { result } = planned;
+  const jobs = subscriber.onlyJob === undefined ? (subscriber.branches ?? []).flatMap((each) => each.jobs) : [];
+  if (result.kind !== 'blocked' || result.reasons[0] === undefined || jobs[0] === undefined) return planned;
+  const { subscribers, stored = [] } = analysis.result;
+  const job = jobs.find((name) => stored.some((each) => each.jobs?.includes(name))) ?? jobs[0];
+  const subject = shellWord(`${subscriberSubject(subscriber, subscribers)}#${job}`);
+  const first = result.reasons[0];
+  const message = `${first.message} One branch can also get the inbox alone: outboxify inbox ${subject} --transaction`;
+  return { ...planned, result: { ...result, reasons: [{ ...first, message }, ...result.reasons.slice(1)] } };
 }
 
 function planTransactionInbox(subscriber: Subscriber, context: CodemodContext): Planned {

@@ -15,7 +15,9 @@ export function findAddedJobs({ method, args: [first = UNKNOWN] }: Call): JobNam
 
 /** Reads `process([name], [concurrency], handler)`. */
 export function findProcessedJobs({ args: [first = UNKNOWN], fact: { args } }: Call): JobNames {
-  return first.kind === 'function' || args[0]?.kind === 'number' ? UNNAMED : toNames(first);
+  return first.kind === 'function' || (args.length === 1 && args[0]?.kind !== 'spread') || args[0]?.kind === 'number'
+    ? UNNAMED
+    : toNames(first);
 }
 
 /** Reads the argument of `@Process()`, `@Process(name)` and `@Process({ name })`. */

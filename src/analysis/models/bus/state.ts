@@ -23,6 +23,8 @@ export interface CallbackSubscriber {
   readonly source?: string;
   /** The function consumes messages in a loop: `for await (const message of subscription)`. */
   readonly isLoop?: boolean;
+  /** The file that is given in place of the function. */
+  readonly sandbox?: string | undefined;
   /** The instance of the bus. */
   readonly emitter: Emitter;
   readonly span: Span;

@@ -22,14 +22,16 @@ import { classNamesIn } from './event-classes.js';
 import { forwardedBy } from './forwarded.js';
 import { findProcessedJobs } from './job-names.js';
 import { addListener, RESOLVER, UNKNOWN_LISTENER } from './listeners.js';
+import { findProcessors } from './processor-paths.js';
 import { busState, type CallbackSubscriber } from './state.js';
 import { setSubscriber } from './subscribed.js';
+import { mayPassCallback, NO_FUNCTION, noteSite } from './subscription-sites.js';
 
 /** Records the callbacks of a call such as `channel.consume(queue, handle)`. Returns false if it is no subscription or passes no callback. */
 export function noteSubscribers(
   state: InterpreterState,
   frame: Frame,
-  { callback, bus, destination, events, isAround, gives, method, picks, namesJobs }: CallSubscriber,
+  { callback, bus, destination, events, isAround, gives, method, picks, namesJobs, takesPath }: CallSubscriber,
   receiver: ExternalValue,
   call: Call,
 ): boolean {
@@ -43,7 +45,7 @@ export function noteSubscribers(
   const named = isStream
     ? (emitter[0] ?? null)
     : (textOf(call, destination) ?? classAt(state, call, destination) ?? receiver.target ?? null);
-  const found = [
+  const given = [
     ...(isStream ? operatorCallbacks(state, frame, call) : []),
     ...callback.flatMap((path) => alternatives(argument(call, path))),
   ].flatMap((value) =>
@@ -51,9 +53,21 @@ export function noteSubscribers(
       ? methodsIn(state, value.items, method).map((one) => ({ value: one, to: named }))
       : callbacksIn(value, named),
   );
+  const path =
+    takesPath === true && given.length === 0
+      ? callback.flatMap((each) => expressionAt(call, each) ?? []).at(-1)
+      : undefined;
+  const found: readonly { value: FunctionValue; to: string | null; sandbox?: string }[] =
+    path === undefined ? given : findProcessors(state, frame, path).map((each) => ({ ...each, to: named }));
   if (state.catalog.isInProcess(bus)) recordListeners(state, frame, call, { bus, emitter, named, callback, found });
-  for (const { value, to } of found) {
+  else {
+    const isUnread = found.length === 0 && (takesPath === true || callback.some((each) => mayPassCallback(call, each)));
+    const span = spanOf(frame.file, call.fact);
+    noteSite(state, { span, bus, destination: named, unread: isUnread ? NO_FUNCTION : null });
+  }
+  for (const { value, to, sandbox } of found) {
     recordSubscriber(state, {
+      sandbox,
       value,
       bus,
       destination: to,
@@ -65,7 +79,7 @@ export function noteSubscribers(
     });
   }
   // `client.subscribe('orders')`, in a library version where another call passes the callback.
-  if (found.length === 0 && events === undefined && !state.catalog.isInProcess(bus))
+  if (found.length === 0 && events === undefined && destination.length > 0 && !state.catalog.isInProcess(bus))
     noteSource(state, frame, call, destination);
   return found.length > 0 || events === undefined;
 }

@@ -26,6 +26,12 @@ export function askAboutEffect(state: ScopeState, obstacle: string | null): stri
   return verdict.ask(id, effectText(subject.name, remark), [IDEMPOTENT]);
 }
 
+export const GETS_EVERY_COPY = 'The subscriber still gets every copy of a message.';
+
+export function toIdempotentComment(reason: string): string {
+  return `outboxify-idempotent: ${reason.replace(/\s+/g, ' ').replaceAll('*/', '* /').trim()}`;
+}
+
 /** Adds the comment by which the gates accept a subscriber without an inbox. */
 export function markIdempotent(
   { context }: Code,
@@ -36,8 +42,7 @@ export function markIdempotent(
   const edits = new EditSet(context.workspace);
   const file = fileOf(fn);
   const { text, style } = edits.open(file);
-  const why = (reason ?? 'a second delivery does no harm').replace(/\s+/g, ' ').replaceAll('*/', '* /').trim();
-  const comment = `outboxify-idempotent: ${why}`;
+  const comment = toIdempotentComment(reason ?? 'a second delivery does no harm');
   const body = fn.body ?? fn;
   const first = ts.isBlock(body) ? body.statements[0] : undefined;
   const isOnOwnLine = first !== undefined && text.slice(first.pos, first.getStart()).includes('\n');
@@ -47,7 +52,7 @@ export function markIdempotent(
   return {
     kind: 'edits',
     edits: edits.all(),
-    followUps: ['The subscriber still gets every copy of a message.'],
+    followUps: [GETS_EVERY_COPY],
     answers,
   };
 }

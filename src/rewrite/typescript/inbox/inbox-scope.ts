@@ -46,6 +46,7 @@ import {
 } from '../shared/transaction-rules/scope-options.js';
 import { checkService } from '../shared/transaction-rules/service-checks.js';
 import { checkAcknowledgements } from './acknowledgement.js';
+import { findBranchWork, listBusyBranches } from './branch.js';
 import { findDatabase, writeDatabase } from './database.js';
 import { checkFailures, findAnsweringCatch, rethrowPastCatch, standsIn, warnOfCaughtInboxError } from './failures.js';
 import { findForwardedTo } from './forwarding.js';
@@ -106,7 +107,15 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
       snippet: reasons.length > 0 ? SNIPPET : null,
     };
   };
-  if (context.idempotent !== null) return markIdempotent(code, host, context.idempotent, {});
+  const mark = (marked: FunctionNode, answers: Readonly<Record<string, string>>): CodemodResult => {
+    if (subscriber.onlyJob !== undefined)
+      refuse(
+        'subscriber-shape',
+        `Only all of '${name}' (${file}:${line}) can be marked as idempotent. Name the worker alone.`,
+      );
+    return markIdempotent(code, marked, context.idempotent, answers);
+  };
+  if (context.idempotent !== null) return mark(host, {});
 
   // 1. Find the message, the work and the database. A subscriber without writes may need no inbox, so the refusals of
   // this phase are kept apart for it.
@@ -117,12 +126,17 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
     received === null || target === null ? received : forwardDelivery(tools, received, subscribed, target);
   const body = delivery?.body ?? host.body;
   const fn = body === host.body ? host : (enclosingFunction(body) ?? host);
-  const whole: Region = { fn, statements: ts.isBlock(body) ? body.statements : [body], isReturned: !ts.isBlock(body) };
+  const branch = findBranchWork(code, subscriber, fn);
+  const whole: Region = {
+    fn,
+    statements: branch ?? (ts.isBlock(body) ? body.statements : [body]),
+    isReturned: !ts.isBlock(body),
+  };
   const { steps: all, otherWrites } = trace(code, whole, [], new Verdict(context.answers));
   const around = findAnsweringCatch(code, all);
   // A first trace of the whole body, from which the region is chosen. A `catch` that answers the broker stays outside.
   const survey = all.filter((step) => !standsIn(step, around));
-  const work = ts.isBlock(body) ? findWork(code, fn, body, survey) : null;
+  const work = ts.isBlock(body) ? findWork(code, fn, body, survey, branch ?? listBusyBranches(subscriber, fn)) : null;
   const region = work ?? whole;
   const findings = findingsIn(code, survey, subscriber).filter(
     ({ publish }) =>
@@ -147,13 +161,13 @@ function plan(subscriber: Subscriber, context: CodemodContext, target: FunctionN
   // 2. Decide whether it gets an inbox at all.
   const canRecord = delivery !== null && database !== null && traced.some(isWork) && scratch.reasons.length === 0;
   // Whether it writes to the inbox's database. `otherWrites` go to another one.
-  const writesInboxDatabase = steps.some(isWrite) || (subscriber.writes && otherWrites.length === 0);
+  const writesInboxDatabase = steps.some(isWrite) || (subscriber.writes && branch === null && otherWrites.length === 0);
   const missingPart = database === null ? NO_DATABASE : NO_WORK;
   const obstacle = canRecord ? null : (scratch.reasons[0]?.message ?? missingPart);
   const effect = writesInboxDatabase ? null : askAboutEffect(state, obstacle);
   const needsEffectAnswer = verdict.questions.length > 0 && !canRecord && effect !== null;
   if (needsEffectAnswer) return blocked();
-  if (effect === 'idempotent') return markIdempotent(code, subscribed, null, verdict.answered);
+  if (effect === 'idempotent') return mark(subscribed, verdict.answered);
 
   // 3. Apply the rules. They collect refusals and questions in `verdict`, and record the edits inside the region.
   if (work === null && ts.isBlock(body))
@@ -290,10 +304,18 @@ function trace(
 }
 
 /** Returns the dual writes of the subscriber itself, and of the functions that it runs. */
-function findingsIn({ context }: Code, steps: readonly TraceStep[], { span }: Subscriber): readonly Finding[] {
+function findingsIn(
+  { context }: Code,
+  steps: readonly TraceStep[],
+  { span, onlyJob, branches = [] }: Subscriber,
+): readonly Finding[] {
+  const others = onlyJob === undefined ? [] : branches.filter(({ jobs }) => !jobs.includes(onlyJob));
+  const isOfOtherBranch = ({ publish }: Finding): boolean =>
+    [publish, ...publish.path].some((call) => others.some((other) => isWithin(call.span, other.span)));
   const functions = [...new Set(steps.flatMap(levelsOf).map(({ frame }) => frame.fn))].map(rangeOf);
   return context.analysis.result.findings.filter(
     (finding) =>
+      !isOfOtherBranch(finding) &&
       (isForOutbox(finding) || finding.publish.transport === 'unknown') &&
       (isWithin(finding.handler.span, span) ||
         functions.some(({ file, end }) => file === finding.handler.file && end === finding.handler.span.end)),

@@ -13,6 +13,7 @@ export function isPlainWork(code: Code, subscriber: Subscriber): boolean {
   const body = code.functionAt(subscriber.span)?.body;
   // A wrapper's `catch` would get the errors of the inbox.
   if (body === undefined || !subscriber.writes || subscriber.via !== undefined) return false;
+  if (subscriber.onlyJob !== undefined) return false;
   const isKnown = (call: ts.CallExpression): boolean =>
     isQueryOrPublish(code, call) || isEffectless(code, call) || classifyAnswer(subscriber, call) === 'ack';
   const isStraight = (node: ts.Node): boolean => findIn(node, (each) => mayCatchOrLast(code, each)) === undefined;

@@ -31,19 +31,21 @@ function announcesKeptWrite(code: Code, steps: readonly TraceStep[], step: Trace
 
 /**
  * Returns the statements that a duplicate skips: the work, and all that uses its results. Null if `body` has no such
- * region.
+ * region. It also covers the `required` nodes.
  */
 export function findWork(
   code: Code,
   fn: FunctionNode,
   body: ts.Block,
   steps: readonly TraceStep[],
+  required: readonly ts.Node[],
 ): StatementRegion | null {
   const anchors = new Set(
     steps
       .filter((step) => isWork(step) || announcesKeptWrite(code, steps, step))
       .flatMap((step) => outermostNode(step, fn)),
   );
+  for (const node of required) anchors.add(node);
   for (;;) {
     const region = findClosedRegion(code, fn, [...anchors]);
     if (region === null) return null;

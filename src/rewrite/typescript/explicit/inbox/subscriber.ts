@@ -47,6 +47,14 @@ export function guardSubscriber(subscriber: Subscriber, context: CodemodContext,
   const at = `${file}:${line}`;
   if (subscriber.idempotent !== undefined) refuse('already-there', `'${name}' (${at}) is marked as idempotent.`);
   if (subscriber.inbox) refuse('already-there', `'${name}' (${at}) goes through the inbox already.`);
+  const { onlyJob, inboxJobs } = subscriber;
+  if (onlyJob !== undefined && inboxJobs?.includes(onlyJob) === true)
+    refuse('already-there', `'${name}' (${at}) has an inbox for '${onlyJob}' already.`);
+  if (onlyJob === undefined && inboxJobs !== undefined && !isClaim && context.idempotent === null)
+    refuse(
+      'subscriber-shape',
+      `'${name}' (${at}) has an inbox in a branch, so no transaction can go around all of it. Name each other branch as '${name}#<job>', or undo that inbox first.`,
+    );
   const [unguarded] = subscriber.unguardedWrites ?? [];
   if (unguarded !== undefined)
     refuse(

@@ -35,9 +35,10 @@ export function loadPool({ code: own, fn, subscriber }: Work, edits: ScopeEdits,
   const joins = findInSources(code, /\bjoinPool\b/, ts.isIdentifier).filter(({ text }) => text === 'joinPool');
   if (joins.length === 0) return;
   const joined = listLoaders(code, joins.map(fileOf));
+  const { sandbox } = subscriber;
   const loaders = listLoaders(code, [fileOf(fn)]);
   const isEntry = (file: string): boolean => listImporters(code, null).get(file)?.length === 0;
-  const entry = [...loaders].find((file) => isEntry(file) && !joined.has(file));
+  const entry = (sandbox === undefined ? [...loaders].filter(isEntry) : [sandbox]).find((file) => !joined.has(file));
   if (entry === undefined) return;
   const isLoadable = (join: ts.Node): boolean =>
     ts.isCallExpression(join.parent) &&
@@ -49,6 +50,13 @@ export function loadPool({ code: own, fn, subscriber }: Work, edits: ScopeEdits,
     edits.loadFile(fn, fileOf(join));
     const text = `'${entry}' now loads '${fileOf(join)}' for the inbox, so its process needs the database's settings.`;
     verdict.notes.add(note('deploy', text));
+    return;
+  }
+  if (sandbox !== undefined) {
+    verdict.refuse(
+      'no-data-source',
+      `'${sandbox}' runs in a process of its own, which has no joined pool for the inbox. Connect to the database and call 'joinPool' in that file, or in one that it imports.`,
+    );
     return;
   }
   const text = `'${entry}' loads '${subscriber.name}', but not the call of 'joinPool'. If it runs as a process of its own, connect to the database and call 'joinPool' there too. Until then no duplicate is skipped, and an error is logged.`;

@@ -16,6 +16,7 @@ import { refuse } from '../../../engine/refusal.js';
 import type { Code } from '../../shared/trace/code.js';
 import { findExits } from '../../shared/trace/exits.js';
 import { describe } from '../../shared/trace/trace.js';
+import { findBranchWork } from '../branch.js';
 import { classifyAnswer, type Answer } from '../broker-answers.js';
 import { findCallees, isEffectless, listLeafCalls } from '../reachable-calls.js';
 
@@ -36,6 +37,8 @@ export interface ClaimRegion {
 
 export function findClaimRegion(work: Work): ClaimRegion {
   const { fn, body } = work;
+  const branch = findBranchWork(work.code, work.subscriber, fn);
+  if (branch !== null) return { nodes: branch, acks: [] };
   const whole = ts.isBlock(body) ? body.statements.filter((each) => !isDirective(each)) : [body];
   if (whole.length === 0) refuse('subscriber-shape', `${describe(fn)} does nothing, so it needs no inbox.`);
   if (body === fn.body && !answersBroker(work, body)) return { nodes: whole, acks: [] };

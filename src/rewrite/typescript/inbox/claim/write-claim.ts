@@ -38,7 +38,9 @@ export function writeClaim(work: Work, claim: Claim, { edits, verdict }: Tools):
   const done = findDoneCallback(work.code, work.subscriber, fn);
   const answering = done === null ? redirectAcks(work, claim, edits) : toDoneOption(done);
   const returns = findExits(fn, nodes).filter(ts.isReturnStatement);
-  const isReturned = first === undefined || returns.some(({ expression }) => expression !== undefined);
+  // A branch that has left the function must not run on into the next.
+  const endsBranch = work.subscriber.onlyJob !== undefined && alwaysExits(rest.at(-1) ?? first);
+  const isReturned = first === undefined || endsBranch || returns.some(({ expression }) => expression !== undefined);
   const resultType = isReturned && done === null ? checkReturnedValue(work, verdict) : null;
   // Without its type, a callback that returns on only some paths fails `noImplicitReturns`.
   const keepsType = isReturned && first !== undefined && isAsync(fn) && !alwaysExits(rest.at(-1) ?? first);
