@@ -13,7 +13,7 @@ const maxDeliveries = 12;
 export function createWorld({ seed, source, idPlace }, scenario, host) {
   const [steps, answers, waiting, passed] = [[], [], [], new Set()];
   const answerFor = new WeakMap();
-  let [subscriber, kill, copy] = [];
+  let [subscriber, kill, copy, current] = [];
   let [sequence, starts, count] = [0, 0, 0];
   const toMessage = (fields) => ({ id: String((sequence += 1)), stalls: 0, ...clone(fields) });
   const send = (fields) => void waiting.push(toMessage(fields));
@@ -59,6 +59,8 @@ export function createWorld({ seed, source, idPlace }, scenario, host) {
     if (at === scenario.copyAt) {
       copy = deliver(toMessage(event));
       await host.letCopyArrive(copy);
+      // A message that the work has sent again is a new one, and the event is done by then.
+      if (current.id === '1' && answers.at(-1).length > 0) steps.push('the copy was answered during the work');
     }
     if (at === scenario.failAt) throw new Error(`${name} failed`);
     if (at === scenario.killAt) await new Promise(() => kill());
@@ -102,7 +104,8 @@ export function createWorld({ seed, source, idPlace }, scenario, host) {
     while (waiting.length > 0) {
       if (answers.length > maxDeliveries) throw new Error('The message comes back for ever.');
       kill = undefined;
-      await deliver(waiting.shift());
+      current = waiting.shift();
+      await deliver(current);
       await copy;
     }
   }
