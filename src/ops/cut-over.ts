@@ -184,9 +184,9 @@ async function nextStorableTime(table: OperatedTable): Promise<number> {
 }
 
 const isOfKind: Readonly<Record<keyof Backlog, string>> = {
-  sent: `last_error = '${sendNotes.sent}'`,
+  sent: `last_error IN ('${sendNotes.sent}', '${sendNotes.toRepeat}')`,
   missed: isUnconfirmed,
-  unnoted: `(last_error IS NULL OR NOT (last_error = '${sendNotes.sent}' OR ${isUnconfirmed}))`,
+  unnoted: `(last_error IS NULL OR NOT (last_error IN ('${sendNotes.sent}', '${sendNotes.toRepeat}') OR ${isUnconfirmed}))`,
 };
 
 /** Closes the rows that were sent, and leaves the missed ones to the relay. It can be stopped and run again with the same instant. */

@@ -72,6 +72,7 @@ export const sendNotes = {
   /** Like `retried`, for any other row. After either note, a message is sent with its whole lifetime. */
   retriedForRelay: 'retried',
   sent: 'legacy publish: sent',
+  toRepeat: 'legacy publish: sent; to be repeated',
 } as const;
 
 /** Tests for the note in SQL. A failed attempt of recovery adds its error to it. */

@@ -54,7 +54,8 @@ export function isRepeated(
   { entry, route }: Copy,
   { repeat, recovery }: Pick<ServiceFacts, 'repeat' | 'recovery'>,
 ): boolean {
-  if (repeat === 'all' || recovery?.unrecoveredTypes.includes(route.type) === true) return true;
+  if (repeat === 'all') return true;
+  if (recovery?.unrecoveredTypes.includes(route.type) === true) return recovery.relay !== 'inside';
   // A job whose name is computed may have one of the listed names.
   if (route.jobs === undefined && repeat.some((each) => each.startsWith(`${route.type}#`))) return true;
   return repeat.includes(entry) || repeat.includes(route.type);

@@ -58,7 +58,7 @@ async function addRecovery(
   const isRelayed = hasRelay(workspace, service) || hasConnector(workspace, service);
   if (isRelayed || present !== null) {
     const message = isRelayed
-      ? `'${name}' has a relay or connector, which sends every stored event.`
+      ? `'${name}' has a relay or connector, which sends the events that its handlers miss.`
       : `'${name}' has recovery already.`;
     // Each environment has its own old rows.
     const isAsked = !isRelayed && present !== null && options.db !== undefined;

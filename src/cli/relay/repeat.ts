@@ -65,8 +65,10 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
     };
   }
   const repeat = [...new Set([...kept, ...asked.map(({ entry }) => entry)])];
-  const unrecovered = isAdjustment ? [] : copies.filter((copy) => isRepeated(copy, { repeat: [], recovery }));
+  const addsProcess = !isAdjustment && options.inside !== true;
+  const unrecovered = addsProcess ? copies.filter(({ route }) => recovery?.unrecoveredTypes.includes(route.type)) : [];
   const gated = [...new Set([...asked, ...unrecovered])];
+  const repeated = copies.filter((copy) => gated.includes(copy) || isRepeated(copy, { repeat, recovery }));
   return {
     repeat,
     gate: [
@@ -77,7 +79,7 @@ export function planRepeat(workspace: Workspace, options: RelayOptions, audience
       ...(options.repeat === true && asked.length === 0 ? [NOTHING_TO_REPEAT] : []),
     ],
     obstacles: [],
-    summary: describeRepeated(copies.filter((copy) => isPublished(copy) && isRepeated(copy, { repeat, recovery }))),
+    summary: describeRepeated(repeated.filter((copy) => isPublished(copy) || asked.includes(copy))),
     isAdjustment,
   };
 }

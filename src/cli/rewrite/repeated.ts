@@ -39,7 +39,8 @@ export function checkAgainstRepeats(
   // A relay of an earlier release was never asked for the subscribers of other repositories.
   const isEarlier = readRepeat(workspace, config, service.hasRelay) === 'all';
   const blocking = [...findUnknownSubscribers(isEarlier ? [] : copies.filter(needsKnownSubscriber)), ...missing];
-  const twice = `Subscribers get ${copies.map(({ name }) => `'${name}'`).join(', ')} twice, from the handler and from the outbox.`;
+  const sender = service.connectorTypes === undefined ? 'the relay' : "Debezium's connector";
+  const twice = `Subscribers get ${copies.map(({ name }) => `'${name}'`).join(', ')} twice, from the handler and from ${sender}.`;
   if (blocking.length > 0 && !isForced) {
     const canStop = service.recovery !== null && service.connectorTypes === undefined;
     const stop = canStop

@@ -206,9 +206,9 @@ function messages(outbox: Collection, now: Clock): Pick<OutboxOperations, 'readM
 }
 
 const noteOfKind: Readonly<Record<keyof Backlog, unknown>> = {
-  sent: sendNotes.sent,
+  sent: { $in: [sendNotes.sent, sendNotes.toRepeat] },
   missed: unconfirmedNote,
-  unnoted: { $nin: [sendNotes.sent, unconfirmedNote] },
+  unnoted: { $nin: [sendNotes.sent, sendNotes.toRepeat, unconfirmedNote] },
 };
 
 function cutOver(

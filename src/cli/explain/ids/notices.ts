@@ -46,7 +46,7 @@ export const notices: Readonly<Record<string, string>> = {
   'no-migration-tool': "No migration tool was found. Name one with '--tool'; 'sql' writes a plain script.",
   'no-prisma-schema': 'No Prisma schema with a datasource was found for the service.',
   'no-recovery':
-    "A relay inside the service builds on its recovery, and it has none. Add recovery first, or leave out '--inside'.",
+    "'--inside' and '--no-repeat' build on the service's recovery, and it has none. Add recovery before the relay, or leave the flag out.",
   'no-routes': 'The relay would have nothing to send. Bring a handler to dual-publish first.',
   'no-schemas': "Prisma supports no schemas on this database. Remove 'tables.schema' from outboxify.json.",
   'not-a-dependency':
