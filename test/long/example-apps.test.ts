@@ -161,7 +161,12 @@ class Walk {
   }
 
   startRelay(flags: readonly string[] = []): Started {
-    const env = { OUTBOX_CUT_OVER_AT: this.cutOverAt, OUTBOX_MONITORING_PORT: '0', OUTBOX_IDLE_MAX_MS: '200' };
+    const env = {
+      OUTBOX_CUT_OVER_AT: this.cutOverAt,
+      OUTBOX_MONITORING_PORT: '0',
+      OUTBOX_IDLE_MAX_MS: '200',
+      OUTBOX_RECOVERY_GRACE_MS: '100',
+    };
     return this.app.start([...flags, `${this.example.code}/outbox/relay/main.js`], env);
   }
 

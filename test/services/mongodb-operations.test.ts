@@ -90,7 +90,7 @@ module.exports = { place, Order };
       await database.collection('outbox').updateMany({}, { $set: old });
       const { instant, rows } = await run('ops cut-over --write');
       expect(rows).toBe(1);
-      await run('relay --with leader --write');
+      await run('relay --repeat --force test --with leader --write');
       const sent = (): string => readFileSync(path.join(cwd, 'sent'), 'utf8');
       const relay = spawn(process.execPath, ['src/outbox/relay/main.js'], {
         cwd,

@@ -111,7 +111,7 @@ describe.skipIf(!mongodb.available)('a service that reaches MongoDB through Type
     const reopened = await client
       .db()
       .collection('outbox')
-      .updateMany({ status: 'sent' }, { $set: { status: 'pending' } });
+      .updateMany({ status: 'sent' }, { $set: { status: 'pending', last_error: null } });
     expect(reopened.modifiedCount).toBe(1);
     await run('relay --write');
     const relay = spawn(process.execPath, ['src/outbox/relay/main.js'], {

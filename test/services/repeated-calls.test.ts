@@ -88,7 +88,7 @@ it.skipIf(!database.available || !redis.available)(
     );
     const outputs = [await agree('buffered'), await agree('both')];
     expect(await stages(), outputs.join()).toEqual(['buffered dual-publish', 'both dual-publish']);
-    await run('relay', '--write');
+    await run('relay', '--repeat', '--force', 'the test subscribes', '--write');
 
     symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(cwd, 'node_modules'));
     const env = {

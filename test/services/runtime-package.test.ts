@@ -392,7 +392,7 @@ for (const stack of stacks) {
         `migration inbox --write${tool}`,
         'rewrite addNote --to dual-publish --write',
         'inbox copyNote --write',
-        dialect === 'mysql' ? 'relay --write' : 'relay --with wake-up --write',
+        dialect === 'mysql' ? 'relay --repeat --write' : 'relay --repeat --with wake-up --write',
       ])
         await runOk(root, command.split(' '));
       await database.execute('CREATE TABLE notes (title text)');

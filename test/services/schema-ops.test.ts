@@ -102,6 +102,7 @@ describe.each(databases)('ops on $dialect', (database: Operated) => {
         missed: none,
         oldestPendingSeconds: null,
         lastSentAt: null,
+        relayedTypes: [],
         types: [],
       },
       inbox: { consumers: [], isCapped: false },

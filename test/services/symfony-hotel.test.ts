@@ -61,9 +61,10 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     return app.start([...flags, 'bin/console', 'messenger:consume', 'async', '--sleep=0.05'], env);
   }
 
-  function startRelay(flags: readonly string[] = []): Started {
+  function startRelay(flags: readonly string[] = [], graceMs = '3600000'): Started {
     return app.start([...flags, 'bin/console', 'app:outbox:dispatch'], {
       OUTBOX_CUT_OVER_AT: cutOverAt,
+      OUTBOX_RECOVERY_GRACE_MS: graceMs,
       OUTBOX_MONITORING_PORT: '0',
     });
   }
@@ -143,7 +144,7 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     await deploy();
     for (const handler of handlers) await rewrite('rewrite', handler, '--to', 'dual-publish');
     expect(await handlersAt('dual-publish')).toEqual(handlers);
-    expect(await outboxOnlyGates()).toEqual(['gate-not-met', 'no-relay', 'subscriber-without-inbox']);
+    expect(await outboxOnlyGates()).toEqual(['gate-not-met', 'no-relay']);
 
     // Without an inbox or a further process, the worker delivers the event of a killed request, and repeats no other.
     await app.deploy();
@@ -170,7 +171,6 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     const cutOver = await app.outboxify('ops', 'cut-over', '--db', database.url, '--write');
     cutOverAt = (cutOver as { instant: string }).instant;
     await deploy();
-    expect(await outboxOnlyGates()).toEqual(['gate-not-met', 'no-figures', 'relay-silent']);
 
     // The old path still delivers everything by itself, also to a worker that dies before its acknowledgement.
     expected.push(...(await useEveryHandler(app, await app.serve(), 200)));
@@ -182,9 +182,9 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('t
     expect(await registerAndCrash('before')).toBeUndefined();
     expected.push(`guest ${String(await registerAndCrash('after'))} welcome`);
     await expectKilled(startRelay(app.killedAt('before', markAsSent)));
-    const relay = startRelay();
-    // Two relays have sent each row. Only the killed request's event is new to the inbox, once.
-    await settle(1 + 2 * EVENTS_PER_ROUND + 1, worker, relay);
+    const relay = startRelay([], '0');
+    // Two relays have repeated each confirmed row. Only the second has recovered the killed request's event.
+    await settle(1 + 2 * EVENTS_PER_ROUND, worker, relay);
   });
 
   it('goes to outbox-only, where no kill loses or repeats an effect', async () => {

@@ -59,9 +59,9 @@ describe.skipIf(!php.available || !rabbitmq.available || !database.available)('i
     await write('rewrite', handler, '--to', 'dual-publish', '--integration-event');
     await write('inbox', 'PrepareGift.__invoke');
     expect(read('src/MessageHandler/PrepareGift.php')).toContain('(GuestRegisteredIntegrationEvent $event)');
-    await write('relay');
+    await write('relay', '--repeat');
     // The relay is also to meet a row of the old format, which its send has closed.
-    await query(database.url, "UPDATE outbox SET status = 'pending'");
+    await query(database.url, "UPDATE outbox SET status = 'pending', last_error = last_error || '; to be repeated'");
     await app.deploy();
     await register();
     await relay();

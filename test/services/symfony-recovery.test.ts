@@ -1,6 +1,5 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { editFile } from '../release/fixture.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
 import { eventually } from './relay-kit.js';
 import { php, Shop } from './symfony-runtime/shop.js';
@@ -414,7 +413,7 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
       });
 
       it('repeats every message with the settings of an earlier relay, also after `relay` has run again', async () => {
-        editFile(shop.root, 'src/Outbox/RecoverySettings.php', (text) => text.replace(/public const REPEAT[^;]*;/, ''));
+        shop.removeRepeatList();
         await shop.outboxify('relay', '--force', 'no scan needed', '--write');
         await shop.run(`${scoped}(new OrderPlaced(1)); $this->store(new OrderPlaced(2));`);
         expect(await states()).toEqual([`pending ${sent}`, 'pending null']);

@@ -19,6 +19,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       let shop: Shop;
       beforeAll(async () => {
         shop = await Shop.create(dialect, {
+          repeatsOnRequest: true,
           flags: { outbox: ['--partitions', 'procedure'], relay: ['--with', 'leader,low-priority'] },
           migrates: true,
           prepare: (root) => {

@@ -31,6 +31,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       let shop: Shop;
       beforeAll(async () => {
         shop = await Shop.create(dialect, {
+          repeatsOnRequest: true,
           // Doctrine's times have no zone, and PHP's sessions need not have that of `ops`.
           prepare: async (_, database) => {
             const name = new URL(database.url).pathname.slice(1);

@@ -17,7 +17,7 @@ describe.each(['postgresql', 'mariadb'] as const)('a new Symfony project on %s',
   describe.skipIf(!php.available || !isHere[dialect])('with rows of its own', () => {
     let shop: Shop;
     beforeAll(async () => {
-      shop = await Shop.create(dialect);
+      shop = await Shop.create(dialect, { repeatsOnRequest: true });
       await shop.run(`
         $this->store(new OrderPlaced(1), new OrderShipped(2));
         $this->inbox->handleOnce(new OrderPlaced(1, (string) Uuid::v4()), 'billing', fn () => 1);`);

@@ -96,7 +96,7 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
           for (const name of ['OnChannel.run', 'OnExchange.run', 'OnExchange.again', 'OnCourier.run'])
             await rewrite(name, 'yes');
           expect((await shop.rewrite('OnExchange.again', 'outbox-only')).reasons).toEqual([]);
-          await runOk(shop.folder, ['relay', '--force', 'the test reads the queue', '--write'], url);
+          await runOk(shop.folder, ['relay', '--repeat', '--force', 'the test reads the queue', '--write'], url);
         }
         shop.write(Object.entries(collectorFiles).map(([file, after]) => ({ file, before: null, after })));
         await runOk(shop.folder, ['update', '--write'], url);

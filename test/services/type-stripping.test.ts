@@ -93,7 +93,7 @@ it.skipIf(!node.available || !redis.available || !database.available)(
     for (const table of ['outbox', 'inbox']) await runOk(root, ['migration', table, '--write']);
     const rewritten = await runOk(root, ['rewrite', 'placeOrder', '--to', 'dual-publish', '--write']);
     expect(JSON.stringify(rewritten)).not.toContain('Types were not checked');
-    await runOk(root, ['relay', '--write']);
+    await runOk(root, ['relay', '--repeat', '--force', 'the test reads the queue', '--write']);
     expect(await runOk(root, ['update'])).toMatchObject({ outcome: 'nothing-to-do', reasons: [] });
 
     await runNode(root, ['--import', './src/outbox/index.ts', 'src/main.ts']);

@@ -231,7 +231,7 @@ describe.skipIf(!hasTerminal)('the wizard on a terminal', () => {
         await store("now() - interval '1 hour'");
         const terminal = onTerminal([], root, { DATABASE_URL: database.url });
         await terminal.choose('What next?', 'Cut over');
-        await terminal.choose('Is every inbox live in production?', 'Yes');
+        await terminal.choose('Is the inbox of every repeated event live in production?', 'Yes');
         await terminal.choose('Cut over?', 'Commit to main');
         await terminal.choose('What should happen to the 1 row', 'Mark them as sent');
         await terminal.choose('What next?', 'Generate the relay');

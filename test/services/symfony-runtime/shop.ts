@@ -47,6 +47,8 @@ export interface ShopOptions {
   readonly migrates?: boolean;
   /** Stops before `outboxify relay`, so that only unconfirmed messages are sent. */
   readonly recovers?: boolean;
+  /** Keeps the settings of a new relay. By default it repeats every message, as one of an earlier release does. */
+  readonly repeatsOnRequest?: boolean;
   /** Changes the project before anything is generated. */
   readonly prepare?: (root: string, database: Target) => void | Promise<void>;
   /** Changes it before its container is built. */
@@ -84,6 +86,7 @@ export class Shop {
     shop.allow();
     if (dialect !== 'sqlite' && recovers !== true)
       await shop.outboxify('relay', '--force', 'no scan needed', ...(flags?.relay ?? []), '--write');
+    if (options.repeatsOnRequest !== true) shop.removeRepeatList();
     finish?.(shop.root);
     mkdirSync(shop.file('.'), { recursive: true });
     if (migrates === true) {
@@ -100,6 +103,12 @@ export class Shop {
       `(new Doctrine\\ORM\\Tools\\SchemaTool($this->em))->createSchema($this->em->getMetadataFactory()->getAllMetadata());`,
     );
     return shop;
+  }
+
+  removeRepeatList(): void {
+    const file = path.join(this.root, 'src/Outbox/RecoverySettings.php');
+    if (!existsSync(file)) return;
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^.*const REPEAT[^;]*;.*\n/m, ''));
   }
 
   /** Empties the tables and forgets what was sent. */
