@@ -58,6 +58,19 @@ test('a worker is found wherever it is made', () => {
   expect(scanShapes(shapes)).toEqual(expected(shapes, (name) => `src/${name}.ts`));
 });
 
+test('each queue of a shared function or wrapper is listed', () => {
+  const shared = `const run = ${work}; new Worker('a', run); new Worker('b', run);`;
+  const wrapped = `function follow(name, run) { new Worker(name, (job) => run(job)); }
+follow('c', ${work}); follow('d', library.first); follow('e', library.second);`;
+  expect(scanShapes({ shared, wrapped })).toEqual([
+    'a src/shared.ts',
+    'b src/shared.ts',
+    'c src/wrapped.ts',
+    'd unread',
+    'e unread',
+  ]);
+});
+
 test('a path leads to the source of its processor', () => {
   const shapes = combine(subscriptions, [
     "path.join(__dirname, 'jobs', '%.js')",
@@ -109,6 +122,30 @@ exports.join = async function join(id) {
   expect(await findObstacles()).toEqual([]);
   await run('inbox', 'mails', '--undo', '--write');
   expect(read('src/worker.js')).toBe(worker);
+});
+
+test('a worker loads a pool that a factory joins, and its wrapper stays as it is if it passes the message', async () => {
+  const { run, write } = await inboxProject({
+    'src/mail.js': `const amqp = require('amqplib');
+async function follow(handle) {
+  const channel = await (await amqp.connect('amqp://broker')).createChannel();
+  channel.consume('mails', (msg) => handle(JSON.parse(msg.content), msg), { noAck: true });
+}
+follow(async (body, raw) => { await fetch(body.url); });
+`,
+  });
+  write(
+    'src/db.js',
+    `const { Pool } = require('pg');
+const { joinPool } = require('./outbox');
+const connect = () => joinPool(new Pool());
+exports.pool = globalThis.pool ?? connect();
+`,
+  );
+  const { patch } = await run('inbox', 'mails');
+  expect(patch).toMatch(/^\+require\('\.\/db/m);
+  expect(patch).toMatch(/skipDuplicates\('[\w.]+', raw,/);
+  expect(patch).not.toContain('fromMessage');
 });
 
 const yard = `import { Worker } from 'bullmq';

@@ -42,9 +42,11 @@ export function noteSubscribers(
   const emitter = emitterOf(state, receiver);
   if (callback.length === 0) return noteSource(state, frame, call, destination);
   const isStream = destination.length === 0 && state.catalog.isInProcess(bus); // a subject: the instance itself is the destination
+  // A channel's target is the address of its broker, which says nothing about a computed queue.
+  const target = destination.length > 0 && receiver.target?.includes('://') === true ? null : receiver.target;
   const named = isStream
     ? (emitter[0] ?? null)
-    : (textOf(call, destination) ?? classAt(state, call, destination) ?? receiver.target ?? null);
+    : (textOf(call, destination) ?? classAt(state, call, destination) ?? target ?? null);
   const given = [
     ...(isStream ? operatorCallbacks(state, frame, call) : []),
     ...callback.flatMap((path) => alternatives(argument(call, path))),
@@ -315,7 +317,7 @@ export function noteLoop(state: InterpreterState, frame: Frame, over: Value): vo
 
 /**
  * Records a subscriber, preferring the run that knows its destination or more of its captured variables.
- * On an in-process bus, one function may listen to several events.
+ * One function may listen to several events or queues.
  */
 function recordSubscriber(state: InterpreterState, subscriber: CallbackSubscriber): void {
   const { value, bus, destination, emitter } = subscriber;
@@ -328,7 +330,12 @@ function recordSubscriber(state: InterpreterState, subscriber: CallbackSubscribe
     first.destination === null ||
     destination === null ||
     (first.destination === destination && mayBeSameEmitter(first.emitter, emitter));
-  const key = isSame || !state.catalog.isInProcess(bus) ? baseKey : `${baseKey}#${destination}@${emitter[0] ?? ''}`;
+  const isOtherQueue =
+    first?.destination !== destination && ![first?.destination, destination].some((each) => each?.includes('${}'));
+  const key =
+    isSame || !(state.catalog.isInProcess(bus) || isOtherQueue)
+      ? baseKey
+      : `${baseKey}#${destination}@${emitter[0] ?? ''}`;
   const known = busState(state).subscribers.get(key);
   const keepsKnown =
     known !== undefined &&

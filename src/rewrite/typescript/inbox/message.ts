@@ -139,7 +139,7 @@ function indexOfMessage({ bus }: Subscriber, fn: FunctionNode): number {
 function fromWrapper(tools: Tools, subscriber: Subscriber, fn: FunctionNode): string | null {
   const { via, name } = subscriber;
   const call = via === undefined ? null : tools.code.callAt(via);
-  const index = call?.arguments.findIndex((each) => findSource(each, call) !== null) ?? -1;
+  const index = call === null ? -1 : indexOfPassedMessage(call, fn);
   const message = call?.arguments[index];
   if (call !== null && message !== undefined && isRepeatedFor(call, message)) {
     tools.verdict.refuse(
@@ -159,6 +159,16 @@ function fromWrapper(tools: Tools, subscriber: Subscriber, fn: FunctionNode): st
     `${wrapper} gives '${name}' only a part of the message, which has no eventId. Pass the whole message as a further argument.`,
   );
   return null;
+}
+
+/** Prefers the client's own message if the subscriber takes it, because the wrapper then needs no edit. */
+function indexOfPassedMessage(call: ts.CallExpression, fn: FunctionNode): number {
+  const sources = call.arguments.map((each) => findSource(each, call));
+  const first = sources.findIndex((each) => each !== null);
+  const source = sources[first];
+  const whole = source == null ? -1 : call.arguments.findIndex((each) => each.getText() === nameOfSource(source));
+  const parameter = fn.parameters[whole];
+  return parameter !== undefined && ts.isIdentifier(parameter.name) ? whole : first;
 }
 
 /** Turns the parsed body that a wrapper passes on into `fromMessage(message, body)`, since the id may be in a header. */

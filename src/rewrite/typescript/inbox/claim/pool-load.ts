@@ -4,7 +4,7 @@
  */
 import { note } from '../../../../core/note.js';
 import { ts } from '../../../../core/typescript.js';
-import { enclosingFunction } from '../../../../editing/ast.js';
+import { callsIn, enclosingFunction } from '../../../../editing/ast.js';
 import type { Verdict } from '../../../engine/verdict.js';
 import type { ScopeEdits } from '../../shared/edits/scope-edits.js';
 import type { Code } from '../../shared/trace/code.js';
@@ -42,7 +42,7 @@ export function loadPool({ code: own, fn, subscriber }: Work, edits: ScopeEdits,
   if (entry === undefined) return;
   const isLoadable = (join: ts.Node): boolean =>
     ts.isCallExpression(join.parent) &&
-    enclosingFunction(join) === null &&
+    runsAtLoad(join) &&
     !loaders.has(fileOf(join)) &&
     onlyDeclares(join.getSourceFile());
   const join = CONNECTS_ON_DEMAND.test(code.context.service.orm ?? '') ? joins.find(isLoadable) : undefined;
@@ -61,6 +61,16 @@ export function loadPool({ code: own, fn, subscriber }: Work, edits: ScopeEdits,
   }
   const text = `'${entry}' loads '${subscriber.name}', but not the call of 'joinPool'. If it runs as a process of its own, connect to the database and call 'joinPool' there too. Until then no duplicate is skipped, and an error is logged.`;
   verdict.notes.add(note('warning', text));
+}
+
+/** True at the top of a module, and in a factory that is called there: `const db = cached ?? createClient()`. */
+function runsAtLoad(node: ts.Node): boolean {
+  const fn = enclosingFunction(node);
+  if (fn === null) return true;
+  const name = ts.getNameOfDeclaration(fn)?.getText();
+  return callsIn(fn.getSourceFile()).some(
+    (call) => enclosingFunction(call) === null && call.expression.getText() === name,
+  );
 }
 
 /** Whether loading a module starts nothing, such as a server or a migration. Listeners and the join do not count. */

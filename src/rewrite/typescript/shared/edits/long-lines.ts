@@ -103,6 +103,8 @@ function itemsOf(list: List): ts.NodeArray<ts.Node> {
 
 /** False for an empty list, one with holes, and one with a comment, which would be lost. */
 function canBreak(list: List): boolean {
+  // Three lines for Kafka's `{ message }` would hide the callback that follows it.
+  if (list.getText() === '{ message }' && list.parent.getText().startsWith('skipDuplicates(')) return false;
   const items = itemsOf(list);
   return items.length > 0 && !items.some(ts.isOmittedExpression) && !list.getText().includes('/*');
 }
