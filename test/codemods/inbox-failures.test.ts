@@ -158,7 +158,8 @@ export class Refunds {
   static worker = new Worker('refunds', logged(async () => { ${save} await fetch('https://bank.invalid'); }));
 }`);
   expect((await run('inbox', '--transaction', 'bills')).reasons).toMatchObject([
-    { message: expect.stringContaining('the inbox would run it, too') },
+    { message: expect.stringContaining('may be subscribed several times') },
+    { message: expect.stringContaining('https://bank.invalid') },
   ]);
 });
 
