@@ -413,6 +413,7 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
       });
 
       it('repeats every message with the settings of an earlier relay, also after `relay` has run again', async () => {
+        await shop.outboxify('relay', '--write');
         shop.removeRepeatList();
         await shop.outboxify('relay', '--force', 'no scan needed', '--write');
         await shop.run(`${scoped}(new OrderPlaced(1)); $this->store(new OrderPlaced(2));`);
