@@ -14,7 +14,9 @@ const cli = fileURLToPath(new URL('../bin/outboxify.js', import.meta.url));
 /** Runs `migration outbox` or `migration inbox`, again with each flag that it asks for. */
 export function setUp(workspace, service, role, flags = []) {
   const named = service === null ? [] : ['--service', service.name];
-  const { outcome, reasons = [] } = JSON.parse(run(workspace.root, 'migration', role, '--write', ...named, ...flags) || '{}');
+  const { outcome, reasons = [] } = JSON.parse(
+    run(workspace.root, 'migration', role, '--write', ...named, ...flags) || '{}',
+  );
   const [{ code = '', message = '' } = {}] = outcome === 'refused' ? reasons : [];
   const [flag, value] =
     code === 'unknown-database'
@@ -29,13 +31,21 @@ function findDatabase(workspace, service) {
   const names = workspace
     .files()
     .filter((file) => /\.ya?ml$|(?:^|\/)\.env[\w.-]*$/.test(file))
-    .flatMap((file) => (workspace.read(file) ?? '').match(/(?<=image: *\S*)(?:postgres|mysql|mariadb)|(?:postgres|mysql|mariadb)(?=(?:ql)?:\/\/)/g) ?? []);
+    .flatMap(
+      (file) =>
+        (workspace.read(file) ?? '').match(
+          /(?<=image: *\S*)(?:postgres|mysql|mariadb)|(?:postgres|mysql|mariadb)(?=(?:ql)?:\/\/)/g,
+        ) ?? [],
+    );
   if (service?.database === 'mysql') return names.includes('mariadb') ? 'mariadb' : 'mysql';
   return new Set(names).size === 1 ? names[0].replace('postgres', 'postgresql') : undefined;
 }
 
 function run(folder, ...args) {
-  return spawnSync(process.execPath, [cli, ...args, '--cwd', folder, '--format', 'json'], { encoding: 'utf8', maxBuffer: 2 ** 28 }).stdout;
+  return spawnSync(process.execPath, [cli, ...args, '--cwd', folder, '--format', 'json'], {
+    encoding: 'utf8',
+    maxBuffer: 2 ** 28,
+  }).stdout;
 }
 
 export function open(folder) {

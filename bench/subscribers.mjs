@@ -1,88 +1,117 @@
-// Counts how many subscribers of real repositories get an inbox.
-//   npm run build && node bench/subscribers.mjs [--sample 3] [--patches <folder>] <checkout>...
-// Of each checkout it draws up to `--sample` broker subscribers that write, always the same ones. It works on a copy.
-// A subscriber counts if its inbox passes the verification, after `migration outbox` and `migration inbox` with their join.
-// Questions get their first choice.
+// Counts how many labelled subscribers of real repositories the scan finds, and how many get an inbox with no question.
+//   npm run build && node bench/subscribers.mjs [--sample 40] [--patches <folder>] <labels.json> <checkouts>
+// The labels are { "<owner>/<name>": { "commit": "…", "subscribers": ["<file>:<line>"] } }, and each repository is
+// checked out in <checkouts>/<owner>+<name>. The commands run on a copy, and none of its code runs.
 import { createHash } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { withHandlerPackages } from '../dist/src/rewrite/engine/handler-packages.js';
-import { prepareInbox } from '../dist/src/rewrite/execute.js';
-import { toPatch } from '../dist/src/workspace/patch.js';
+import { keepingAnalyses } from '../dist/src/analysis/recent.js';
+import { runCommandLine } from '../dist/src/cli/main.js';
 import { serviceOf } from '../dist/src/workspace/services.js';
 import { open, setUp } from './set-up.mjs';
 
-const options = { sample: { type: 'string', default: '3' }, patches: { type: 'string' } };
-const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
-const missing = checkouts.find((folder) => !existsSync(folder));
-if (checkouts.length === 0 || missing !== undefined || !/^[1-9]\d*$/.test(values.sample)) {
-  console.error(`${missing === undefined ? '' : `There is no folder '${missing}'. `}Usage: node bench/subscribers.mjs [--sample 3] [--patches <folder>] <checkout>...`);
-  process.exit(2);
-}
+/** A label is the line of the function, or of a subscribing call or short decorator just above it. */
+const LINE_TOLERANCE = 3;
 
-const outcomes = [];
-for (const folder of checkouts) {
+const options = { sample: { type: 'string', default: '40' }, patches: { type: 'string' } };
+const { values, positionals } = parseArgs({ options, allowPositionals: true });
+const [labelFile, checkouts] = positionals;
+if (positionals.length !== 2 || !/^[1-9]\d*$/.test(values.sample))
+  fail('Usage: node bench/subscribers.mjs [--sample 40] [--patches <folder>] <labels.json> <checkouts>');
+if (!existsSync(labelFile)) fail(`There is no file '${labelFile}'.`);
+const labels = JSON.parse(readFileSync(labelFile, 'utf8'));
+const folderOf = (repository) => path.join(checkouts, repository.replace('/', '+'));
+for (const [repository, { commit }] of Object.entries(labels))
+  if (!existsSync(folderOf(repository))) fail(`Check out ${repository} at ${commit} in '${folderOf(repository)}'.`);
+
+const drawn = draw();
+const results = [];
+for (const repository of Object.keys(labels)) {
   const copy = mkdtempSync(path.join(tmpdir(), 'outboxify-inbox-'));
   try {
-    cpSync(folder, copy, { recursive: true, verbatimSymlinks: true });
-    await measure(copy, path.basename(path.resolve(folder)));
-  } catch (error) {
-    console.log(`crash\t${folder}\t${error.stack}`);
-    outcomes.push('crash');
+    cpSync(folderOf(repository), copy, { recursive: true, verbatimSymlinks: true });
+    await keepingAnalyses(() => measure(copy, repository));
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }
 }
-const counts = {};
-for (const outcome of outcomes) counts[outcome] = (counts[outcome] ?? 0) + 1;
-const { automatic = 0, asks = 0 } = counts;
-const share = (count) => (count / Math.max(outcomes.length, 1)).toFixed(2);
-console.log(JSON.stringify({ subscribers: outcomes.length, automatic: share(automatic), withAnswers: share(automatic + asks), counts }));
+console.log(JSON.stringify({ subscribers: results.length, outcomes: tally('outcome'), addedLines: tally('added') }));
 
-async function measure(copy, repository) {
-  const drawn = drawAndSetUp(copy);
-  const input = drawn.length === 0 ? null : open(copy);
-  for (const { file, line, bus, index, wasAsked } of drawn) {
-    const subscriber = input.analysis.result.subscribers.filter((each) => each.file === file)[index];
-    const { outcome, detail, changes } = await attempt(input, subscriber, {});
-    const name = `${repository} ${file}:${line}`;
-    outcomes.push(outcome === 'automatic' && wasAsked ? 'asks' : outcome);
-    console.log(`${outcomes.at(-1)}\t${name} (${bus})\t${detail}`);
-    if (values.patches === undefined || changes.length === 0) continue;
-    mkdirSync(values.patches, { recursive: true });
-    writeFileSync(path.join(values.patches, `${name.replace(/[^\w.-]+/g, '_')}.patch`), toPatch(changes));
+function fail(message) {
+  console.error(message);
+  process.exit(2);
+}
+
+function tally(field) {
+  const counts = {};
+  for (const { [field]: value } of results) if (value !== undefined) counts[value] = (counts[value] ?? 0) + 1;
+  return counts;
+}
+
+/** Takes one subscriber of each repository in turn, in the order of their hashes. */
+function draw() {
+  const hash = (place) => createHash('sha256').update(place).digest('hex');
+  return Object.entries(labels)
+    .flatMap(([repository, { subscribers }]) =>
+      subscribers
+        .toSorted((a, b) => hash(a).localeCompare(hash(b)))
+        .map((place, turn) => ({ repository, place, turn })),
+    )
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, Number(values.sample));
+}
+
+/** Runs a command in this process, which saves loading the compiler each time. Returns its output. */
+async function run(folder, ...args) {
+  const { write } = process.stdout;
+  const chunks = [];
+  process.stdout.write = (chunk) => chunks.push(chunk) > 0;
+  try {
+    await runCommandLine([process.execPath, 'outboxify', ...args, '--cwd', folder, '--format', 'json']);
+    return chunks.join('');
+  } finally {
+    process.stdout.write = write;
   }
 }
 
-/** The join moves lines, so each subscriber comes with its index in its file. */
-function drawAndSetUp(copy) {
+async function measure(copy, repository) {
+  await run(copy, 'init');
   const { workspace, config, analysis } = open(copy);
-  const { subscribers } = analysis.result;
-  const services = withHandlerPackages(workspace, config.services, analysis);
-  const asked = new Map();
-  return draw(subscribers).map((subscriber) => {
-    const service = serviceOf(services, subscriber.file);
-    if (!asked.has(service)) asked.set(service, ['outbox', 'inbox'].map((role) => setUp(workspace, service, role).wasAsked).includes(true));
-    const index = subscribers.filter(({ file }) => file === subscriber.file).indexOf(subscriber);
-    return { ...subscriber, index, wasAsked: asked.get(service) };
-  });
+  const before = analysis.result.subscribers;
+  for (const service of new Set(before.map(({ file }) => serviceOf(config.services, file)))) {
+    const { wasAsked, refusal } = setUp(workspace, service, 'inbox');
+    if (wasAsked || refusal !== '') console.log(`set-up\t${repository}\t${refusal || 'needs --database'}`);
+  }
+  // The set-up moves lines, so a subscriber is found again by its position in its file.
+  const after = JSON.parse(await run(copy, 'scan')).subscribers;
+  for (const { place } of drawn.filter((each) => each.repository === repository)) {
+    const [file, line] = place.split(':');
+    const inFile = (all) => all.filter((each) => each.file === file);
+    const index = inFile(before).findIndex((each) => Math.abs(each.line - Number(line)) <= LINE_TOLERANCE);
+    const result = await attempt(copy, inFile(after)[index]);
+    results.push(result);
+    console.log(`${result.outcome}\t${repository} ${place}\t${result.detail ?? ''}`);
+    if (values.patches === undefined || result.patch === undefined) continue;
+    mkdirSync(values.patches, { recursive: true });
+    writeFileSync(path.join(values.patches, `${repository} ${place}.patch`.replace(/[^\w.-]+/g, '_')), result.patch);
+  }
 }
 
-function draw(subscribers) {
-  const hash = ({ file, line }) => createHash('sha256').update(`${file} ${line}`).digest('hex');
-  const distinct = new Map(subscribers.filter(({ writes, inbox }) => writes && !inbox).map((each) => [hash(each), each]));
-  return [...distinct].sort(([a], [b]) => a.localeCompare(b)).slice(0, Number(values.sample)).map(([, each]) => each);
-}
-
-async function attempt(input, subscriber, answers) {
-  if (subscriber === undefined) return { outcome: 'lost-by-set-up', detail: '', changes: [] };
-  const { changes, reasons, questions = [] } = await prepareInbox(input, subscriber, { answers });
-  const kinds = Object.keys(answers).map((id) => id.split(':')[0]);
-  if (changes.length > 0) return { outcome: kinds.length === 0 ? 'automatic' : 'asks', detail: kinds.join(' '), changes };
-  const reason = reasons.find(({ code }) => code !== 'unanswered');
-  if (reason !== undefined) return { outcome: reason.code, detail: reason.message, changes };
-  if (questions.every(({ id }) => id in answers)) return { outcome: 'unanswerable', detail: questions[0]?.id ?? '', changes };
-  return attempt(input, subscriber, { ...answers, ...Object.fromEntries(questions.map(({ id, choices }) => [id, choices[0].value])) });
+async function attempt(copy, subscriber) {
+  if (subscriber === undefined) return { outcome: 'not-found' };
+  if (subscriber.unread !== undefined) return { outcome: 'unread', detail: subscriber.unread };
+  const output = await run(copy, 'inbox', `${subscriber.file}:${subscriber.line}`);
+  const { patch, questions = [], reasons = [], notes = [] } = JSON.parse(output || '{}');
+  if (questions.length > 0) return { outcome: 'asks', detail: questions.map(({ id }) => id).join(' ') };
+  if (reasons.length > 0 || !patch) return { outcome: 'refused', detail: reasons[0]?.message ?? output };
+  const code = patch
+    .split(/^(?=diff --git )/m)
+    .filter((each) => !each.split('\n')[0].includes('.outboxify/'))
+    .join('');
+  const count = (pattern) => code.match(pattern)?.length ?? 0;
+  const added = count(/^\+(?!\+\+)/gm) - count(/^-(?!--)/gm);
+  const claim = notes.some((note) => note.includes("not the call of 'joinPool'")) ? 'claim-with-pool-warning' : 'claim';
+  return { outcome: code.includes('skipDuplicates(') ? claim : 'transaction', added, detail: `+${added}`, patch: code };
 }
