@@ -148,6 +148,15 @@ exports.pool = globalThis.pool ?? connect();
   expect(patch).not.toContain('fromMessage');
 });
 
+test('a pool whose class is taken from a default import is joined, so its worker gets a claim', async () => {
+  const { run } = await inboxProject({
+    'tsconfig.json': '{}',
+    'src/db.ts': "import pg from 'pg';\nconst { Pool } = pg;\nexport const pool = new Pool();\n",
+    'src/mail.ts': `import { Worker } from 'bullmq';\nnew Worker('mails', ${work});\n`,
+  });
+  expect((await run('inbox', 'mails')).patch).toContain('skipDuplicates(');
+});
+
 const yard = `import { Worker } from 'bullmq';
 import { pool } from './db';
 

@@ -175,6 +175,13 @@ export function packageExportOf(
   if (imported !== null && 'package' in imported)
     return { module: imported.package, name: (imported.exported ?? imported.name).replace('*', 'default') };
   const declaration = findVariable(node, node.text);
+  if (declaration !== null && ts.isBindingElement(declaration) && ts.isObjectBindingPattern(declaration.parent)) {
+    // An ES module takes a CommonJS package apart: `const { Pool } = pg`.
+    const whole = declaration.parent.parent.initializer;
+    const object = whole !== undefined && whole.end < node.pos ? packageExportOf(code, whole) : null;
+    if (object?.name !== 'default') return null;
+    return { module: object.module, name: declaration.propertyName?.getText() ?? node.text };
+  }
   const alias = declaration !== null && ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
   if (alias !== undefined && alias.end < node.pos) return packageExportOf(code, alias);
   return null;
