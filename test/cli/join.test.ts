@@ -292,7 +292,7 @@ export class Parcels {
   });
 
   it('is refused where only the explicit form would fit', async () => {
-    expect(await inbox("'SERIALIZABLE', ")).toMatchObject({ outcome: 'refused' });
+    expect(await inbox("'SERIALIZABLE', ", '--transaction')).toMatchObject({ outcome: 'refused' });
     expect((await inbox("'SERIALIZABLE', ", '--form', 'explicit')).patch).toContain('await isFirstDelivery(');
   });
 });
