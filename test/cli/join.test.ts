@@ -284,7 +284,7 @@ export class Parcels {
       'src/parcels.ts': subscriber(isolation),
     });
     await run('migration', 'inbox', '--tool', 'sql', '--database', 'postgresql', '--write', ...flags);
-    return run('inbox', 'Parcels.onPaid');
+    return run('inbox', 'Parcels.onPaid', '--transaction');
   }
 
   it('is a scope, although the explicit form would fit', async () => {
@@ -292,7 +292,7 @@ export class Parcels {
   });
 
   it('is refused where only the explicit form would fit', async () => {
-    expect(await inbox("'SERIALIZABLE', ", '--transaction')).toMatchObject({ outcome: 'refused' });
+    expect(await inbox("'SERIALIZABLE', ")).toMatchObject({ outcome: 'refused' });
     expect((await inbox("'SERIALIZABLE', ", '--form', 'explicit')).patch).toContain('await isFirstDelivery(');
   });
 });
