@@ -141,7 +141,7 @@ export function detectMigrationDirectory(workspace: Workspace, root: string): De
     (other) => other.folder !== null && other.database === connection?.database,
   );
   return shared === undefined
-    ? { value: null, guess: 'no data source names a folder of migrations, so add this one to yours' }
+    ? { value: null, guess: 'no folder of migrations could be read from a data source, so add this one to yours' }
     : { value: shared.folder, guess: `only '${shared.file}', outside the service, names a folder` };
 }
 

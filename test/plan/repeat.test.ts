@@ -96,3 +96,13 @@ it('lets a relay without the list repeat everything, with its gate, until --no-r
   expect([await repeated(), readParts()]).toEqual([[], expect.stringMatching(/on-request[^]*defaultOrder/)]);
   expect(await run('rewrite retire --to dual-publish --write')).toMatchObject({ outcome: 'written' });
 });
+
+it('ends a trial whose event an undo brings back to a subscriber without an inbox', async () => {
+  const { cwd, run, repeated } = await startService();
+  for (const line of ['relay --inside --repeat', 'rewrite settle --to outbox-only']) await run(`${line} --write`);
+  expect(JSON.stringify(await run('rewrite settle --undo'))).not.toContain('no longer repeats');
+  const [{ file }] = (await run('scan')).subscribers;
+  editFile(cwd, file, (text) => text.replace('outboxify-idempotent: ', ''));
+  expect(await run('rewrite settle --undo --write')).toMatchObject({ outcome: 'written' });
+  expect(await repeated()).toEqual([]);
+});

@@ -24,6 +24,7 @@ import { noteLines } from './notes.js';
 import { branchInFlight, branchOff, saveDraft, withInterrupt, type Delivered } from './stack.js';
 import { findPendingBranches } from '../git/pending.js';
 import { describeRemovedRoutes } from './removed-routes.js';
+import { endUnsafeTrials } from './repeated.js';
 import { removedConsumerNotes } from './earlier-consumer.js';
 
 /** Prints the patch of one rewrite, or writes and commits it as the flags say. */
@@ -70,14 +71,15 @@ export async function undoChange(
   if (verification.reasons.length > 0)
     return report(context, options, { outcome: refused(verification.reasons), notes: [] });
   const writes = options.write === true || wantsCommit(options);
+  const undo = await endUnsafeTrials(context, plan.changes);
   const changes = [
-    ...(await formatUndoRecords(context.workspace, plan.changes)),
+    ...(await formatUndoRecords(context.workspace, undo.changes)),
     ...(writes ? recordSupportFiles(context, plan.changes) : []),
   ];
-  const unsent = describeRemovedRoutes(context, plan.changes);
-  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record, unsent));
+  const tasks = [...describeRemovedRoutes(context, plan.changes), ...undo.notes];
+  const { outcome, notes: gitNotes } = await applyChanges(context.cwd, options, changes, undoSummary(record, tasks));
   const notes = typeNotes(verification.typesChecked, changes);
-  notes.push(...unsent.map((text) => note('task', text)));
+  notes.push(...tasks.map((text) => note('task', text)));
   if (record.stage === 'inbox')
     notes.push(
       note('task', `'${record.name}' no longer drops duplicates. Do not deploy this while a relay repeats its events.`),
@@ -86,7 +88,7 @@ export async function undoChange(
   if (plan.kept.length > 0)
     notes.push(
       toNote(
-        `Some edits stay in ${plan.kept.join(', ')}, because other rewrites need them. Undoing the last of those removes them, except a route that the relay lists: stored rows may still need it.`,
+        `Some edits stay in ${plan.kept.join(', ')}, because other rewrites, inboxes or the relay need them. Undoing the last of those removes them, except a route that the relay lists: stored rows may still need it.`,
       ),
     );
   notes.push(...(plan.notes ?? []).map(toNote), ...gitNotes);

@@ -4,14 +4,15 @@ import { invocation, shellWord } from '../../core/invocation.js';
 import { note } from '../../core/note.js';
 import type { ServiceConfig } from '../../core/config.js';
 import { readServiceRecovery } from '../../generate/relay/service-recovery.js';
-import { readRepeat } from '../../generate/relay/settings.js';
+import { planRelaySettings, readRepeat } from '../../generate/relay/settings.js';
 import { isRepeated, listServiceCopies, needsKnownSubscriber } from '../../plan/copies.js';
 import { hasConnector } from '../../plan/connector.js';
 import { hasRelay, serviceFacts } from '../../plan/facts.js';
 import { findMissingInboxes, findUnknownSubscribers } from '../../plan/repeat-gate.js';
 import type { Prepared } from '../../rewrite/execute.js';
-import { withChanges } from '../../workspace/changes.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import { resolveServices, serviceOf } from '../../workspace/services.js';
+import type { Change } from '../../workspace/sink.js';
 import type { Workspace } from '../../workspace/workspace.js';
 import type { CommandContext } from '../context.js';
 import { projectFacts } from '../facts.js';
@@ -54,6 +55,37 @@ export function checkAgainstRepeats(
     ...reasons.map(({ message }) => `Before this goes live: ${message}`),
   ];
   return { ...prepared, followUps: [...notes.map((text) => note('deploy', text)), ...prepared.followUps] };
+}
+
+/** An undo is never refused for that gate. Instead, it ends the trial of each event that would reach a subscriber without an inbox. */
+export async function endUnsafeTrials(
+  context: CommandContext,
+  changes: readonly Change[],
+): Promise<{ readonly changes: readonly Change[]; readonly notes: readonly string[] }> {
+  const workspace = withChanges(context.workspace, changes);
+  const result = { changes, notes: [] as string[] };
+  if (!resolveServices(workspace, context.config).some((each) => repeatsAny(workspace, each))) return result;
+  const facts = projectFacts({ ...context, workspace }, analyseState('proposed', workspace, context.config));
+  for (const service of facts.services.filter(({ config }) => repeatsAny(workspace, config))) {
+    const { config, recovery, repeat: listed } = service;
+    const unsafe = listServiceCopies(service, facts).filter(
+      (copy) => isRepeated(copy, service) && findMissingInboxes([copy], facts).length > 0,
+    );
+    const isSafe = (entry: string): boolean =>
+      !unsafe.some((copy) => isRepeated(copy, { repeat: [entry], recovery: null }));
+    const repeat = listed === 'all' ? listed : listed.filter(isSafe);
+    const left = unsafe.filter((copy) => isRepeated(copy, { repeat, recovery }));
+    const ended = unsafe.filter((copy) => !left.includes(copy)).map(({ name }) => `'${name}'`);
+    result.notes.push(...findMissingInboxes(left, facts).map(({ message }) => `Before this goes live: ${message}`));
+    if (ended.length === 0) continue;
+    const relay = recovery?.relay === 'inside' ? 'inside' : 'process';
+    const settings = await planRelaySettings(withChanges(context.workspace, result.changes), config, { relay, repeat });
+    result.changes = chain(result.changes, settings);
+    result.notes.push(
+      `The relay no longer repeats ${ended.join(', ')}, because a subscriber has no inbox. Deploy '${config.name}' first.`,
+    );
+  }
+  return result;
 }
 
 function repeatsAny(workspace: Workspace, service: ServiceConfig): boolean {
