@@ -16,7 +16,7 @@ const likelyFile = /(?:data-?source|orm|database|db|connection|postgres|mysql|co
 const ormconfig = /(?:^|\/)ormconfig\.(?:[cm]?[jt]s|json)$/;
 const makesDataSource = /\bnew\s+DataSource\s*\(/;
 const opensConnection =
-  /new\s+DataSource\s*\(|TypeOrmModule\s*\.\s*forRoot|DataSourceOptions|TypeOrmOptionsFactory|TypeOrmModuleOptions|createConnection\s*\(/;
+  /new\s+DataSource\s*\(|TypeOrmModule\s*\.\s*forRoot|DataSourceOptions|(?:Postgres|Mysql)ConnectionOptions|TypeOrmOptionsFactory|TypeOrmModuleOptions|createConnection\s*\(/;
 
 /** Files of a service that open a database connection, by a textual look; none of the project's code is run. */
 export function readDataSourceTexts(workspace: Workspace, root: string): readonly DataSourceText[] {

@@ -206,6 +206,14 @@ const cases: readonly Case[] = [
     services: [{ database: 'mariadb', migrations: { tool: 'typeorm', directory: 'src/db/versions' } }],
   },
   {
+    name: "migrations in one driver's options",
+    files: {
+      'package.json': typeorm,
+      'src/db/config.ts': "const o: PostgresConnectionOptions = { type: 'postgres', migrations: ['src/steps/*.ts'] }",
+    },
+    services: [{ migrations: { tool: 'typeorm', directory: 'src/steps' } }],
+  },
+  {
     name: 'migrations in a template literal, and from the root',
     files: {
       'package.json': typeorm,
