@@ -38,6 +38,7 @@ import { chooseParts } from './parts.js';
 import { planPublishFirst } from './publish-first.js';
 import { endOf, startsOf, type Part } from './regions.js';
 import { refuseUseless } from './useless-scopes.js';
+import { findWriteConcernNotes } from './write-concerns.js';
 
 /**
  * Plans the quiet scopes of a handler. `gapId` is the id of the question that it asks if they leave a gap, or null if
@@ -92,6 +93,7 @@ export function planQuietly(
 
   const withIdInBody = findings.filter(({ publish }) => hasIdInBody(code.project, publish));
   if (verdict.reasons.length === 0) for (const note of bodyIdNotes(code, withIdInBody)) verdict.notes.add(note);
+  for (const note of findWriteConcernNotes(code)) verdict.notes.add(note);
   verdict.notes.add(() => describeUnchangedProtection(parts));
   const place = protection === 'gap' ? gapCalls[0] : describeLastWrites(weakestParts);
   const statement = place === undefined ? describeOtherGap(cause) : describeProtection(protection, place);

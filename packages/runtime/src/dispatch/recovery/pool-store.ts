@@ -1,4 +1,5 @@
 // Runs recovery's queries on a connection from the service's joined pool.
+import { checkPool } from '../../scope/connection/pool-check.js';
 import type { Pool } from '../../scope/connection/pool.js';
 import { runAlone, runUrgently } from '../../scope/connection/separate-connection.js';
 import * as rows from '../../store/recovery-rows.js';
@@ -17,7 +18,11 @@ export function openStore(pool: Pool, findPatience: () => number | null = (): nu
     return results[results.length - 1] as T;
   };
   return {
-    survey: (selection) => run((handle) => learnPorts(() => rows.surveyRows(handle, selection))),
+    survey: (selection) =>
+      run(async (handle) => {
+        await checkPool(pool, handle);
+        return learnPorts(() => rows.surveyRows(handle, selection));
+      }),
     list: (search) => run((handle) => listInOrder(handle, search)),
     claim: (ids, dueAfterMs, holdMs) => run((handle) => rows.claimRows(handle, ids, dueAfterMs, holdMs), false),
     readPayloads: (ids) => run((handle) => rows.readPayloads(handle, ids)),

@@ -20,6 +20,8 @@ import type { Transaction } from './database.js';
 import { twinOf, watchSessions, written } from './twin-session.js';
 import type { SessionConnection, Twin } from './twin-session.js';
 import { findOlderClient, olderClients } from './versions.js';
+import { commitWith, findOwnConcern, isReplicated, mayWaitForCommit } from './write-concern.js';
+import type { WriteConcern } from './write-concern.js';
 
 type Method = (...args: unknown[]) => unknown;
 
@@ -165,7 +167,8 @@ function joinMethod(owner: object, name: string, findClient: (receiver: object) 
       return (isCount ? (propertyOf(this, 'countDocuments') as Method) : original).apply(this, given);
     };
     if (twin !== null) return runOnTwin(twin, call, sendWith);
-    return scope === null ? undefined : route({ ...call, scope }, sendWith);
+    const concern = reads.test(name) ? null : findOwnConcern(args[optionsIndexOf(name)], this, pool.database);
+    return scope === null ? undefined : route({ ...call, scope, concern }, sendWith);
   }
 }
 
@@ -245,6 +248,8 @@ interface Call {
   readonly name: string;
   readonly args: readonly unknown[];
   readonly collection: string;
+  /** The write's own, if it has one. */
+  readonly concern?: WriteConcern | null;
 }
 
 /** Returns the session of a call if that has a transaction. */
@@ -320,12 +325,14 @@ function isPlain(filter: unknown): boolean {
 }
 
 function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unknown> {
-  const { scope, name, args, collection } = call;
+  const { scope, name, args, collection, concern } = call;
   const isRead = reads.test(name);
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
   // A builder cannot be executed a second time, as a write is after a conflict.
-  const write: Statement = { kind: name.startsWith('execute') ? 'apart' : 'write' };
-  const statement: Statement = isRead ? { kind: 'read', mayAbort: !isLookup(call) } : write;
+  const isApart = name.startsWith('execute') || !mayWaitForCommit(concern ?? {});
+  const write: Statement = { kind: isApart ? 'apart' : 'write' };
+  const hasReadConcern = Boolean(propertyOf(args[optionsIndexOf(name)], 'readConcern'));
+  const statement: Statement = isRead ? { kind: 'read', mayAbort: hasReadConcern || !isLookup(call) } : write;
   return runInScope(call, statement, (session) => {
     if (!isRead) written.set(scope, new Set([collection]));
     return send(session === null ? [...args] : withSession(call, session));
@@ -365,7 +372,8 @@ async function runInScope(
 }
 
 /** A filter or a pipeline that was left out has to be spelled out before the options. */
-function withSession({ name, args }: Call, session: Transaction): unknown[] {
+function withSession({ scope, pool, name, args, concern }: Call, session: Transaction): unknown[] {
+  if (concern && (scope.isQuiet || isReplicated(concern))) commitWith(concern, session, pool.database);
   // Version 3 does not take a name for each method. Without one it follows the transaction's preference.
   const readPreference = olderClients.length > 0 ? undefined : 'primary';
   const all = withOptions(args, optionsIndexOf(name), { ...inTransaction, readPreference, session });

@@ -43,7 +43,7 @@ interface Command extends EventEmitter {
 export const client: Client<Raw> = {
   dialect: 'mysql',
   async query(raw, statement, values) {
-    const [answer] = await call(raw, 'query', [statement, values], takesPromises(raw));
+    const [answer] = await queryPlainly(raw, statement, values);
     const affected = Number(propertyOf(answer, 'affectedRows') ?? 0);
     return Array.isArray(answer) ? { rows: answer, affected: answer.length } : { rows: [], affected };
   },
@@ -96,6 +96,22 @@ export const client: Client<Raw> = {
     return standIn;
   },
 };
+
+const plainRows = { rowsAsArray: false, nestTables: false, typeCast: (_: unknown, next: () => unknown) => next() };
+
+/** Sends a statement of the runtime without the pool's own formats for values and rows. */
+function queryPlainly(raw: Raw, sql: string, values: readonly unknown[]): Promise<unknown[]> {
+  const config = Object(propertyOf(raw, 'config')) as Record<string, unknown>;
+  const { queryFormat, rowsAsArray, nestTables, typeCast = true } = config;
+  const hasOwnRows = Boolean(rowsAsArray || nestTables) || typeCast !== true;
+  // The driver formats a statement before `query` returns, and has no option for one statement.
+  if (queryFormat) config['queryFormat'] = undefined;
+  try {
+    return call(raw, 'query', [hasOwnRows ? { sql, ...plainRows } : sql, values], takesPromises(raw));
+  } finally {
+    if (queryFormat) config['queryFormat'] = queryFormat;
+  }
+}
 
 /** A pool's `query` hands its callback on inside a command, which would call back in the context of the socket. */
 function bindCommand(args: unknown[]): unknown[] {

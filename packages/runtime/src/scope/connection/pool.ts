@@ -137,6 +137,8 @@ export const limits = {
   patienceMs: 2_000,
   /** At its end, a scope waits for a transaction of its work until that has paused for this long. */
   openMs: 30_000,
+  /** The runtime gives up a statement of its own outside a scope, and its connection, after this long. */
+  statementMs: 30_000,
 };
 
 export function ignore(): void {

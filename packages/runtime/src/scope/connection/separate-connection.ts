@@ -61,12 +61,14 @@ export async function runUrgently(pool: Pool, work: Work, waitMs: number, isOneS
 
 async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatement: boolean): Promise<void> {
   const needsTransaction = pool.dialect === 'mysql' && !isOneStatement && connection.resumeTransaction?.() !== true;
-  let isBroken = true;
-  try {
+  const run = async (): Promise<void> => {
     if (needsTransaction) await connection.begin(await allowsReadCommitted(pool, connection));
     await work(connection.handle);
     if (needsTransaction) await connection.commit();
-    isBroken = false;
+  };
+  let isBroken = true;
+  try {
+    isBroken = !(await endsInTime(run(), limits.statementMs, false));
   } catch (error) {
     noteRefusedLevel(pool, error);
     // A missing table leaves the connection intact, and Knex logs each connection that it has to drop.
@@ -76,6 +78,7 @@ async function runOn(connection: Connection, pool: Pool, work: Work, isOneStatem
   } finally {
     connection.release(isBroken);
   }
+  if (isBroken) throw new Error(`The database gave no answer within ${limits.statementMs} ms.`);
 }
 
 /** Rejects if it takes too long: the caller may itself hold the last connection of the pool. */
@@ -85,10 +88,11 @@ export async function runAloneInTime(pool: Pool, work: Work): Promise<void> {
   if (isLate) throw new Error(`The database had no connection or no answer within ${limits.patienceMs} ms.`);
 }
 
-/** Resolves to false if a promise is still pending after that time. */
-export function endsInTime(promise: Promise<unknown>, waitMs = limits.patienceMs): Promise<boolean> {
+/** Resolves to false if a promise is still pending after that time. Only with `isRef` does the wait keep the process alive. */
+export function endsInTime(promise: Promise<unknown>, waitMs = limits.patienceMs, isRef = true): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(resolve, waitMs, false);
+    if (!isRef) timer.unref();
     void promise.then(() => resolve(true), reject).then(() => clearTimeout(timer));
   });
 }

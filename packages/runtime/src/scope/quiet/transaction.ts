@@ -11,6 +11,7 @@ import type { Traits } from '../connection/postgres-traits.js';
 import type { Work } from '../connection/separate-connection.js';
 import type { SharedConnection } from '../connection/shared-connection.js';
 import { nameOf } from '../state/scope.js';
+import { lockTimeout, withLockTimeout } from './lock-timeout.js';
 
 /** What a transaction needs of its scope. */
 export interface Committer {
@@ -265,7 +266,7 @@ export class QuietTransaction<Real extends Connection> {
     try {
       if (commitWith === null) {
         if (this.shared.pool.dialect === 'postgresql') await connection.sql?.control(first);
-        await last(handle);
+        await last(this.shared.pool.dialect === 'mysql' ? withLockTimeout(handle) : handle);
       } else {
         await commitWith([...first.map((text) => ({ text, values: [] as unknown[] })), ...statements]);
         this.shared.noteCommit();
@@ -286,18 +287,13 @@ export class QuietTransaction<Real extends Connection> {
     await shared.begin(() => connection.begin(isReadCommitted));
     try {
       if (shared.pool.dialect === 'postgresql') await connection.sql?.control([lockTimeout()]);
-      await shared.commit(work);
+      await shared.commit(shared.pool.dialect === 'mysql' ? (handle) => work(withLockTimeout(handle)) : work);
     } catch (error) {
       noteRefusedLevel(shared.pool, error);
       await shared.rollBack();
       throw error;
     }
   }
-}
-
-/** A locked outbox must not hold the handler up. No statement of the code follows in this transaction. */
-function lockTimeout(): string {
-  return `SET LOCAL lock_timeout = ${limits.patienceMs}`;
 }
 
 /** True for an answer of a MongoDB server. After any other error, nothing tells what has become of the command. */

@@ -5,6 +5,7 @@ import { settings } from '../../common/settings.js';
 import { collectionOf } from '../../orms/mongodb/database.js';
 import type { Transaction } from '../../orms/mongodb/database.js';
 import type { ClaimStore, InboxEntry, NotedKey } from '../shared/claim-store.js';
+import { readOptions } from './row-store.js';
 import type { InboxDocument } from './rows.js';
 
 const inboxOf = (handle: unknown) => collectionOf<InboxDocument>(handle as Transaction, settings.inbox);
@@ -35,8 +36,7 @@ export const claimStore: ClaimStore = {
       ageMs: { $toDouble: { $subtract: ['$$NOW', '$processed_at'] } },
     };
     const pipeline = [{ $match: { event_id: id, consumer } }, { $project: fields }];
-    const options = { readPreference: 'primary', readConcern: { level: 'local' } } as const;
-    const [entry] = await inboxOf(handle).aggregate<InboxEntry>(pipeline, options).toArray();
+    const [entry] = await inboxOf(handle).aggregate<InboxEntry>(pipeline, readOptions).toArray();
     return entry ?? null;
   },
   renew(handle, claim) {

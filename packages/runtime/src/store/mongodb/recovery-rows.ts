@@ -81,8 +81,8 @@ export async function claimRows(
   const lease = randomUUID();
   const taking = { lease, attempts: { $add: ['$attempts', 1] }, available_at: inMs(holdMs) };
   const free = { ...ofIds(ids), $expr: { $and: [isPending, isDue(dueAfterMs)] } };
-  // Wait for a majority, so that a failover cannot undo the claim after the send.
-  await documentsOf(session).updateMany(free, [{ $set: taking }], { writeConcern: { w: 'majority' } });
+  // It has the client's write concern, so that recovery works whenever the service's own writes do.
+  await documentsOf(session).updateMany(free, [{ $set: taking }]);
   const fields = {
     _id: 0,
     id: '$_id',

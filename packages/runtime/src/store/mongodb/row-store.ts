@@ -19,8 +19,18 @@ interface Documents {
 export const documentsOf = (session: Transaction): Documents =>
   collectionOf(session, settings.outbox) as unknown as Documents;
 
+/** Whatever the client's settings are, a read sees the last write, and gets plain numbers. */
+export const readOptions: object = {
+  readPreference: 'primary',
+  readConcern: { level: 'local' },
+  promoteLongs: true,
+  promoteValues: true,
+  useBigInt64: false,
+  raw: false,
+};
+
 export async function read<Row>(session: Transaction, pipeline: object[]): Promise<Row[]> {
-  return (await documentsOf(session).aggregate(pipeline, { readPreference: 'primary' }).toArray()) as Row[];
+  return (await documentsOf(session).aggregate(pipeline, readOptions).toArray()) as Row[];
 }
 
 /** All times that decide about a send are the database's. */
