@@ -1,10 +1,11 @@
 import type { Binding } from '../check/schema/connection.js';
 import { changeRows, type BatchOptions } from './batches.js';
 import { isUnconfirmed, sendNotes } from './figures.js';
+import { readMessageName, selectDelivery, type MessageName } from './message-name.js';
 import { fromUuid, placeholders, queryOne, toIso, toUuid, type OperatedTable } from './table.js';
 
 /** A message that the relay has given up. */
-export interface FailedMessage {
+export interface FailedMessage extends MessageName {
   readonly id: string;
   readonly type: string;
   readonly aggregateType: string;
@@ -22,19 +23,27 @@ export interface FailedSelection {
 
 /** The failed messages, oldest first; one more than `limit` is not read, so `hasMore` says whether there are others. */
 export async function listFailed(
-  { connection, name, words }: OperatedTable,
+  table: OperatedTable,
   { type, limit }: FailedSelection,
 ): Promise<{ readonly messages: readonly FailedMessage[]; readonly hasMore: boolean }> {
+  const { connection, name, words } = table;
   const rows = await connection.query<
-    Omit<FailedMessage, 'id' | 'occurredAt'> & { readonly id: unknown; readonly occurredAt: number }
+    Omit<FailedMessage, 'id' | 'occurredAt'> & {
+      readonly id: unknown;
+      readonly occurredAt: number;
+      readonly delivery: unknown;
+    }
   >(
-    `SELECT id, message_type AS type, aggregate_type AS "aggregateType", aggregate_id AS "aggregateId", ${words.milliseconds('occurred_at')} AS "occurredAt", attempts, last_error AS "lastError"
+    `SELECT id, message_type AS type, aggregate_type AS "aggregateType", aggregate_id AS "aggregateId", ${words.milliseconds('occurred_at')} AS "occurredAt", attempts, last_error AS "lastError", ${selectDelivery(table)}
       FROM ${name} WHERE status = 'failed'${type === null ? '' : ' AND message_type = ?'} ORDER BY occurred_at, id LIMIT ?`,
     [...(type === null ? [] : [type]), limit + 1],
   );
-  const messages = rows
-    .slice(0, limit)
-    .map((row) => ({ ...row, id: toUuid(row.id), occurredAt: toIso(row.occurredAt) }));
+  const messages = rows.slice(0, limit).map(({ delivery, ...row }) => ({
+    ...row,
+    ...readMessageName(delivery),
+    id: toUuid(row.id),
+    occurredAt: toIso(row.occurredAt),
+  }));
   return { messages, hasMore: rows.length > limit };
 }
 

@@ -1,7 +1,8 @@
+import { readMessageName, selectDelivery, type MessageName } from './message-name.js';
 import { fromUuid, toIso, toUuid, type OperatedTable } from './table.js';
 
 /** A row of the outbox, whole. Times are ISO. */
-export interface StoredMessage {
+export interface StoredMessage extends MessageName {
   readonly id: string;
   readonly type: string;
   readonly aggregateType: string;
@@ -28,20 +29,21 @@ export interface Receipt {
 /** The message of this id; null: the outbox has none. */
 export async function readMessage(table: OperatedTable, id: string): Promise<StoredMessage | null> {
   const { connection, name, words } = table;
-  const [row] = await connection.query<StoredMessage>(
+  const [found] = await connection.query<StoredMessage & { readonly delivery: unknown }>(
     `SELECT id, message_type AS type, aggregate_type AS "aggregateType", aggregate_id AS "aggregateId", status, attempts, last_error AS "lastError",
-      ${times(table, { occurred_at: 'occurredAt', available_at: 'availableAt', sent_at: 'sentAt' })}, ${words.text('payload')} AS payload FROM ${name} WHERE id = ?`,
+      ${times(table, { occurred_at: 'occurredAt', available_at: 'availableAt', sent_at: 'sentAt' })}, ${words.text('payload')} AS payload, ${selectDelivery(table)} FROM ${name} WHERE id = ?`,
     [fromUuid(table, id)],
   );
-  return row === undefined
-    ? null
-    : {
-        ...row,
-        id: toUuid(row.id),
-        occurredAt: toIso(row.occurredAt),
-        availableAt: toIso(row.availableAt),
-        sentAt: row.sentAt === null ? null : toIso(row.sentAt),
-      };
+  if (found === undefined) return null;
+  const { delivery, ...row } = found;
+  return {
+    ...row,
+    ...readMessageName(delivery),
+    id: toUuid(row.id),
+    occurredAt: toIso(row.occurredAt),
+    availableAt: toIso(row.availableAt),
+    sentAt: row.sentAt === null ? null : toIso(row.sentAt),
+  };
 }
 
 /** What the inbox knows of the message of this id, by consumer. */

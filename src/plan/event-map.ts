@@ -3,6 +3,7 @@ import { getOrMake } from '../core/memo.js';
 import type { EventMap, MapEvent, MapNode } from '../core/overview.js';
 import type { ProjectFacts } from './facts.js';
 import { eventOf, goesToExchange, type HandlerState } from './handlers.js';
+import { distinctEvents } from './named-events.js';
 import { isNamed, subscribersOf } from './subscriptions.js';
 
 const eventsPerHandler = 3;
@@ -12,12 +13,16 @@ const subscribersPerEvent = 3;
 export function audienceOf(
   event: string,
   facts: ProjectFacts,
+  job: string | null = null,
 ): { readonly all: readonly Subscriber[]; readonly named: readonly Subscriber[] } {
   const findings = facts.handlers.flatMap((handler) => handler.findings).filter((each) => eventOf(each) === event);
   const names = [event, ...findings.map(({ publish }) => publish.destination)];
   const reached = new Set(facts.handlers.flatMap((each) => (each.events.includes(event) ? each.subscribers : [])));
   const known = [...facts.subscribers, ...facts.externalSubscribers].filter((each) => reached.has(each));
-  const all = subscribersOf({ names, goesToExchange: findings.some(goesToExchange) }, known);
+  const all = subscribersOf(
+    { names, goesToExchange: findings.some(goesToExchange), jobs: job === null ? undefined : [job] },
+    known,
+  );
   return { all, named: all.filter((subscriber) => isNamed(names, subscriber)) };
 }
 
@@ -26,16 +31,21 @@ export function eventMapOf(facts: ProjectFacts, limit: number): EventMap {
   const { handlers } = facts;
   const isDone = ({ stage }: HandlerState): number => Number(stage === 'outbox-only');
   const chosen = [...handlers].sort((a, b) => isDone(a) - isDone(b)).slice(0, limit);
-  const events = [...new Set(chosen.flatMap((handler) => handler.events.slice(0, eventsPerHandler)))].slice(0, limit);
+  const events = distinctEvents(chosen.flatMap((handler) => handler.namedEvents.slice(0, eventsPerHandler))).slice(
+    0,
+    limit,
+  );
   const ids = new Map<Subscriber, string>();
   const idOf = (subscriber: Subscriber): string => getOrMake(ids, subscriber, () => `s${ids.size}`);
-  const mapped = events.map((event, index): MapEvent => ({
-    node: { id: `e${index}`, label: event, detail: '', state: 'event' },
-    publishers: chosen.flatMap((handler, at) => (handler.events.includes(event) ? handlerNode(handler, at) : [])),
-    subscribers: subscriberNodes(audienceOf(event, facts), { idOf, groupId: `g${index}` }),
+  const mapped = events.map(({ event, job, label }, index): MapEvent => ({
+    node: { id: `e${index}`, label, detail: '', state: 'event' },
+    publishers: chosen.flatMap((handler, at) =>
+      handler.namedEvents.some((each) => each.label === label) ? handlerNode(handler, at) : [],
+    ),
+    subscribers: subscriberNodes(audienceOf(event, facts, job), { idOf, groupId: `g${index}` }),
   }));
   const drawn = new Set(mapped.flatMap(({ publishers }) => publishers.map(({ id }) => id))).size;
-  const allEvents = new Set(handlers.flatMap((handler) => handler.events)).size;
+  const allEvents = distinctEvents(handlers.flatMap((handler) => handler.namedEvents)).length;
   const isComplete = drawn === handlers.length && events.length === allEvents;
   return {
     events: mapped,

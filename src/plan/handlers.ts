@@ -20,6 +20,7 @@ import { weakestOf } from '../core/protection.js';
 import type { ScanResult } from '../core/report.js';
 import { handlerSubject, labelOf } from '../core/subject.js';
 import { serviceOf } from '../workspace/services.js';
+import { distinctEvents, nameEvent, type NamedEvent } from './named-events.js';
 import { subscribersOf } from './subscriptions.js';
 
 /** A handler on its way, as the code shows it. */
@@ -36,6 +37,8 @@ export interface HandlerState {
   readonly kind: FindingKind | null;
   /** Names of its events, in the order of the code. */
   readonly events: readonly string[];
+  /** The same, with one entry for each job name. */
+  readonly namedEvents: readonly NamedEvent[];
   readonly subscribers: readonly Subscriber[];
   /** The types under which it stores events. They select its routes. */
   readonly storedTypes: readonly string[];
@@ -140,6 +143,13 @@ function toState({ handler, findings, stores }: Group, { result, services, named
     name,
     entry,
     events,
+    namedEvents: distinctEvents([
+      ...findings.flatMap((finding) => nameEvent(eventOf(finding), finding.publish.jobs)),
+      // With several types, the scan does not tell to which of them a stored job belongs.
+      ...stores.flatMap(({ destination, jobs }) =>
+        destination === null ? [] : nameEvent(destination, new Set(stored).size === 1 ? jobs : undefined),
+      ),
+    ]),
     findings,
     storedTypes: (result.stored ?? [])
       .filter(({ callers }) => callers.some((caller) => isWithin(caller, handler.span)))

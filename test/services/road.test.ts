@@ -89,9 +89,16 @@ it.skipIf(!postgres.available || !redis.available)(
     await run('rewrite markLate --to dual-publish --write');
     await deploy(1, { done: ['fine 1', 'slip 1'], rows: [direct, relayed], duplicates: [1] });
 
-    await run(`status --db ${database.url} --record`);
+    expect(await run(`status --db ${database.url} --record`)).toMatch(/markLate +loans#fine/);
     await run('rewrite lend --to outbox-only --write');
     const done = ['fine 1', 'fine 2', 'slip 1', 'slip 2'];
     await deploy(2, { done, rows: [direct, direct, relayed, relayed], duplicates: [0, 1] });
+
+    await database.query("UPDATE outbox SET status = 'failed'");
+    const [, id] = /(\S+) +loans#slip[^]*loans#fine/.exec(await run(`ops failed --db ${database.url}`));
+    expect(await run(`ops show ${id} --db ${database.url}`)).toContain('loans#slip');
+    expect(await run('scan --format html')).toMatch(
+      /<dt><code>loans#fine<.*?from <code>markLate<.*?to <code>chargeFine</,
+    );
   },
 );

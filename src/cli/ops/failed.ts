@@ -1,4 +1,5 @@
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { describeType } from '../../ops/message-name.js';
 import { printable } from '../../report/text.js';
 import type { OpsRun } from './index.js';
 
@@ -19,7 +20,7 @@ export async function runFailed({ context, options, database }: OpsRun): Promise
   if (messages.length === 0) out.print('No failed messages.');
   for (const message of messages) {
     out.print(
-      `${message.id}  ${printable(message.type)}  ${printable(message.aggregateType)} ${printable(message.aggregateId)}  ${message.occurredAt}  ${message.attempts} attempts`,
+      `${message.id}  ${printable(describeType(message))}  ${printable(message.aggregateType)} ${printable(message.aggregateId)}  ${message.occurredAt}  ${message.attempts} attempts`,
     );
     out.print(`  ${printable(message.lastError ?? 'no error was recorded')}`);
   }

@@ -1,5 +1,6 @@
 import { UsageError } from '../../core/errors.js';
 import { exitCode, type ExitCode } from '../../core/exit-code.js';
+import { describeType } from '../../ops/message-name.js';
 import { printable } from '../../report/text.js';
 import type { Receipt, StoredMessage } from '../../ops/show.js';
 import type { OpsRun } from './index.js';
@@ -63,7 +64,7 @@ function toText(message: StoredMessage | null, receipts: readonly Receipt[]): st
     message === null
       ? ['outbox    no row of it']
       : [
-          `event     ${message.id}  ${printable(message.type)}  ${printable(message.aggregateType)} ${printable(message.aggregateId)}`,
+          `event     ${message.id}  ${printable(describeType(message))}  ${printable(message.aggregateType)} ${printable(message.aggregateId)}`,
           `status    ${printable(message.status)}, ${message.attempts} failed attempts${message.status === 'pending' ? `, due at ${message.availableAt}` : ''}`,
           `stored    ${message.occurredAt}`,
           ...(message.sentAt === null ? [] : [`sent      ${message.sentAt}`]),

@@ -259,7 +259,7 @@ function handlerLines({ handlers, ...facts }: ProjectFacts, style: TextStyle): r
     const gate = isAtRest(handler, { handlers, ...facts }) ? protection : waiting;
     const proof = handler.stage === 'legacy' ? undefined : facts.proofs?.get(handler);
     const below = proof === undefined ? '' : `\n${' '.repeat(18)}proof: ${proofSentence(proof, printable)}`;
-    return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.events.join(', '))}${gate}${below}`;
+    return `  ${pad(handler.stage, 13)} ${pad(printable(handler.label), width)}  ${printable(handler.namedEvents.map(({ label }) => label).join(', '))}${gate}${below}`;
   });
   return [style.bold('handlers'), ...lines, ''];
 }

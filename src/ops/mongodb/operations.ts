@@ -3,6 +3,7 @@ import { ToolError } from '../../core/errors.js';
 import { chooseInstant, instantIn, markOf, sortBacklog, type Backlog } from '../cut-over.js';
 import type { FailedMessage, RetrySelection } from '../failed.js';
 import { closedByService, cutOverMark, droppedMark, handedOverMark, sendNotes } from '../figures.js';
+import { readMessageName } from '../message-name.js';
 import type { InboxOperations, Operations, OutboxOperations } from '../operations.js';
 import { idsAtOnce, settleTime, type Sighting, type StoredEvent } from '../parity.js';
 import { countLimit } from '../purge.js';
@@ -19,6 +20,7 @@ interface OutboxDocument {
   readonly aggregate_id: string;
   readonly message_type: string;
   readonly payload: string;
+  readonly delivery?: string;
   readonly occurred_at: Date;
   readonly available_at: Date;
   readonly status: string;
@@ -119,6 +121,7 @@ function toFailed(document: OutboxDocument): FailedMessage {
   return {
     id: document._id,
     type: document.message_type,
+    ...readMessageName(document.delivery),
     aggregateType: document.aggregate_type,
     aggregateId: document.aggregate_id,
     occurredAt: document.occurred_at.toISOString(),
@@ -139,7 +142,7 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
         { $match: failed({ ids: null, type }) },
         { $sort: { occurred_at: 1 } },
         { $limit: limit + 1 },
-        withoutBody,
+        { $project: { payload: 0 } },
       ]);
       return { messages: found.slice(0, limit).map(toFailed), hasMore: found.length > limit };
     },
