@@ -228,7 +228,7 @@ export function describeRecovery(stack, engine, server) {
     });
 
     describe("with 'recover'", () => {
-      const waiting = `${notConfirmed}; waits for 'items' on test`;
+      const waiting = `${notConfirmed}; waits for 'items' on test via ${stack.name} ${engine}`;
       let direct;
       const deliver = async (id) => void direct.push(id);
       const request = (id, send, options) =>
@@ -283,6 +283,30 @@ export function describeRecovery(stack, engine, server) {
         start({ relay: 'none' });
         expect(await request('in a test', fail, options)).toBe(outage.message);
         await vi.waitFor(async () => expect(await states()).toEqual({ down: waiting }), 30_000);
+      });
+
+      it.runIf(hasRelay).each([true, false])(
+        'goes on without a silent client, whose message nobody repeats (quiet: %s)',
+        async (quiet) => {
+          own = loop(20, { isOn: () => false, hasServer: () => true, hasOtherWork: () => true });
+          let answer;
+          expect(
+            await request('a', () => new Promise((resolve) => (answer = resolve)), { quiet, idleMs: Infinity }),
+          ).toBe('done');
+          await expect.poll(states, { timeout: 30_000 }).toEqual({ a: waiting });
+          await expect.poll(() => warn.mock.calls.join(), { timeout: 30_000 }).toContain('its client has not answered');
+          expect(await loop().runOnce()).toBe(0);
+          answer();
+          await expect.poll(states, { timeout: 30_000 }).toEqual({ a: sent });
+        },
+      );
+
+      it.runIf(hasRelay)('gives an answer with a failed entry the outcome of an error', async () => {
+        const list = (ErrorCode) => async () => ({ FailedEntryCount: 1, Entries: [{ ErrorCode }] });
+        await request('malformed', list('MalformedDetail'), { idleMs: Infinity });
+        await request('undone', list('InternalFailure'), { idleMs: Infinity, recover: false, withdraw: true });
+        await request('throttled', list('ThrottlingException'), { idleMs: Infinity });
+        await expect.poll(states, { timeout: 30_000 }).toEqual({ throttled: waiting });
       });
 
       it('holds nothing behind a backlog that no recovery works on, or behind a rejected row', async () => {

@@ -7,9 +7,11 @@ import {
   type sendUnaryData,
   type ServerUnaryCall,
 } from '@grpc/grpc-js';
+import { PubSub } from '@google-cloud/pubsub';
 import { fromJSON } from '@grpc/proto-loader';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { PubsubPublisher } from '../../packages/runtime/src/brokers/google-pubsub/publisher.js';
+import { pubSubResender } from '../../packages/runtime/src/brokers/google-pubsub/resend.js';
 import type { Route } from '../../packages/runtime/src/message/route-types.js';
 import { messageOf, nowhere, outcomeOf, publishWhenBack, silentServer } from './publisher-kit.js';
 
@@ -93,6 +95,20 @@ describe('PubsubPublisher', () => {
     expect(
       requests[0]?.messages.map(({ data, attributes, orderingKey }) => [data.toString(), attributes, orderingKey]),
     ).toEqual(messages.map(({ id, payload }) => [payload, { tenant: 'north', eventId: id }, '']));
+  });
+
+  it("recovery's bad message fails neither another row nor a handler's message", async () => {
+    const client = new PubSub({ apiEndpoint: `http://127.0.0.1:${port}`, emulatorMode: true, projectId: 'shop' });
+    const topic = client.topic('orders');
+    const resend = (note) =>
+      pubSubResender.send(topic, { ...messageOf(), delivery: { encoding: 'json', headers: { note } } });
+    const outcomes = await Promise.allSettled([
+      resend('x'.repeat(2_000)),
+      resend('short'),
+      topic.publishMessage({ json: {} }),
+    ]);
+    await client.close();
+    expect(outcomes.map((each) => each.status)).toEqual(['rejected', 'fulfilled', 'fulfilled']);
   });
 
   it('has an ordering key where the route says so', async () => {

@@ -10,6 +10,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { watchSend } from '../../packages/runtime/src/brokers/direct-publish.js';
 import { isOutageOfSend, toFault } from '../../packages/runtime/src/brokers/classify-error.js';
 import { sqsResender } from '../../packages/runtime/src/brokers/aws/resend.js';
+import { findFailedEntries } from '../../packages/runtime/src/brokers/shared/failed-entries.js';
 import { ownBroker, service } from './service.js';
 
 const [redis, rabbitmq] = await Promise.all([service('redis'), service('rabbitmq')]);
@@ -79,6 +80,22 @@ it.each([
   const client = new SQSClient({ endpoint, region: 'eu-west-1', credentials, maxAttempts: 1 });
   const error = await caught(client.send(new SendMessageCommand({ QueueUrl: `${endpoint}/1/a`, MessageBody: '1' })));
   expect(kindOf(error, sqsResender(SendMessageCommand))).toBe(kind);
+});
+
+it('a client that has retried is judged by its last attempt', () => {
+  const retried = (...codes) => new AggregateError(codes.map((code) => Object.assign(new Error('no'), { code })));
+  expect(kindOf(retried('ServiceBusy', 'ServiceBusy'))).toBe('BrokerDown');
+  expect(kindOf(retried('ServiceBusy', 'MessageSizeExceeded'))).toBe('Error');
+});
+
+it('the answer to a batch says which of its entries were sent', () => {
+  const request = { input: { Entries: [{ Id: 'a' }, { Id: 'b' }, { Id: 'c' }] } };
+  const read = (Code, SenderFault) => findFailedEntries({ Failed: [{ Id: 'b', Code, SenderFault }] }, request);
+  const failures = [read('InternalError', false), read('InvalidMessageContents', true)];
+  expect(failures.map((each) => [isOutageOfSend(undefined, each, []), each.sentPositions])).toEqual([
+    [true, [0, 2]],
+    [false, [0, 2]],
+  ]);
 });
 
 it("wording counts without the row's own names", () => {

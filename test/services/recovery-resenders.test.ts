@@ -5,14 +5,18 @@ import Bull from 'bull';
 import { Queue } from 'bullmq';
 import { Redis } from 'ioredis';
 import { Kafka, Partitioners } from 'kafkajs';
+import { connect } from 'nats';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toFault } from '../../packages/runtime/src/brokers/classify-error.js';
 import { amqpResender } from '../../packages/runtime/src/brokers/amqp/resend.js';
 import { jobResender } from '../../packages/runtime/src/brokers/bull/resend.js';
 import { kafkaResender } from '../../packages/runtime/src/brokers/kafka/resend.js';
+import { natsResender } from '../../packages/runtime/src/brokers/nats/resend.js';
 import { service } from './service.js';
 
-const [redis, rabbitmq, kafka] = await Promise.all([service('redis'), service('rabbitmq'), service('kafka')]);
+const [redis, rabbitmq, kafka, nats] = await Promise.all(
+  ['redis', 'rabbitmq', 'kafka', 'nats'].map((name) => service(name)),
+);
 const numbers = Array.from({ length: 50 }, (_, at) => at);
 
 /** Sends one message for each delivery, with its position as `at`. Returns 'sent' or the class of each fault. */
@@ -85,6 +89,38 @@ it.skipIf(!redis.available).each(['bullmq', 'bull'])('%s: no job overtakes one w
   await sendTogether(jobResender, queue, transport, jobs);
   const ids = (await connection.lrange(`bull:${queue.name}:wait`, 0, -1)).reverse();
   expect(await Promise.all(ids.map(async (id) => (await queue.getJob(id)).data.at))).toEqual(numbers);
+});
+
+describe.skipIf(!nats.available)('on NATS', () => {
+  async function open(login = {}) {
+    const connection = await connect({ servers: nats.url, ...login });
+    onTestFinished(() => connection.close());
+    return connection;
+  }
+  const send = (client, ...subjects) =>
+    sendTogether(
+      natsResender,
+      client,
+      'nats',
+      subjects.map((destination) => ({ destination })),
+    );
+
+  it('a denied message does not count as sent', async () => {
+    expect(await send(await open({ user: 'guest', pass: 'guest' }), 'secret.plans', 'open.plans')).toEqual([
+      'Error',
+      'sent',
+    ]);
+  });
+
+  it('a stream that does not answer is an outage, unlike a full or a missing one', async () => {
+    const [connection, name] = [await open(), randomUUID()];
+    await (await connection.jetstreamManager()).streams.add({ name, subjects: [name], max_msgs: 1, discard: 'new' });
+    const stream = connection.jetstream();
+    expect(await send(stream, name, name, randomUUID())).toEqual(['sent', 'DestinationFull', 'Error']);
+    // A stream without a leader gives the answer of a missing one.
+    const leaderless = { nc: connection, publish: () => stream.publish(randomUUID()) };
+    expect(await send(leaderless, name)).toEqual(['BrokerDown']);
+  });
 });
 
 describe.skipIf(!kafka.available)('on Kafka', () => {

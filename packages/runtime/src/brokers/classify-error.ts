@@ -2,6 +2,7 @@
 import { isKafkaOutage, isKafkaRefusal } from './kafka/errors.js';
 import { toRedisReplyFault } from './redis/errors.js';
 import { toCallFault } from './shared/client-errors.js';
+import { isFailedEntries } from './shared/failed-entries.js';
 import { BrokerDown, BrokerFault, DestinationFull, Undeliverable } from './shared/publisher.js';
 import type { Resender } from './shared/resender.js';
 import { safeReasonOf } from './shared/safe-reason.js';
@@ -20,6 +21,7 @@ export function toFault(resender: Resender | undefined, error: unknown, names: r
 
 /** Whether a direct publish failed because of an outage, so that recovery takes over. A full queue is not an outage. */
 export function isOutageOfSend(resender: Resender | undefined, error: unknown, names: readonly string[]): boolean {
+  if (isFailedEntries(error)) return error.entryErrors.every((each) => isOutageOfSend(resender, each, names));
   const fault = toFault(resender, error, names);
   return fault instanceof BrokerFault && !(fault instanceof DestinationFull);
 }

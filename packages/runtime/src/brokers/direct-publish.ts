@@ -5,7 +5,9 @@
 import { EventEmitter } from 'events';
 import { types } from 'util';
 import { followConfirm } from './amqp/wait-for-confirms.js';
+import { findFailedEntries } from './shared/failed-entries.js';
 import type { OnSent } from './shared/send-outcome.js';
+import { explainNoResponders } from './shared/stream-outage.js';
 
 interface Expected {
   /** Events that `store` has stored, by id. */
@@ -126,7 +128,7 @@ function callClient(client: object, method: string, args: readonly unknown[], on
   const findRefusal =
     isConfirmed && has('on') ? watchRefusal(client as Channel, method === 'publish' ? args[0] : '') : null;
   const confirm = (error: unknown, answer: unknown): void => {
-    if (error === null || error === undefined) report(answer, onSent);
+    if (error === null || error === undefined) void report(answer, args[0], onSent);
     else onSent.fail?.(findRefusal?.() ?? error);
   };
   if (typeof last === 'function') {
@@ -143,19 +145,23 @@ function callClient(client: object, method: string, args: readonly unknown[], on
   }
   const kafka = has('sendBatch') && /^send(?:Batch)?$/.test(method) ? watchKafkaRecord(args[0]) : null;
   if (kafka !== null) return watchKafkaResult(call(method, [kafka.record, ...args.slice(1)]), kafka, onSent);
-  const result = call(method, args);
+  const answer = call(method, args);
+  const isJetStream = 'nc' in client && types.isPromise(answer);
+  const result = isJetStream
+    ? (answer as Promise<unknown>).catch((error: unknown) => watchStreamError(client, args[0], error, onSent))
+    : answer;
   // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
   if (result === undefined && has('flush') && has('drain'))
     void Promise.resolve(call('flush', [])).then(onSent, () => onSent.fail?.());
   else if (typeof result === 'boolean' && has('_rpc')) askBroker(client as Channel, onSent);
-  else if (reportsResult(method, args)) return watchResult(method, result, onSent);
+  else if (reportsResult(method, args)) return watchResult(method, result, onSent, args[0]);
   return result;
 }
 
 /** Calls `onSent` when the result of a send says that it succeeded. Returns a result that the caller uses in its place. */
-export function watchResult(method: string, result: unknown, onSent: OnSent): unknown {
+export function watchResult(method: string, result: unknown, onSent: OnSent, request?: unknown): unknown {
   const { then, subscribe, promise } = Object(result) as Record<string, unknown>;
-  if (typeof then === 'function') return watchPromise(result, onSent, (answer) => report(answer, onSent));
+  if (typeof then === 'function') return watchPromise(result, onSent, (answer) => report(answer, request, onSent));
   // Nest's `emit` has begun to send, whoever subscribes. Any other observable would send once more.
   if (typeof subscribe === 'function') {
     if (method === 'emit')
@@ -167,11 +173,15 @@ export function watchResult(method: string, result: unknown, onSent: OnSent): un
 }
 
 /** Returns a new promise, so that a rejection which nobody handles is still reported. */
-function watchPromise(result: unknown, onSent: OnSent, onAnswer: (answer: unknown) => void): Promise<unknown> {
+function watchPromise(
+  result: unknown,
+  onSent: OnSent,
+  onAnswer: (answer: unknown) => Promise<unknown> | void,
+): Promise<unknown> {
   return Promise.resolve(result).then(
     (answer) => {
-      onAnswer(answer);
-      return answer;
+      const settling = onAnswer(answer);
+      return settling ? settling.then(() => answer) : answer;
     },
     (error: unknown) => {
       onSent.fail?.(error);
@@ -184,21 +194,26 @@ function watchPromise(result: unknown, onSent: OnSent, onAnswer: (answer: unknow
 function watchRequest(request: object, onSent: OnSent): void {
   const on: unknown = Reflect.get(request, 'on');
   if (typeof on !== 'function') return onSent.assume?.();
-  Reflect.apply(on, request, ['success', ({ data }: { readonly data?: unknown }) => report(data, onSent)]);
+  Reflect.apply(on, request, [
+    'success',
+    ({ data }: { readonly data?: unknown }) => report(data, Reflect.get(request, 'params'), onSent),
+  ]);
   Reflect.apply(on, request, ['error', (error: unknown) => onSent.fail?.(error)]);
 }
 
-function report(answer: unknown, onSent: OnSent): void {
-  if (isWhole(answer)) onSent();
-  else onSent.fail?.();
+/** An answer that lists failed entries is a failed send. The code may see that answer only when the result has resolved. */
+function report(answer: unknown, request: unknown, onSent: OnSent): Promise<unknown> | undefined {
+  const failure = findFailedEntries(answer, request);
+  if (failure === null) return void onSent();
+  onSent.fail?.(failure);
+  return onSent.beforeFailedResult?.(failure);
 }
 
-/** SQS, SNS and EventBridge answer a batch with success, and list the entries that failed. Bull leaves a job without an id. */
-function isWhole(answer: unknown): boolean {
-  const isUnadded = (job: Readonly<Record<string, unknown>>): boolean => 'queue' in job && (job['id'] ?? null) === null;
-  if (Array.isArray(answer)) return !answer.some((each) => isUnadded(Object(each) as Record<string, unknown>));
-  const { Failed: failed, FailedEntryCount: count } = Object(answer) as Record<string, unknown>;
-  return !(Array.isArray(failed) && failed.length > 0) && !(Number(count) > 0);
+/** The code still gets the client's own error, unless recovery takes the send over. */
+async function watchStreamError(client: object, subject: unknown, error: unknown, onSent: OnSent): Promise<never> {
+  const explained = await explainNoResponders(Reflect.get(client, 'nc'), subject, error);
+  if (explained !== error) onSent.fail?.(explained);
+  throw error;
 }
 
 interface KafkaTopic {

@@ -2,7 +2,7 @@
 
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
-import { BrokerFault } from '../shared/publisher.js';
+import { findFailedEntries } from '../shared/failed-entries.js';
 import type { Resender } from '../shared/resender.js';
 import { bytesOf, delayOf, optionsOf, without } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
@@ -92,13 +92,8 @@ export function eventBridgeResender(command?: Command): Resender {
         Detail: bytesOf(message).toString(),
       };
       const answer = await request(client, command ?? 'putEvents', { Entries: [entry] });
-      const { ErrorCode: code, ErrorMessage: reason } = Object(
-        propertyOf(propertyOf(answer, 'Entries'), '0'),
-      ) as Fields;
-      if (typeof code !== 'string') return;
-      const text = `${code}: ${String(reason)}`;
-      // An entry has no status that would tell a fault of the server.
-      throw code.startsWith('Internal') ? new BrokerFault(text) : Object.assign(new Error(text), { code });
+      const [error] = findFailedEntries(answer, undefined)?.entryErrors ?? [];
+      if (error !== undefined) throw error;
     },
   };
 }

@@ -5,6 +5,7 @@ import type { CapturedOutboxMessage, OutboxMessage } from '../../message/outbox-
 import type { Route } from '../../message/route-types.js';
 import { Connection } from '../shared/connection.js';
 import type { Publisher } from '../shared/publisher.js';
+import { explainNoResponders } from '../shared/stream-outage.js';
 import { assertStored } from './responses.js';
 import type { NatsHeaders } from './stored-headers.js';
 import { PublishDenied, publishToCore, publishToStream, toNatsMessage } from './stored-message.js';
@@ -54,7 +55,7 @@ export class BaseNatsPublisher<Own extends Client> implements Publisher {
         headers: fields,
       });
     } catch (error) {
-      throw this.library.toFault(error, route.subject);
+      throw this.library.toFault(await explainNoResponders(connection, route.subject, error), route.subject);
     }
     assertStored(reply, route.subject);
   }

@@ -2,7 +2,8 @@ import { hasMethod, propertyOf } from '../../common/reflection.js';
 import type { Resender } from '../shared/resender.js';
 import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
 import { NatsHeaders } from './capture-headers.js';
-import { publishToStream } from './stored-message.js';
+import { publishToCore, publishToStream } from './stored-message.js';
+import type { CoreConnection } from './stored-message.js';
 
 type Connection = Parameters<typeof publishToStream>[0];
 
@@ -23,7 +24,6 @@ export const natsResender: Resender = {
     const publish = (changes: object): ReturnType<Client['publish']> =>
       client.publish(delivery.destination, bytesOf(message), { ...options, ...changes });
     if (client.flush === undefined) return publishToStream(propertyOf(client, 'nc') as Connection, message, publish);
-    await publish({});
-    return client.flush();
+    return publishToCore(given as CoreConnection, { subject: delivery.destination, data: bytesOf(message), options });
   },
 };

@@ -4,6 +4,7 @@ import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { idForWindow, logDrop, wasSentByService } from '../shared/deduplication-ids.js';
 import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
+import { explainNoResponders } from '../shared/stream-outage.js';
 import { fillHeaders } from './stored-headers.js';
 import type { NatsHeaders } from './stored-headers.js';
 
@@ -40,7 +41,9 @@ export async function publishToStream<Reply extends { readonly stream: string; r
   message: CapturedOutboxMessage,
   publish: (changes: { readonly msgID?: string }) => Promise<Reply>,
 ): Promise<Reply> {
-  const reply = await publish({});
+  const reply = await publish({}).catch(async (error: unknown) => {
+    throw await explainNoResponders(connection, message.delivery.destination, error);
+  });
   const [id] = [optionsOf(message.delivery)['msgID'] || headersOf(message.delivery)['Nats-Msg-Id']].flat();
   if (reply.duplicate !== true || typeof id !== 'string' || id === message.id || wasSentByService(message))
     return reply;
@@ -83,7 +86,7 @@ const denials = new WeakMap<CoreConnection, Map<string, number>>();
  */
 export async function publishToCore(
   connection: CoreConnection,
-  { subject, data, options }: NatsMessage,
+  { subject, data, options }: Pick<NatsMessage, 'subject' | 'data' | 'options'>,
 ): Promise<void> {
   const denied = denials.get(connection) ?? watchDenials(connection);
   const before = denied.get(subject);

@@ -13,6 +13,10 @@ const takesNothing =
 /** Redis may refuse one large value for lack of memory, and take small ones. */
 const outOfMemory = /^(?:ERR .*-)?OOM\b/;
 
+export function isOutOfMemory(error: unknown): boolean {
+  return outOfMemory.test(safeReasonOf(error));
+}
+
 /** Returns a plain error if Redis has rejected the message, and otherwise a `BrokerFault`. */
 export function toRedisFault(error: unknown): Error {
   const reason = safeReasonOf(error);

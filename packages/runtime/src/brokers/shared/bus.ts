@@ -35,6 +35,8 @@ export interface CapturedCall {
 export interface LateCall {
   /** The listeners run in the same tick as the call, so that they miss nothing of an observable that has started. */
   listen(onResult: (result: unknown) => void, onError: (error: unknown) => void): void;
+  /** Takes what to do if the handler is to go on without the client's answer. An earlier runtime lacks it. */
+  whenSilent?(goOn: () => void): void;
   /** `settle` turns what the client has returned into the broker's answer. */
   toPromise(settle: (result: unknown) => unknown): Promise<unknown>;
   /**

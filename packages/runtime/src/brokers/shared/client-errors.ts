@@ -1,6 +1,6 @@
 // Classifies the error of any broker client as an outage or a rejection. The error's code and class take precedence
 // over its text, which may quote a topic or queue name.
-import { BrokerDown, BrokerFault, reasonOf } from './publisher.js';
+import { BrokerDown, BrokerFault, DestinationFull, reasonOf } from './publisher.js';
 import { safeReasonOf } from './safe-reason.js';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -13,7 +13,7 @@ type Signs = readonly (readonly [sign: RegExp, verdict: Verdict])[];
 /** The codes of Node, PostgreSQL, NATS and Service Bus. */
 const codes: Signs = [
   [/^(?:ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(?:HOST|NET)(?:UNREACH|DOWN)|57P0[1-3])$/, 'down'],
-  [/^(?:CONNECTION_(?:CLOSED|DRAINING|REFUSED)|ServiceBusy|ServiceCommunicationProblem)$/, 'down'],
+  [/^(?:CONNECTION_(?:CLOSED|DRAINING|REFUSED)|STREAM_UNAVAILABLE|ServiceBusy|ServiceCommunicationProblem)$/, 'down'],
   [/^(?:ECONNRESET|ECONNABORTED|EPIPE|ETIMEDOUT|TIMEOUT|DISCONNECT|ServiceTimeout)$/, 'unsure'],
   [/^(?:MAX_PAYLOAD_EXCEEDED|BAD_SUBJECT|PERMISSIONS_VIOLATION)$/, 'rejected'],
   [/^(?:MessageSizeExceeded|MessagingEntity(?:NotFound|Disabled)|UnauthorizedAccess)$/, 'rejected'],
@@ -50,11 +50,12 @@ export function toCallFault(error: unknown, names: readonly string[] = []): Erro
   const chain: unknown[] = [error];
   // The loop also visits the causes that it adds.
   for (const each of chain) {
-    // Nest's RabbitMQ client has the cause in `err`.
-    const { err, cause = err } = fieldsOf(each);
+    const cause = findCause(each);
     if (cause !== undefined && cause !== null && chain.length <= maxCauses) chain.push(cause);
   }
-  const reason = Array.from(new Set(chain.map(safeReasonOf))).join(': ');
+  const reason = Array.from(new Set(chain.map(describe))).join(': ');
+  // JetStream gives a full stream the status 503.
+  if (/\bmaximum (?:messages|bytes)\b.* exceeded/.test(reason)) return new DestinationFull(reason);
   const ownCodes = chain.map((each) => String(fieldsOf(each)['code']));
   const verdict =
     judgeStatus(chain) ??
@@ -64,6 +65,17 @@ export function toCallFault(error: unknown, names: readonly string[] = []): Erro
     (connectionWords.test([withoutNames(reason, names), ...ownCodes].join(' ')) ? 'unsure' : 'rejected');
   if (verdict === 'rejected') return new Error(reason);
   return verdict === 'down' ? new BrokerDown(reason) : new BrokerFault(reason);
+}
+
+/** Nest's RabbitMQ client has the cause in `err`, and `nats` in `api_error`. A client that has retried lists the error of each attempt. */
+function findCause(error: unknown): unknown {
+  const { cause, err, api_error: answer, errors } = fieldsOf(error);
+  return cause ?? err ?? answer ?? (Array.isArray(errors) ? errors[errors.length - 1] : undefined);
+}
+
+function describe(error: unknown): string {
+  const { message, description } = fieldsOf(error);
+  return safeReasonOf(message === undefined && typeof description === 'string' ? description : error);
 }
 
 function judge(signs: Signs, texts: readonly string[]): Verdict | undefined {

@@ -9,4 +9,6 @@ export interface OnSent {
   readonly assume?: () => void;
   /** Await it before another call, such as `waitForConfirms`, passes the error on. True means suppress the error. Never rejects. */
   readonly beforeError?: (error: unknown) => Promise<boolean>;
+  /** Await it before the code gets an answer that lists failed entries; it may delete the rows. Never rejects. */
+  readonly beforeFailedResult?: (failure: unknown) => Promise<unknown>;
 }

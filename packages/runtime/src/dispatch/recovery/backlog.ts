@@ -1,7 +1,10 @@
 // Lets a scope add a message to its destination's backlog, and ask whether one exists. A backlog has the rows whose
 // direct publish failed in an outage, and the rows that were queued after them to keep the order.
+import { createHash } from 'crypto';
 import { isOutageOfSend } from '../../brokers/classify-error.js';
+import { isFailedEntries } from '../../brokers/shared/failed-entries.js';
 import type { Delivery } from '../../message/delivery.js';
+import { findRecovery } from '../../scope/sends/recovery-link.js';
 import type { Backlog } from '../../scope/sends/recovery-link.js';
 import { markUnsent } from '../../store/recovery-rows.js';
 import type { Handle } from '../../store/run.js';
@@ -9,9 +12,16 @@ import type { UnsentRow } from '../../store/shared/claimed-row.js';
 import { writeNote } from '../../store/shared/row-notes.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import type { RecoveryLoop } from './loop.js';
+import { describeJob } from './reports.js';
 import { canSend } from './routes.js';
+import type { RecoveredRoute } from './routes.js';
 
+/** MySQL's poll groups rows by the first 250 characters of their notes. */
 const maxNameLength = 200;
+/** A client that has not answered for this long is taken to be disconnected, and to have only queued the message. */
+const silenceMs = 5_000;
+/** After a blocked event loop, timers run before the answers that have arrived meanwhile. */
+const lastLookMs = 50;
 
 export interface BacklogParts {
   readonly loop: RecoveryLoop;
@@ -35,10 +45,23 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
   const { route, way } = recovered;
   const noted = rows.map(({ id, type, delivery = '{}' }) => {
     const parsed = JSON.parse(delivery) as Partial<Delivery>;
-    return { id, note: toNote(route.transport, parsed), names: [type, parsed.destination ?? '', parsed.name ?? ''] };
+    return {
+      id,
+      note: toNote(recovered, parsed),
+      job: describeJob(route.transport, parsed),
+      names: [type, parsed.destination ?? '', parsed.name ?? ''],
+    };
   });
   const notes = Array.from(new Set(noted.map(({ note }) => note)));
   if (notes.some((note) => loop.findLane(note)?.lacksClient === true)) return null;
+  const put = (handle: Handle, own: typeof noted, retryInMs: number): Promise<void> => {
+    for (const { note, job } of own) loop.reports.noteJob(note, job);
+    return (parts.markUnsent ?? markUnsent)(
+      handle,
+      own.map(({ id, note }) => ({ id, reason: note, attempts: 0, retryInMs })),
+    );
+  };
+  let isUnanswered = false;
   return {
     name: notes.join(),
     isOutage: (error) =>
@@ -55,10 +78,38 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
       const { selection, graceMs } = loop.settings;
       // Such a row is due at once. Only one that has been tried shows that somebody works on the backlog.
       const retryInMs = -selection.dueAfterMs - (failure === null ? graceMs : 0);
-      const waiting = noted.map(({ id, note }) => ({ id, reason: note, attempts: 0, retryInMs }));
-      await (parts.markUnsent ?? markUnsent)(handle, waiting);
-      for (const note of notes) apart(() => loop.onAdded(note, failure));
+      const error = failure?.error;
+      const sent = noted.filter((_, at) => isFailedEntries(error) && error.sentPositions.includes(at));
+      const waiting = noted.filter((each) => !sent.includes(each));
+      if (sent.length > 0)
+        await findRecovery()?.closeRows?.(
+          handle,
+          sent.map(({ id }) => id),
+        );
+      await put(handle, waiting, retryInMs);
+      for (const note of new Set(waiting.map((each) => each.note))) apart(() => loop.onAdded(note, failure));
     },
+    whenSilent(call) {
+      const { clock } = loop.host;
+      const onSilence = (): void => {
+        isUnanswered = true;
+        for (const { id } of rows) loop.heartbeat.claimed.set(id, true);
+        call();
+      };
+      let cancel = clock.after(silenceMs, (): void => void (cancel = clock.after(lastLookMs, onSilence, false)), false);
+      return () => {
+        cancel();
+        if (isUnanswered) for (const { id } of rows) loop.heartbeat.claimed.delete(id);
+        isUnanswered = false;
+      };
+    },
+    async addUnanswered(handle) {
+      if (!isUnanswered) return;
+      const { holdMs, freshClaimMs } = loop.settings;
+      await put(handle, noted, holdMs - freshClaimMs);
+      for (const note of notes) apart(() => loop.onAdded(note, { error: 'its client has not answered' }));
+    },
+    onSent: (): void => void loop.publishedAt.set(route.type, loop.host.clock.now()),
     reportSilence(error) {
       for (const note of notes) loop.reports.waiting(note, error);
     },
@@ -73,8 +124,20 @@ export function findBacklog(rows: readonly OutboxRow[], parts: BacklogParts): Ba
 }
 
 /** Returns the `last_error` text that names a backlog. It is ASCII, so that a connection's character set cannot change it. */
-function toNote(transport: string, { destination, server }: Partial<Delivery>): string {
-  const place = server === undefined ? '' : ` ${server.address ?? ''}/${server.database}`;
-  const name = `'${destination ?? ''}' on ${transport}${place}`;
-  return writeNote({ kind: 'backlog', destination: name.replace(/[^ -~]/g, '?').slice(0, maxNameLength) });
+function toNote(
+  { route, way }: RecoveredRoute,
+  { destination = '', server, region, project }: Partial<Delivery>,
+): string {
+  const { transport, connection } = route;
+  const place = server === undefined ? (region ?? project) : `${server.address ?? ''}/${server.database}`;
+  // Two clients with one destination may lead to different brokers, of which only one is down.
+  const client = 'client' in way && way.client !== transport ? way.client : connection;
+  const parts = [`'${destination}' on ${transport}`, place, client && `via ${client}`];
+  const name = parts.filter(Boolean).join(' ');
+  return writeNote({ kind: 'backlog', destination: shorten(name).replace(/[^ -~]/g, '?') });
+}
+
+function shorten(name: string): string {
+  if (name.length <= maxNameLength) return name;
+  return `${name.slice(0, maxNameLength - 12)}... ${createHash('sha256').update(name).digest('hex').slice(0, 8)}`;
 }

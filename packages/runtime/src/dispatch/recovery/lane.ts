@@ -23,6 +23,8 @@ export interface LaneOwner {
   readonly heartbeat: Heartbeat;
   readonly reports: Reports;
   readonly settings: Settings;
+  /** By type: when a direct publish has last succeeded. */
+  readonly publishedAt: ReadonlyMap<string, number>;
   /** The types that this process can send now. */
   findTypes(): readonly string[];
   openStore(findPatience?: () => number | null): RecoveryStore | null;
@@ -197,6 +199,8 @@ export class Lane implements Source {
       await this.sender.rest();
       return this.findPause(waitMs);
     }
+    // Rows outside a backlog have no witness, since handlers still publish directly.
+    if (!this.isBacklog) this.sender.trustBroker(this.owner.publishedAt.get(this.name) ?? -Infinity);
     const hasWitness = witness !== undefined && rows.length > 1;
     const result = await this.sender.send({ rows, hasWitness, claims, settings });
     if (witness !== undefined) this.hearWitness(witness.id, heads[0]?.id, result);
@@ -276,6 +280,7 @@ export class Lane implements Source {
   private onMove(): void {
     this.movedAt = this.owner.host.clock.now();
     this.hold.onMove();
+    this.witnesses.reset();
     this.owner.reports.moving(this.name);
     this.stuck.onPassed(this.movedAt);
   }
@@ -300,7 +305,10 @@ export class Lane implements Source {
     const hasNoClient = result.sent.length === 0 && this.sender.faults.get(rows[0]?.id ?? '') instanceof NoClient;
     this.noClientUntil = hasNoClient ? host.clock.now() + settings.graceMs : -Infinity;
     if (result.sent.length > 0) this.onSent(result);
+    // Otherwise a rejected row that has left would look like the work of another process.
+    if (result.faulty.length > 0) this.sentAt = host.clock.now();
     if (!this.isBacklog) reports.recovered(result.sent.filter((row) => isMissed(row, settings)));
+    if (result.down.length > 0 && rows[0] !== undefined) reports.noteJob(this.name, reports.findJob(rows[0]));
     this.limit = result.down.length > 0 ? 1 : this.findNextLimit(rows, result);
   }
 
@@ -313,7 +321,6 @@ export class Lane implements Source {
   }
 
   private onSent({ down }: BatchResult): void {
-    this.witnesses.reset();
     this.outage = null;
     this.sentAt = this.owner.host.clock.now();
     this.onMove();

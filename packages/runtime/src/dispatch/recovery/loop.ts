@@ -27,6 +27,7 @@ const scriptWaitMs = 3_000;
 export class RecoveryLoop implements LaneOwner {
   readonly heartbeat: Heartbeat;
   readonly reports: Reports;
+  readonly publishedAt = new Map<string, number>();
   /** By the note of the backlog, or by type. */
   private readonly lanes = new Map<string, Lane>();
   /** By backlog. A row may stay stuck for longer than its lane runs, and must not hold the next one up. */

@@ -1,7 +1,9 @@
 // Tells the operator of rows that wait: in the log, and in the relay's gauges. No line is written for each message.
 import { safeReasonOf } from '../../brokers/shared/safe-reason.js';
+import type { Delivery } from '../../message/delivery.js';
 import { sampleLimit } from '../../store/shared/claimed-row.js';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
+import { decryptColumn } from '../../store/shared/payload-cipher.js';
 import type { RowGroup } from '../../store/shared/recovery-store.js';
 import { readNote } from '../../store/shared/row-notes.js';
 import type { Rejection } from '../engine/batch.js';
@@ -13,6 +15,7 @@ const maxEpisodes = 20;
 const otherDestinations = 'further destinations';
 /** An error may differ for each message. The reminder has the latest. */
 const maxReasons = 5;
+const maxJobs = 5;
 
 /** A period during which the rows of one lane wait. */
 interface Episode {
@@ -28,11 +31,40 @@ export class Reports {
   private readonly episodes = new Map<string, Episode>();
   /** By problem: when it was last logged. */
   private readonly loggedAt = new Map<string, number>();
+  /** By the name of an episode: the jobs that this process has seen waiting in it. */
+  private readonly jobs = new Map<string, Set<string>>();
 
   private readonly host: Host;
 
   constructor(host: Host) {
     this.host = host;
+  }
+
+  /** Records the name of a job that waits, for the lines about its lane. */
+  noteJob(lane: string, job: string | null): void {
+    const name = this.nameEpisode(lane);
+    const jobs = this.jobs.get(name) ?? new Set<string>();
+    if (job !== null && jobs.size < maxJobs) this.jobs.set(name, jobs.add(job));
+  }
+
+  /** Returns the quoted name of a row's job, or null. Never throws. */
+  findJob({ type, storedDelivery }: ClaimedRow): string | null {
+    try {
+      const delivery = JSON.parse(decryptColumn(String(storedDelivery))) as Partial<Delivery>;
+      return describeJob(this.host.routes.get(type)?.route.transport ?? '', delivery);
+    } catch {
+      return null;
+    }
+  }
+
+  private describeRow(row: ClaimedRow): string {
+    const job = this.findJob(row);
+    return `'${row.type}' ${row.id}${job === null ? '' : ` (job ${job})`}`;
+  }
+
+  private listJobs(name: string): string {
+    const jobs = Array.from(this.jobs.get(name) ?? []);
+    return jobs.length === 0 ? '' : ` (jobs such as ${jobs.join(', ')})`;
   }
 
   /** Logs that the rows of a lane wait, and again if the reason is a new one. */
@@ -45,7 +77,7 @@ export class Reports {
     if (episode.loggedReasons.has(kind) || episode.loggedReasons.size >= maxReasons) return;
     episode.loggedReasons.add(kind);
     const state = isNew ? 'cannot be sent for now, and wait in the outbox' : 'still wait';
-    this.host.log.warn(`${describe(name)} ${state}: ${reason}`);
+    this.host.log.warn(`${describe(name)}${this.listJobs(name)} ${state}: ${reason}`);
   }
 
   /** Records that rows of a lane are leaving, so that a reminder does not repeat the error of an outage that is over. */
@@ -60,13 +92,14 @@ export class Reports {
     this.host.log.warn(`new ${describe(lane)} now overtake the backlog: ${state}.`);
   }
 
-  rejected({ row: { id, type }, reason: error }: Rejection, isLast: boolean): void {
+  rejected({ row, reason: error }: Rejection, isLast: boolean): void {
+    const { type } = row;
     const reason = safeReasonOf(error);
     const episode = this.episodes.get(type);
     if (episode !== undefined) episode.reason = reason;
     if (!this.mayRepeat(`${isLast ? 'failed' : 'rejected'} ${type}`)) return;
     const next = isLast ? "It is marked as failed; 'outboxify ops failed' lists all" : 'It will be tried again';
-    this.host.log.error(`'${type}' ${id} was not sent: ${reason.replace(/\.$/, '')}. ${next}.`);
+    this.host.log.error(`${this.describeRow(row)} was not sent: ${reason.replace(/\.$/, '')}. ${next}.`);
   }
 
   /** Logs the rows of a batch whose send a crash has cut short. */
@@ -74,7 +107,7 @@ export class Reports {
     if (first === undefined) return;
     const more = others.length === 0 ? '' : `, and ${others.length} more`;
     const seconds = Math.round((Date.now() - first.occurredAt) / 1_000);
-    this.host.log.warn(`recovered '${first.type}' ${first.id}, stored ${seconds} s ago${more}.`);
+    this.host.log.warn(`recovered ${this.describeRow(first)}, stored ${seconds} s ago${more}.`);
   }
 
   /** Logs the first fault of the database, and one each minute. */
@@ -111,7 +144,9 @@ export class Reports {
     }
     this.episodes.forEach((episode, name) => {
       const rows = waiting.get(name) ?? [];
-      const isOver = rows.every(({ backlog, ageMs }) => backlog === null && ageMs <= overdueMs / 2);
+      // A row from before the last failure may be the one that has failed.
+      const newMs = Math.min(overdueMs / 2, startedAt - episode.noticedAt);
+      const isOver = rows.every(({ backlog, ageMs }) => backlog === null && ageMs < newMs);
       if (!isOver) this.remind(name, episode, rows);
       // The poll may have begun before the first row was committed.
       else if (episode.noticedAt < startedAt - 1_000) this.end(name, episode);
@@ -130,11 +165,14 @@ export class Reports {
     episode.remindedAt += reminderMs * Math.floor((now - episode.remindedAt) / reminderMs);
     episode.loggedReasons.add(toKind(episode.reason));
     const seconds = Math.round(oldest(rows) / 1_000);
-    this.host.log.warn(`${total(rows)} ${describe(name)} wait, the oldest for ${seconds} s: ${episode.reason}`);
+    this.host.log.warn(
+      `${total(rows)} ${describe(name)}${this.listJobs(name)} wait, the oldest for ${seconds} s: ${episode.reason}`,
+    );
   }
 
   private end(name: string, { beganAt, loggedReasons }: Episode): void {
     this.episodes.delete(name);
+    this.jobs.delete(name);
     const seconds = Math.round((this.host.clock.now() - beganAt) / 1_000);
     if (loggedReasons.size > 0)
       this.host.log.warn(`the backlog of ${describe(name)} has ended, after about ${seconds} s.`);
@@ -158,6 +196,12 @@ export class Reports {
     this.loggedAt.set(problem, now);
     return true;
   }
+}
+
+/** Returns the quoted name of a job of Bull or BullMQ. Null for any other message, and for a job without a name. */
+export function describeJob(transport: string, { name }: Partial<Delivery>): string | null {
+  if (!transport.startsWith('bull') || name === undefined || name === '__default__') return null;
+  return `'${name.replace(/\s+/g, ' ').slice(0, 100)}'`;
 }
 
 function describe(lane: string): string {

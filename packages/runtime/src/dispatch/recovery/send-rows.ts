@@ -1,4 +1,5 @@
 // Sends claimed rows through the relay's engine, and records each answer whenever it comes.
+import { isOutOfMemory } from '../../brokers/redis/errors.js';
 import {
   BrokerDown,
   BrokerFault,
@@ -9,6 +10,7 @@ import {
 } from '../../brokers/shared/publisher.js';
 import { settlesWithin } from '../../common/clock.js';
 import type { Delivery } from '../../message/delivery.js';
+import { maxInlineBytes } from '../../store/shared/claimed-row.js';
 import type { ClaimedRow, UnsentRow } from '../../store/shared/claimed-row.js';
 import { decryptColumn } from '../../store/shared/payload-cipher.js';
 import { isUnconfirmed, readNote, writeNote } from '../../store/shared/row-notes.js';
@@ -91,8 +93,8 @@ export class RowSender {
   }
 
   /** Records that the broker works, although a message has failed as if it did not. */
-  trustBroker(): void {
-    this.provenAt = this.host.clock.now();
+  trustBroker(at = this.host.clock.now()): void {
+    this.provenAt = Math.max(this.provenAt, at);
   }
 
   /** Gives the clients back. */
@@ -150,7 +152,7 @@ export class RowSender {
       throw new NoAnswer('its client has not answered');
     } catch (error) {
       this.faults.set(row.id, error);
-      throw judge(row, error, this.host.clock.now() - this.provenAt < provenMs);
+      throw judge(row, error, this.host.clock.now() - this.provenAt < provenMs || isTooLarge(row, error, batch));
     }
   }
 
@@ -200,6 +202,15 @@ export function isDoubtful(error: unknown): boolean {
 function mayTest([first, witness, ...further]: readonly ClaimedRow[], error: unknown): boolean {
   if (first === undefined || witness === undefined || error instanceof NoAnswer) return false;
   return isDoubtful(error) || (further.length === 0 && hasKey(first) && first.aggregateId !== witness.aggregateId);
+}
+
+/**
+ * Whether Redis lacks the memory for a first row that is much larger than a witness. No witness can show that: Redis keeps
+ * the refused value in the client's input buffer for two seconds, and meanwhile refuses small ones too.
+ */
+function isTooLarge({ id, bytes = 0 }: ClaimedRow, error: unknown, { rows, hasWitness }: Batch): boolean {
+  if (!hasWitness || id !== rows[0]?.id || !isOutOfMemory(error)) return false;
+  return bytes > maxInlineBytes && rows.some((other) => 2 * (other.bytes ?? 0) < bytes);
 }
 
 /** Returns a `BrokerFault` if the row keeps its place. Any other error counts an attempt, and lets later rows overtake it. */

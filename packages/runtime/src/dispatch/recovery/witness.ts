@@ -47,11 +47,12 @@ export class Witnesses {
    */
   onFailed(id: string, now: number, fault: unknown, headFault: unknown): void {
     const wasUnreached = fault instanceof BrokerDown;
-    if (this.goesAlone && wasUnreached) return;
+    const wasAlone = this.goesAlone;
+    if (wasAlone && wasUnreached) return;
     this.goesAlone = wasUnreached && isDoubtful(headFault);
     if (this.goesAlone) return;
     this.triedAt = now;
-    this.isBold = !this.isBold && isDoubtful(fault) && isDoubtful(headFault);
+    this.isBold = !this.isBold && isDoubtful(fault) && (wasAlone || isDoubtful(headFault));
     if (!wasUnreached) this.failed.add(id);
   }
 

@@ -153,7 +153,15 @@ function sendInPlace(
     if (callback === null) logFailure(error);
     late.resolve(result);
   };
+  let isAnswered = false;
+  const goOn = (): void => {
+    late.goOn();
+    if (!isAnswered) prepared.answerCallback();
+    isAnswered = true;
+  };
   const onAnswer: Callback = (...answer) => {
+    if (isAnswered) return;
+    isAnswered = true;
     if (answer[0] === null || answer[0] === undefined) callback?.(...answer);
     else
       void late
@@ -176,7 +184,7 @@ function sendInPlace(
       void late.withdraw(error).then((isRecovered) => (isRecovered ? resolve() : reject(error)));
     }
   };
-  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject, mayDropError } });
+  quiet.add(isFirst ? runNow(message, run) : { ...message, run, caller: { resolve, reject, goOn, mayDropError } });
   if (call.isBlock !== true && bus.forward !== undefined) return bus.forward(late);
   if (!hasMethod(result, 'then')) return result;
   const promise = late.toPromise((sent) => sent);
@@ -197,6 +205,8 @@ function reportLater(stored: Promise<OnSent | undefined>): OnSent {
       void stored.then((onSent) => onSent?.fail?.(error, wasCalled)),
     assume: (): void => void stored.then((onSent) => onSent?.assume?.()),
     beforeError: (error: unknown): Promise<boolean> => stored.then((onSent) => onSent?.beforeError?.(error) ?? false),
+    beforeFailedResult: (failure: unknown): Promise<unknown> =>
+      stored.then((onSent) => onSent?.beforeFailedResult?.(failure)),
   });
 }
 

@@ -77,6 +77,7 @@ export class QuietSends {
 
   private follow(message: QuietMessage, send: RecoveredSend): void {
     this.recovered.set(message, send);
+    send.onSilent = () => message.caller?.goOn?.();
     send.onQueued = () => {
       this.backlogs.add(send.backlog.name);
       this.queued = Promise.all([this.queued, send.queued]);
@@ -184,7 +185,7 @@ export class QuietSends {
     const onSent = this.onSentOf(message, stored);
     const run = async (): Promise<unknown> => await message.run(onSent);
     const running = run().catch((error: unknown) => this.fail(message, stored, onSent, error));
-    if (message.mode !== 'unawaited') await running;
+    if (message.mode !== 'unawaited') await (this.recovered.get(message)?.waitFor(running) ?? running);
   }
 
   private async fail(
@@ -228,9 +229,10 @@ export class QuietSends {
       await withdraw([message], stored);
       return false;
     };
-    if (send !== undefined) return Object.assign(send.watch(note), { beforeError });
-    if (message.isBlock !== true || message.frame.options.withdraw !== true)
-      return Object.assign(note, { beforeError });
+    // Code that has got a placeholder never sees the answer, so its row stays.
+    const hooks = message.caller === undefined ? { beforeError } : { beforeError, beforeFailedResult: beforeError };
+    if (send !== undefined) return Object.assign(send.watch(note), hooks);
+    if (message.isBlock !== true || message.frame.options.withdraw !== true) return Object.assign(note, hooks);
     // The publisher's own `catch` or guard may replace the send, and pass no error on.
     const fail: OnSent['fail'] = (error, wasCalled = true) => {
       if (error !== undefined || !wasCalled) void withdraw([message], stored);

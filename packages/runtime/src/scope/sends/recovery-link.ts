@@ -5,7 +5,7 @@ import type { OutboxRow } from '../../store/shared/types.js';
 
 /** Where the rows of one message wait for the end of an outage. */
 export interface Backlog {
-  /** The same for all messages to one destination. */
+  /** The same for all messages that one client sends to one destination. */
   readonly name: string;
   /** False if the broker has rejected this very message. */
   isOutage(error: unknown): boolean;
@@ -16,6 +16,12 @@ export interface Backlog {
   isAhead(): Promise<boolean> | null;
   /** Puts the rows into the backlog. `failure` is set if their own send has failed. */
   add(handle: Handle, failure: { readonly error: unknown } | null): Promise<void>;
+  /** Makes a call if the send has no outcome within a few seconds. Returns the function to call when it has one. */
+  whenSilent?(call: () => void): () => void;
+  /** Puts the rows into the backlog as being sent by this process, so that later messages wait there and nobody repeats these. */
+  addUnanswered?(handle: Handle): Promise<void>;
+  /** Records that the broker has taken the message. */
+  onSent?(): void;
   /** Logs that a publisher has stopped waiting for its client. */
   reportSilence(error: unknown): void;
   /** Returns the error of recovery's last attempt, once. */
