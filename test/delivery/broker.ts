@@ -11,7 +11,11 @@ export function createBroker({ clock, random, scenario, startedAt, onDelivery })
     let lastArrival = 0;
     let reconnectsAt = 0;
 
-    /** A handler's own send times out in a silent outage. Recovery's stays in the client until the broker is back. */
+    /**
+     * In an outage of the kind `silent`, a handler's own send times out, and recovery's stays in the client until the
+     * broker is back. With `queued`, both stay. With `unacknowledged`, the message arrives, and its send fails. With
+     * `listed`, the answer lists it as failed. What a process has sent before it was killed still arrives.
+     */
     async function send(message, isDirect) {
       // This error's text has only the user's own name for the message.
       if (message.poison === 'rejected') throw new Error(`${message.name} is too large`);
@@ -20,10 +24,20 @@ export function createBroker({ clock, random, scenario, startedAt, onDelivery })
       const arrival = clock.now() + scenario.latencyMs + jitterMs;
       lastArrival = scenario.order === 'connection' ? Math.max(lastArrival, arrival) : arrival;
       await clock.sleep(lastArrival - clock.now());
-      const outage = findOutage();
-      if (outage?.kind === 'silent' && !isDirect) await clock.sleep(startedAt + outage.end - clock.now());
-      else if (outage !== undefined) throw failure(outage.kind === 'refused' ? 'ECONNREFUSED' : 'ECONNRESET');
-      if (!isAlive()) return new Promise(() => undefined);
+      const { kind, end } = (message.isMail ? undefined : findOutage()) ?? {};
+      if (kind === 'queued' || (kind === 'silent' && !isDirect)) {
+        message.hasMetSilence = true;
+        await clock.sleep(startedAt + end - clock.now());
+        if (!isAlive()) return new Promise(() => undefined);
+      } else if (kind !== undefined) {
+        if (kind === 'listed' && isDirect)
+          return { FailedEntryCount: 1, Entries: [{ ErrorCode: 'ThrottlingException' }] };
+        if (kind === 'unacknowledged' && message.poison === undefined) {
+          onDelivery(message, isDirect);
+          message.excusedCopies += 1;
+        }
+        throw failure(kind === 'refused' || kind === 'listed' ? 'ECONNREFUSED' : 'ECONNRESET');
+      }
       if (message.poison === 'cuts-connection') reconnectsAt = clock.now() + 300;
       if (message.poison === 'never-answered' && !isDirect) return new Promise(() => undefined);
       if (message.poison === 'nacked') throw new DestinationFull('a queue is full');

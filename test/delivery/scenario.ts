@@ -46,7 +46,18 @@ export function drawScenario(random) {
     kills: some(0.35, () => ({ at: pick(between(from, to), to + between(0, 1_500)), downMs: between(0, 2_000) })),
     scripts: some(0.3, () => ({ at: between(0, to + 3_000) })),
   };
-  const calmAt = Math.max(...outages.map(({ end }) => end), ...scenario.poisons.map(({ at }) => at));
+  for (const outage of outages) if (random() < 0.3) outage.kind = pick('queued', 'queued', 'unacknowledged', 'listed');
+  const databaseAt = between(0, to + 3_000);
+  Object.assign(scenario, {
+    /** The share of requests that use a second client, which has the same destination and a broker that always works. */
+    mailShare: pick(0, 0, 0.3),
+    withdrawShare: pick(0, 0, 0.2),
+    databaseOutages: random() < 0.2 ? [{ at: databaseAt, end: databaseAt + between(100, 12_000) }] : [],
+  });
+  const calmAt = Math.max(
+    ...[...outages, ...scenario.databaseOutages].map(({ end }) => end),
+    ...scenario.poisons.map(({ at }) => at),
+  );
   // The rows that a killed process or a script has claimed return after the grace period.
   const returns = [...scenario.kills, ...(scenario.isOff ? scenario.scripts : [])].map(({ at }) => at + 55_000);
   /** From then on, every handler has to send by itself. */

@@ -26,7 +26,16 @@ it(`delivery keeps its promises for the seeds from ${first} to ${end}`, { timeou
   expect(wrong).toEqual([]);
 });
 
-const calm = { poisons: [], kills: [], scripts: [], isOff: false, largeShare: 0 };
+const calm = {
+  poisons: [],
+  kills: [],
+  scripts: [],
+  isOff: false,
+  largeShare: 0,
+  mailShare: 0,
+  withdrawShare: 0,
+  databaseOutages: [],
+};
 
 describe('in an outage of 130 seconds', async () => {
   const outages = [
@@ -114,7 +123,7 @@ const mutations = [
     'return this.isShort &&',
     'return false &&',
     /^(end|order)/,
-    76,
+    135,
   ],
   [
     'the end of that wait in an outage',
@@ -124,16 +133,16 @@ const mutations = [
     /^wait/,
     1,
   ],
-  ['asking after the end', 'dispatch/recovery/lane', /lingerMs = \S+;/, 'lingerMs = 0;', /^order/, 30],
+  ['asking after the end', 'dispatch/recovery/lane', /lingerMs = \S+;/, 'lingerMs = 0;', /^order/, 36],
   ['the end of a growing hold', 'dispatch/recovery/hold', 'if (sample === null)', 'if (true)', /^end/, 181],
-  ['the witness', 'dispatch/recovery/lane', 'this.limit === 1', 'false', /^stall/, 5],
+  ['the witness', 'dispatch/recovery/lane', 'this.limit === 1', 'false', /^stall/, 15],
   [
     'the witness that goes alone',
     'dispatch/recovery/witness',
     'wasUnreached && isDoubtful(headFault)',
     'false',
     /^stall/,
-    54,
+    56,
   ],
   ["trust after a witness's evidence", 'recovery/send-rows', /provenMs = \S+;/, 'provenMs = 0;', /^(end|stall)/, 15],
   [
@@ -155,6 +164,11 @@ const mutations = [
     /^(stall|end)/,
     19,
   ],
+  ["the client in a backlog's name", 'recovery/backlog', 'client && `via', 'false && `via', /^client/, 0],
+  ['going on after silence', 'recovery/backlog', /silenceMs = \S+;/, 'silenceMs = 1e6;', /^wait/, 13],
+  ['the claim on a silent send', 'recovery/backlog', 'noted, holdMs - freshClaimMs', 'noted, -1e6', /^duplicate/, 17],
+  ['withdrawing a failed entry', 'pool/quiet-sends', ', beforeFailedResult: beforeError', '', /^outcome/, 20],
+  ["a direct publish's evidence", 'recovery/backlog', 'publishedAt.set', 'publishedAt.has', /^failed/, 191],
 ];
 
 it.each(mutations)('the simulation fails without %s', async (_, file, from, to, rule, start) => {
