@@ -15,8 +15,8 @@ export function recoveryFaults(isQuick) {
   const killed = (where, place, env = {}) => ({ point: `recovery: killed ${where}`, mayRepeat: true, env, act: (fleet) => kill(fleet, place, isQuick ? 1 : 3) });
   const afterCommit = killed('after the commit, before the send', 'handler before send');
   const restarts = { point: 'recovery: clean restarts under load', act: (fleet) => restart(fleet, isQuick ? 3 : 50) };
-  // A busy machine may stall a replica for longer than a short grace period.
-  if (isQuick) return [afterCommit, { ...restarts, env: { OUTBOX_RECOVERY_GRACE_MS: '12000' } }];
+  // A busy machine may stall a replica for longer than a short grace period, or than a scope waits.
+  if (isQuick) return [{ ...afterCommit, env: { IDLE_MS: '5000' } }, { ...restarts, env: { IDLE_MS: '5000', OUTBOX_RECOVERY_GRACE_MS: '12000' } }];
   return [
     killed('before the commit', 'before commit'),
     afterCommit,

@@ -3,14 +3,15 @@
 //   SHUTDOWN=pool   closes server, pool and queue on SIGTERM; `exit` exits when the server has closed; `none` has no handler
 //   HOLDS=on        the client keeps a send during an outage, and otherwise fails it
 //   FAILS=<n>       the handler's send fails for each nth order
+//   IDLE_MS=<n>     the scope's `idleMs`. Without it, the scope is the one that a rewrite writes
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import { generated, openPool } from './pool.mjs';
 
 const { Queue } = createRequire(new URL('../../test/tools/package.json', import.meta.url))('bullmq');
-const { KILL, KILL_AFTER, SHUTDOWN, HOLDS, FAILS, QUEUE, REDIS_URL } = process.env;
-const [{ withOutbox }, { capture }, { bullmqBus }] = ['scope', 'capture', 'buses/bullmq'].map(generated);
+const { KILL, KILL_AFTER, SHUTDOWN, HOLDS, FAILS, IDLE_MS, QUEUE, REDIS_URL } = process.env;
+const [{ dualPublish }, { capture }, { bullmqBus }] = ['scope', 'capture', 'buses/bullmq'].map(generated);
 generated('recovery.js');
 
 const pool = generated('join').joinPool(openPool(6));
@@ -38,7 +39,7 @@ queue.add = async (name, data, options) => {
 };
 
 const place = (id) =>
-  withOutbox({ stage: 'dual-publish', events: [route], quiet: true, idleMs: 5_000 }, async () => {
+  dualPublish(route, IDLE_MS === undefined ? {} : { idleMs: Number(IDLE_MS) }, async () => {
     await pool.query(`INSERT INTO orders (id) VALUES (${id})`);
     pass('before commit');
     await capture(bullmqBus, queue).add('order.placed', { id });
