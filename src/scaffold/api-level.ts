@@ -22,6 +22,7 @@ const FEATURES = {
   dualPublish: 7,
   withdrawnSends: 7,
   claims: 8,
+  exactCopies: 8,
   repeatOnRequest: 8,
 } as const;
 

@@ -333,7 +333,7 @@ const tellUser = (user) => queue.add('told', { user });`;
     named: secret,
     ids: null,
     harmless: null,
-    signed: ['same bytes'],
+    signed: null,
   });
   const { stderr } = await outboxify(['rewrite', 'row', '--to', 'dual-publish', '--write'], { cwd });
   expect(stderr).toMatch(/\nTo do:\n {2}- Warning: .*a whole User/);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { project, script } from './publish-kit.js';
+import { nest, nestPackages, project, script } from './publish-kit.js';
 
 it('warns of a value that is hashed for the write and sent as it is', async () => {
   const head = `const { createHash, randomInt } = require('crypto');
@@ -29,4 +29,14 @@ async function issue(id) {
     const { notes } = await run('rewrite', name, '--to', 'dual-publish', '--answer', 'gap=as-is');
     expect([name, notes.join().includes("'digits', of which your database keeps only a hash")]).toEqual([name, warns]);
   }
+});
+
+it('says what a row does not keep', async () => {
+  const body = "this.client.emit('lent', { id, sum: createHash('sha1').update('a').digest('hex') });";
+  const files = nest("@Inject('EVENTS') private readonly client: ClientProxy", { lend: body }, "import { createHash } from 'crypto';");
+  const { run, write } = await project(files, nestPackages);
+  const readNotes = async () => (await run('rewrite', 'Loans.lend', '--to', 'dual-publish')).notes.join();
+  expect((await readNotes()).match(/If you use Debezium|does not keep/g)).toEqual(['If you use Debezium']);
+  write('src/client.ts', "import { ClientKafka } from '@nestjs/microservices';\nexport class Own extends ClientKafka { emit(to, data) { return super.emit(to, [data]); } }");
+  expect(await readNotes()).toContain("does not keep what the client's own code in src/client.ts does");
 });

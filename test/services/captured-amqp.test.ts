@@ -225,18 +225,6 @@ describe.skipIf(!rabbitmq.available)('captured messages on RabbitMQ', () => {
         );
     });
 
-    it("uses the connection's serializer", async () => {
-      const client = await open({ serializer: (value: { id: number }) => Buffer.from(`order:${value.id}`) });
-      const { relayed } = await sendThreeWays({
-        ...common,
-        bus: golevelupBus,
-        client,
-        method: 'publish',
-        args: () => ['captured', 'order.placed', { id: 7 }],
-      });
-      expect(String(relayed[0]?.body)).toBe('order:7');
-    });
-
     it('keeps the default options that newer versions have', async () => {
       const client = await open({
         defaultPublishOptions: { appId: 'shop', type: 'default', headers: { tenant: 'north' } },

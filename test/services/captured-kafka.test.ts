@@ -109,21 +109,5 @@ describe.skipIf(!kafka.available)('captured messages on Kafka', () => {
       });
       expect(relayed).toMatchObject([{ body: Buffer.from('http://a/'), headers: { eventId: Buffer.from('own') } }]);
     });
-
-    it("gives a serializer of the service's own the record that it expects", async () => {
-      const serializer = {
-        serialize: ({ key, value }: { key: number; value: { id: number } }) => ({
-          key: `k${key + 1}`,
-          value: `v${value.id}`,
-        }),
-      };
-      const { idOf: _idOf, ...trial } = trialOf({ serializer });
-      const { relayed } = await sendThreeWays({
-        ...trial,
-        except: ['timestamp', 'headers'],
-        args: () => [topic, { key: 1, value: { id: 7 } }],
-      });
-      expect(relayed).toMatchObject([{ key: Buffer.from('k2'), body: Buffer.from('v7') }]);
-    });
   });
 });

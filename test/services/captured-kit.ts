@@ -153,15 +153,12 @@ export async function sendThreeWays(trial: Trial, isIdInBody?: boolean): Promise
   const plain = await trial.receive(rows.length);
   expect([plain.length, deferred.length, relayed.length]).toEqual([rows.length, rows.length, rows.length]);
 
-  rows.forEach(({ id, delivery }, at) => {
+  rows.forEach(({ id }, at) => {
     const [first, second, third] = [plain[at], deferred[at], relayed[at]] as [Arrival, Arrival, Arrival];
     const spliced = new RegExp(`,?\\\\?"eventId\\\\?":\\\\?"${id}\\\\?"`);
     expect(second.body?.toString('latin1').replace(spliced, '')).toBe(first.body?.toString('latin1'));
     expect(withoutId(comparable(trial, second), id)).toEqual(withoutId(comparable(trial, first), id));
-    // A JSON column may change spacing and the order of keys.
-    const isRespaced = delivery.encoding === 'json' && String(third.body) !== String(second.body);
-    if (isRespaced) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
-    else expect(bytesOf(third)).toEqual(bytesOf(second));
+    expect(bytesOf(third)).toEqual(bytesOf(second));
     expect(comparable(trial, third)).toEqual(comparable(trial, second));
     if (isIdInBody !== undefined) expect(second.body?.includes(id) ?? false).toBe(isIdInBody);
     if (trial.idOf !== undefined) expect(String(trial.idOf(second))).toBe(id);
@@ -220,7 +217,7 @@ async function sendQuietly(trial: Trial, plain: readonly Arrival[]): Promise<voi
     const isBeside = JSON.stringify(delivery).includes(id) && delivery.options?.['record'] !== 'MqttRecord';
     if (isBeside) expect(bytesOf(second)).toEqual(bytesOf(first));
     else expect(bus.transport).toMatch(/^(?:redis-pubsub|eventbridge|nest|call)$/);
-    if (String(third.body) !== String(second.body)) expect(parseDeep(third.body)).toEqual(parseDeep(second.body));
+    expect(bytesOf(third)).toEqual(bytesOf(second));
     expect(comparable(trial, third)).toEqual(comparable(trial, second));
     expect(inspect(isBeside ? withText(second) : String(second.body), { depth: null })).toContain(id);
   });
@@ -294,11 +291,4 @@ function withoutId(value: unknown, id: string): unknown {
     .map(([name, field]) => [name, withoutId(field, id)] as const)
     .filter(([, field]) => field !== undefined);
   return entries.length === 0 ? undefined : Object.fromEntries(entries);
-}
-
-/** Also parses JSON text inside JSON. */
-function parseDeep(body: Buffer | null): unknown {
-  const revive = (_: string, value: unknown): unknown =>
-    typeof value === 'string' && value.startsWith('{') ? { text: JSON.parse(value) as unknown } : value;
-  return JSON.parse(String(body), revive);
 }

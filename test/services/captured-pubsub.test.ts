@@ -1,48 +1,17 @@
-import { createRequire } from 'node:module';
 import { PubSub } from '@google-cloud/pubsub';
-import {
-  Server,
-  ServerCredentials,
-  type sendUnaryData,
-  type ServerUnaryCall,
-  type ServiceDefinition,
-} from '@grpc/grpc-js';
-import { fromJSON } from '@grpc/proto-loader';
 import { afterAll, expect, it } from 'vitest';
 import { pubSubBus } from '../../packages/runtime/src/brokers/google-pubsub/bus.js';
 import { pubSubResender } from '../../packages/runtime/src/brokers/google-pubsub/resend.js';
 import { PubsubPublisher } from '../../packages/runtime/src/brokers/google-pubsub/publisher.js';
 import { buffers, sendThreeWays, takeFrom, values, type Arrival } from './captured-kit.js';
+import { startFakePubSub } from './fake-pubsub.js';
 
-process.env['METADATA_SERVER_DETECTION'] = 'none'; // this is no machine of Google's
-
-const seen: Arrival[] = [];
-const definition = fromJSON(createRequire(import.meta.url)('@google-cloud/pubsub/build/protos/protos.json') as never, {
-  defaults: true,
-  longs: String,
-});
-const server = new Server();
-server.addService(definition['google.pubsub.v1.Publisher'] as unknown as ServiceDefinition, {
-  publish(
-    { request }: ServerUnaryCall<{ topic: string; messages: { data: Buffer }[] }, object>,
-    answer: sendUnaryData<object>,
-  ) {
-    for (const { data, ...fields } of request.messages)
-      seen.push({ ...fields, topic: request.topic, body: Buffer.from(data) });
-    answer(null, { messageIds: request.messages.map((_, index) => String(index)) });
-  },
-});
-const port = await new Promise<number>((resolve, reject) => {
-  server.bindAsync('127.0.0.1:0', ServerCredentials.createInsecure(), (error, bound) =>
-    error === null ? resolve(bound) : reject(error),
-  );
-});
-const config = { apiEndpoint: `http://127.0.0.1:${port}`, emulatorMode: true, projectId: 'shop' };
+const { config, seen, close } = await startFakePubSub();
 const pubsub = new PubSub(config);
 const publisher = new PubsubPublisher(config);
 afterAll(async () => {
   await Promise.all([pubsub.close(), publisher.close()]);
-  server.forceShutdown();
+  close();
 });
 
 const trial = {

@@ -2,22 +2,20 @@
 
 import type { Delivery } from './delivery.js';
 import { isCopiedId } from './event-id.js';
-import { copyBytes, isObject, isStorable, isStorableNumber, setField, snapshot } from './snapshot.js';
+import { findKeyOrder } from './key-order.js';
+import { copyBytes, isObject, isStorable, setField, snapshot } from './snapshot.js';
 import type { Fields } from './snapshot.js';
 
 /** A body as the broker gets it. */
 export type Content = string | Buffer;
 
 /** A body as a row holds it. */
-export interface StoredBody extends Pick<Delivery, 'encoding' | 'given'> {
+export interface StoredBody extends Pick<Delivery, 'encoding' | 'given' | 'keyOrder'> {
   readonly payload: string;
 }
 
 /** At most this many bytes are added to a message by its id, in the body and in headers together. */
 export const idBytes = 200;
-
-/** MariaDB refuses JSON that is nested 32 deep. */
-const maxDepth = 30;
 
 export function isContent(value: unknown): value is string | Uint8Array {
   return typeof value === 'string' || value instanceof Uint8Array;
@@ -90,7 +88,7 @@ export function parseObject(text: string): Fields | null {
   return /^\s*\{/.test(text) ? (parse(text) as Fields | null) : null;
 }
 
-/** Chooses the most readable encoding in which a JSON column preserves the body. */
+/** Chooses the most readable encoding from which the body's own bytes can be restored. */
 export function storeContent(content: Content | null): StoredBody {
   if (content === null) return { payload: '{}', encoding: 'none' };
   const text = typeof content === 'string' ? content : textOf(content);
@@ -99,9 +97,10 @@ export function storeContent(content: Content | null): StoredBody {
       payload: JSON.stringify((typeof content === 'string' ? Buffer.from(content) : content).toString('base64')),
       encoding: 'base64',
     };
-  return isStorableJson(text)
-    ? { payload: text, encoding: 'json' }
-    : { payload: JSON.stringify(text), encoding: 'text' };
+  const value = /^[{[]/.test(text) ? parse(text) : null;
+  const keyOrder = value === null ? null : findKeyOrder(value, text);
+  if (keyOrder === null) return { payload: JSON.stringify(text), encoding: 'text' };
+  return { payload: text, encoding: 'json', keyOrder };
 }
 
 /** Like `storeContent`, for a client that serializes the body itself. */
@@ -135,30 +134,6 @@ function parse(text: string): unknown {
   } catch {
     return null;
   }
-}
-
-/** Whether the text is an object or array whose value a JSON column keeps. It may change spacing and the order of keys. */
-function isStorableJson(text: string): boolean {
-  if (!/^\s*[{[]/.test(text) || parse(text) === null) return false;
-  const open: Set<string>[] = [];
-  const tokens = /["{}[\]:]|-?\d[\d.eE+-]*/g;
-  let lastString = '';
-  for (let match = tokens.exec(text); match !== null; match = tokens.exec(text)) {
-    const token = match[0] ?? '';
-    if (token === '"') {
-      tokens.lastIndex = endOfString(text, match.index);
-      lastString = JSON.parse(text.slice(match.index, tokens.lastIndex)) as string;
-      if (!isStorable(lastString)) return false;
-    } else if (token === ':') {
-      const keys = open[open.length - 1];
-      if (keys?.has(lastString) === true) return false;
-      keys?.add(lastString);
-    } else if (token === '{' || token === '[') {
-      if (open.push(new Set()) > maxDepth) return false;
-    } else if (token === '}' || token === ']') open.pop();
-    else if (!isStorableNumber(token)) return false;
-  }
-  return true;
 }
 
 function endOfString(json: string, start: number): number {

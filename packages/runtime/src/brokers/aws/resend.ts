@@ -47,6 +47,7 @@ export function sqsResender(command?: Command): Resender {
       // A service with producers need not depend on the SDK, so there may be no command.
       return (
         findProducer(client, message)?.send({
+          ...optionsOf(message.delivery),
           id: message.id,
           body: entry['MessageBody'],
           groupId: entry['MessageGroupId'],

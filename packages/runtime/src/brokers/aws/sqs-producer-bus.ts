@@ -3,6 +3,7 @@ import { assertMethod, cannotStore, clientOf, describe, fieldsOf } from '../shar
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 import { hasRoomForIds, inRegionOf, readSqsEntry } from './bus.js';
+import { keptFields } from '../shared/kept-fields.js';
 
 /** Captures `Producer.send` of sqs-producer, from version 2. It rejects if SQS fails any of its messages. */
 export const sqsProducerBus: Bus & { readonly clientFields: readonly string[] } = {
@@ -46,9 +47,13 @@ function toEntry(given: unknown): Fields {
   if (!body) throw cannotStore('it has no body');
   if (typeof body !== 'string') throw cannotStore(`its body is ${describe(body)}, not a string`);
   // The package leaves out a field that is empty or 0.
-  return Object.fromEntries(names.filter(([own]) => message[own]).map(([own, sqs]) => [sqs, message[own]]));
+  const renamed = names.filter(([own]) => message[own]).map(([own, sqs]) => [sqs, message[own]] as const);
+  // The package ignores a field with a name of the SDK, so the relay must not pass one on.
+  const ofSdk = Object.keys(message).filter((name) => /^[A-Z]/.test(name));
+  return { ...keptFields(message, [...names.map(([own]) => own), ...ofSdk]), ...Object.fromEntries(renamed) };
 }
 
 function fromEntry(entry: Fields): Fields {
-  return Object.fromEntries(names.filter(([, sqs]) => sqs in entry).map(([own, sqs]) => [own, entry[sqs]]));
+  const ownName = (name: string): string => names.find(([, sqs]) => sqs === name)?.[0] ?? name;
+  return Object.fromEntries(Object.entries(entry).map(([name, value]) => [ownName(name), value]));
 }

@@ -21,6 +21,7 @@ export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
       prefix: fieldsOf(client['opts'])['prefix'] ?? 'bull',
       server: serverOf(redisOfQueue(client)),
       defaults: fieldsOf(client['jobsOpts']),
+      traceMetadata: readTraceMetadata(client),
       ignoresRepeat: client['backend'] !== undefined,
     };
     const read = ({ name, data = {}, opts }: Fields): ReadJob => readJob(queue, { name, data, opts }, newId());
@@ -37,6 +38,13 @@ export const bullmqBus: Bus & { readonly clientFields: readonly string[] } = {
     };
   },
 };
+
+function readTraceMetadata({ opts }: Fields): unknown {
+  const { contextManager } = fieldsOf(fieldsOf(opts)['telemetry']) as {
+    readonly contextManager?: { active(): unknown; getMetadata(context: unknown): unknown };
+  };
+  return contextManager?.getMetadata(contextManager.active());
+}
 
 /** Since version 6 a queue has a backend. That of Redis is known by its fields, because bundlers rename classes. */
 function assertInRedis({ name, backend }: Fields): void {

@@ -14,6 +14,8 @@ export interface QueueSettings {
   readonly prefix: unknown;
   readonly server?: Envelope['server'];
   readonly defaults: Fields;
+  /** The request's trace context, as the `telemetry` of a BullMQ queue writes it. */
+  readonly traceMetadata?: unknown;
   /** Set if `add` ignores the option `repeat`, as in BullMQ 6. */
   readonly ignoresRepeat?: boolean;
   /** Returns the id under which the queue stores a job, if that is not its `jobId`. */
@@ -60,11 +62,23 @@ export function readJob(queue: QueueSettings, job: Job, id: string): ReadJob {
     prefix: queue.prefix,
     server: queue.server,
     name: job.name,
-    options: { ...options, ...ids, jobId: storedId ?? (isAnswered ? options['jobId'] : undefined) },
+    options: {
+      ...options,
+      ...(dueAt === undefined ? { delay } : {}),
+      ...traceOption(queue, options),
+      ...ids,
+      jobId: storedId ?? (isAnswered ? options['jobId'] : undefined),
+    },
     dueAt,
   };
   const sent = { name: job.name, data, opts: { ...given, ...ids, ...(jobId === undefined ? {} : { jobId }) } };
   return { message: toMessage(id, storeValue(data), envelope), sent, result: { ...snapshot(sent), id: storedId } };
+}
+
+/** The relay's queue has no `telemetry` that would add this. */
+function traceOption({ traceMetadata: metadata }: QueueSettings, options: Fields): Fields {
+  const given = fieldsOf(options['telemetry']);
+  return !metadata || given['omitContext'] ? {} : { telemetry: { metadata, ...given } };
 }
 
 function withoutCopiedId(options: Fields): Fields {

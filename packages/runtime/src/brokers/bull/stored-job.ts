@@ -36,7 +36,7 @@ export async function addCapturedJob(queue: JobQueue, name: string, message: Cap
   const key = options['repeat'] ? undefined : (ownJobId(message) ?? deduplicationOf(options)?.id);
   // The queue may have dropped the service's job, or the service may have cancelled it. No inbox would know of either.
   const isSent = wasSentByService(message);
-  if (isSent && (deduplicationOf(options) !== undefined || options['delay'] !== undefined)) return;
+  if (isSent && (deduplicationOf(options) !== undefined || message.delivery.dueAt !== undefined)) return;
   if (isSent || key === undefined) return addInTurn(queue, name, message, Promise.resolve({}));
   const last = additions.get(queue) ?? new Map<string, Promise<void>>();
   additions.set(queue, last);
@@ -62,7 +62,7 @@ async function addInTurn(
 ): Promise<void> {
   const before = turns.get(queue);
   const given = Promise.all([ids, before]).then(([found]) => ({
-    answer: queue.add(name, valueOf(message), { ...jobOptionsOf(message.delivery), ...found }),
+    answer: queue.add(name, valueOf(message), { ...unsetDefaults(queue), ...jobOptionsOf(message.delivery), ...found }),
   }));
   turns.set(
     queue,
@@ -74,6 +74,13 @@ async function addInTurn(
   await (
     await given
   ).answer;
+}
+
+/** A row has the defaults that applied to its job. The queue must not add one that the call had turned off. */
+function unsetDefaults(queue: JobQueue): Fields {
+  const defaults: unknown = Reflect.get(queue, 'jobsOpts') ?? Reflect.get(queue, 'defaultJobOptions');
+  const names = Object.keys(Object(defaults) as object);
+  return Object.fromEntries(names.map((name): [string, undefined] => [name, undefined]));
 }
 
 function ownJobId({ id, delivery }: CapturedOutboxMessage): string | undefined {

@@ -14,6 +14,7 @@ import type { Envelope } from '../shared/captured-message.js';
 import { idForBody } from '../../message/event-id.js';
 import { isObject } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
+import { keptFields } from '../shared/kept-fields.js';
 
 const maxAttributes = 100;
 /** What a client has until it has found its project in the environment. */
@@ -38,6 +39,7 @@ export const pubSubBus: Bus & { readonly clientFields: readonly string[] } = {
       ...topic,
       key: given['orderingKey'] || undefined,
       headers: attributes,
+      options: keptFields(given, ['data', 'json', 'attributes', 'orderingKey']),
     });
     answerCallback(call.args, id);
     const args = call.method === 'publishMessage' ? [{ ...given, ...body, attributes }] : [body[bodyField], attributes];

@@ -11,13 +11,14 @@ import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
 import { Gathering } from '../shared/request-batches.js';
 import type { Answer, Outgoing } from '../shared/request-batches.js';
-import { bytesOf, headersOf } from '../shared/stored-message.js';
+import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
 
 interface Sending extends Outgoing {
   readonly topic: string;
   readonly orderingKey: string;
   readonly data: Buffer;
   readonly attributes: Record<string, string>;
+  readonly options?: object;
 }
 
 const limits = { count: 1_000, bytes: 5_000_000 };
@@ -79,6 +80,7 @@ export class PubsubPublisher implements Publisher {
       data,
       orderingKey,
       attributes,
+      options: optionsOf(message.delivery),
     });
   }
 
@@ -93,7 +95,12 @@ export class PubsubPublisher implements Publisher {
   private async send(items: readonly Sending[]): Promise<readonly Answer[]> {
     const client: v1.PublisherClient = await this.connection.get();
     const topic = items[0]?.topic ?? '';
-    const messages = items.map(({ data, attributes, orderingKey }) => ({ data, attributes, orderingKey }));
+    const messages = items.map(({ data, attributes, orderingKey, options }) => ({
+      ...options,
+      data,
+      attributes,
+      orderingKey,
+    }));
     try {
       // The relay tries again by itself, and a bundle would be refused for one of its messages.
       const [{ messageIds }] = await client.publish(

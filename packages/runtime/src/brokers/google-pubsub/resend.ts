@@ -1,5 +1,5 @@
 import type { Resender } from '../shared/resender.js';
-import { bytesOf, headersOf } from '../shared/stored-message.js';
+import { bytesOf, headersOf, optionsOf } from '../shared/stored-message.js';
 
 interface Topic {
   readonly name: string;
@@ -33,7 +33,12 @@ export const pubSubResender: Resender = {
     const [topic, { key }] = [withoutBatching(given as Topic), message.delivery];
     const ordering = key === undefined ? {} : { orderingKey: key };
     try {
-      await topic.publishMessage({ data: bytesOf(message), attributes: headersOf(message.delivery), ...ordering });
+      await topic.publishMessage({
+        ...optionsOf(message.delivery),
+        data: bytesOf(message),
+        attributes: headersOf(message.delivery),
+        ...ordering,
+      });
     } catch (error) {
       // After a failure the client refuses the key.
       if (key !== undefined) topic.resumePublishing(key);

@@ -7,6 +7,7 @@ import type { Route } from '../../message/route-types.js';
 import { Connection } from '../shared/connection.js';
 import { BrokerFault, reasonOf } from '../shared/publisher.js';
 import type { Publisher } from '../shared/publisher.js';
+import { optionsOf } from '../shared/stored-message.js';
 import { toCapturedKafkaMessage, toKafkaMessage } from './stored-message.js';
 import type { KafkaMessage } from './stored-message.js';
 
@@ -60,13 +61,14 @@ export class ConfluentPublisher implements Publisher {
   }
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    await this.send(message.delivery.destination, toCapturedKafkaMessage(message));
+    const { request } = optionsOf(message.delivery) as { readonly request?: object };
+    await this.send(message.delivery.destination, toCapturedKafkaMessage(message), request);
   }
 
-  private async send(topic: string, message: KafkaMessage): Promise<void> {
+  private async send(topic: string, message: KafkaMessage, request?: object): Promise<void> {
     const producer = await this.connection.get();
     try {
-      await producer.send({ topic, messages: [message] });
+      await producer.send({ ...request, topic, messages: [message] });
     } catch (error) {
       const reason = reasonOf(error);
       throw messageFaults.includes((error as { code?: unknown }).code)

@@ -12,6 +12,7 @@ import {
 import { idForBody } from '../../message/event-id.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
+import { keptFields, notStored } from '../shared/kept-fields.js';
 
 /**
  * Captures `send` and `sendBatch` of a producer of kafkajs, or of Confluent's KafkaJS API.
@@ -23,11 +24,18 @@ export const kafkaBus: Bus = {
     assertMethod('kafkaBus', call, ['send', 'sendBatch']);
     const messages: CapturedMessage[] = [];
     const record = fieldsOf(call.args[0]);
+    const request = keptFields(record, [
+      'topic',
+      'messages',
+      'topicMessages',
+      'compression',
+      ...notStored.kafkaRequest,
+    ]);
     const readTopic = (batch: Fields): Fields => ({
       ...batch,
       messages: listOf(batch['messages'], "'messages'").map((given) => {
         const { sent, message } = readMessage(
-          { topic: batch['topic'], compression: record['compression'] },
+          { topic: batch['topic'], compression: record['compression'], request },
           fieldsOf(given),
           newId(),
         );
@@ -49,7 +57,7 @@ export const kafkaBus: Bus = {
 };
 
 function readMessage(
-  { topic, compression }: Fields,
+  { topic, compression, request }: Fields,
   { value: given, ...rest }: Fields,
   id: string,
 ): { sent: Fields; message: CapturedMessage } {
@@ -59,8 +67,8 @@ function readMessage(
     );
   const value = isContent(given) ? contentWithId(given, idForBody(id), id) : null;
   const fields = snapshot(rest);
-  const { key, partition, timestamp } = fields;
-  const headers = headersWithId(fields['headers'], id, value);
+  const { key, partition, timestamp, headers: givenHeaders, ...others } = fields;
+  const headers = headersWithId(givenHeaders, id, value);
   return {
     sent: { ...fields, value, headers },
     message: toMessage(id, storeContent(value), {
@@ -71,7 +79,15 @@ function readMessage(
         partition: partition ?? undefined,
         timestamp: timestamp ?? undefined,
         compression: compression || undefined,
+        request,
+        fields: keptFields(others),
+        ...noteTypes(key, value),
       },
     }),
   };
+}
+
+/** A partitioner can tell a string from a Buffer. Unless this notes otherwise, a resend has a string key and a Buffer value. */
+function noteTypes(key: unknown, value: unknown): Fields {
+  return { hasBufferKey: Buffer.isBuffer(key) || undefined, hasTextValue: typeof value === 'string' || undefined };
 }

@@ -17,6 +17,7 @@ import type { KafkaMessage } from './stored-message.js';
 
 interface Sending extends Outgoing {
   readonly message: KafkaMessage;
+  readonly request?: object | undefined;
   /** The codec of the service's call. Kafka's size limit applies after it. */
   readonly compression?: number | undefined;
 }
@@ -81,12 +82,13 @@ export class KafkajsPublisher implements Publisher {
   }
 
   async publishCaptured(_route: CapturedRoute, message: CapturedOutboxMessage): Promise<void> {
-    const { compression } = optionsOf(message.delivery) as Pick<Sending, 'compression'>;
+    const { compression, request } = optionsOf(message.delivery) as Pick<Sending, 'compression' | 'request'>;
     await this.gathering.add({
       destination: message.delivery.destination,
       bytes: Buffer.byteLength(message.payload),
       message: toCapturedKafkaMessage(message),
       compression,
+      request,
     });
   }
 
@@ -116,7 +118,8 @@ export class KafkajsPublisher implements Publisher {
     // A request has one codec, and splitting it would change the order.
     const compression = items.find((item) => item.compression !== undefined)?.compression ?? 0;
     try {
-      const acknowledged = await sendWithRetries(producer, { topic, acks: -1, messages, compression });
+      const record = { ...items[0]?.request, topic, acks: -1, messages, compression };
+      const acknowledged = await sendWithRetries(producer, record);
       return messages.map((message) => toAnswer(topic, this.placements.get(message), acknowledged));
     } catch (error) {
       const refusal = refusalIn(error);

@@ -13,6 +13,7 @@ import {
   toText,
 } from '../shared/captured-message.js';
 import { hashHeader, idForBody, keepsHeader } from '../../message/event-id.js';
+import { withInstances } from '../../message/instances.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
 
@@ -27,8 +28,8 @@ export const rdkafkaBus: Bus = {
     const isHighLevel = typeof call.args[call.args.length - 1] === 'function';
     const givenHeaders = isHighLevel ? call.args.slice(0, -1)[5] : call.args[6];
     const id = newId();
-    const value = valueWithId(givenValue, idForBody(id), id);
-    const key = snapshot(givenKey);
+    const value = withInstances(valueWithId(givenValue, idForBody(id), id), givenValue);
+    const key = withInstances(snapshot(givenKey), givenKey);
     const { keySerializer, valueSerializer } = fieldsOf(call.client);
     const content = serialize('value', { topic, value }, valueSerializer);
     const headers = withId(snapshot(listOf(givenHeaders ?? [], "'headers'")).map(fieldsOf), id, content);

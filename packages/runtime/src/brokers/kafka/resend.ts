@@ -17,6 +17,7 @@ interface Producer {
 
 interface Sending extends Outgoing {
   readonly message: KafkaMessage;
+  readonly request?: object | undefined;
   readonly compression: unknown;
 }
 
@@ -34,6 +35,7 @@ export const kafkaResender: Resender = {
       bytes: Buffer.byteLength(payload) + Buffer.byteLength(JSON.stringify([delivery.key, delivery.headers])),
       message: toCapturedKafkaMessage(message),
       compression: optionsOf(delivery)['compression'],
+      request: optionsOf(delivery)['request'] as Sending['request'],
     });
   },
 };
@@ -66,7 +68,7 @@ async function sendRequest(producer: Producer, items: readonly Sending[]): Promi
   // A request has one codec, and splitting it would change the order.
   const compression = items.find((item) => item.compression !== undefined)?.compression;
   const messages = items.map(({ message }) => message);
-  const record = { topic, messages, ...(compression === undefined ? {} : { compression }) };
+  const record = { ...items[0]?.request, topic, messages, ...(compression === undefined ? {} : { compression }) };
   const watched = watchKafkaRecord(record);
   let missing: ReadonlySet<unknown>;
   try {

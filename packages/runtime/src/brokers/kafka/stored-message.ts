@@ -29,13 +29,19 @@ export function toKafkaMessage(route: Extract<Route, { transport: 'kafka' }>, me
 
 /** The message as the service passed it to its producer. */
 export function toCapturedKafkaMessage(message: CapturedOutboxMessage): KafkaMessage {
-  const { partition, timestamp } = optionsOf(message.delivery) as {
+  const { partition, timestamp, fields, hasBufferKey, hasTextValue } = optionsOf(message.delivery) as {
     readonly partition?: number;
     readonly timestamp?: string | number;
+    readonly fields?: object;
+    readonly hasBufferKey?: boolean;
+    readonly hasTextValue?: boolean;
   };
+  const key = storedKeyOf(message.delivery);
+  const value = contentOf(message);
   return {
-    key: storedKeyOf(message.delivery),
-    value: contentOf(message),
+    ...fields,
+    key: hasBufferKey === true && typeof key === 'string' ? Buffer.from(key) : key,
+    value: hasTextValue === true ? String(value) : value,
     headers: headersOf(message.delivery) as KafkaMessage['headers'],
     ...(partition === undefined ? {} : { partition: Number(partition) }),
     ...(timestamp === undefined ? {} : { timestamp: String(timestamp) }),

@@ -8,11 +8,13 @@ import type { Envelope } from '../shared/captured-message.js';
 import { idForBody, ownId, sending } from '../../message/event-id.js';
 import { isObject, snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
+import { keptFields } from '../shared/kept-fields.js';
+import { withSerializer } from './run-serializer.js';
 
 /**
  * Captures `emit` of Nest's ClientProxy, on any transport. A quiet scope puts the event id into a header if the
- * transport has headers; otherwise plain data carries it in the body. In the relay, a custom serializer receives parsed
- * JSON, so a Date is a string, and the hook of `setOnDispatchHook` runs again outside the request.
+ * transport has headers; otherwise plain data carries it in the body. The row keeps the output of a custom serializer.
+ * The hook of `setOnDispatchHook` runs again for a resend, outside the request.
  */
 export const nestBus: Bus = {
   transport: 'nest',
@@ -30,7 +32,8 @@ export const nestBus: Bus = {
       destination: normalize(pattern),
       options: { ...options, ...given },
     });
-    return { messages: [message], args: [snapshot(pattern), sent], result: of(undefined) };
+    const messages = [withSerializer(message, { client: fieldsOf(call.client), pattern, data, sent })];
+    return { messages, args: [snapshot(pattern), sent], result: of(undefined) };
   },
   settle: (result) =>
     new Promise((resolve, reject) => {
@@ -132,7 +135,7 @@ function readKafka({ key: givenKey, value, headers: givenHeaders, ...rest }: Fie
   const key = encodeForKafka(givenKey, null);
   const body = encodeForKafka(value, id);
   const headers = headersWithId(snapshot(givenHeaders), id, body);
-  const fields = snapshot({ partition: rest['partition'], timestamp: rest['timestamp'] });
+  const fields = snapshot(keptFields(rest) ?? {});
   return { sent: { ...fields, key, value: body, headers }, body, key, headers, options: { record: 'kafka', fields } };
 }
 

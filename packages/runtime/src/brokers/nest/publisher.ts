@@ -12,6 +12,7 @@ import { enableConfirms } from './confirms.js';
 import { deliver, MessageRejected } from './pending-emit.js';
 import { toCapturedEmit } from './stored-message.js';
 import type { CapturedEmit } from './stored-message.js';
+import { withStoredOutput } from './serialized.js';
 
 type NestRoute = Extract<Route, { transport: 'nest' }>;
 
@@ -134,15 +135,15 @@ export class NestPublisher implements Publisher {
   private async emit(
     client: ClientProxy,
     { broker, pattern, data, eventId, isMandatory }: Sending,
-    { id, traceparent }: OutboxMessage,
+    { id, traceparent, delivery }: OutboxMessage,
   ): Promise<void> {
+    const given = toData(client, data, typeof eventId === 'string' ? eventId : id);
+    const sent = delivery === undefined ? given : withStoredOutput(client, given, delivery);
     const emit = (): Promise<unknown> =>
-      lastValueFrom(
-        client.emit<unknown, unknown>(pattern, toData(client, data, typeof eventId === 'string' ? eventId : id)),
-        { defaultValue: undefined },
-      );
+      lastValueFrom(client.emit<unknown, unknown>(pattern, sent), { defaultValue: undefined });
     if (await enableConfirms(client)) {
-      await deliver({ id, headers: { eventId, ...(traceparent ? { traceparent } : {}) }, isMandatory }, emit);
+      const { trace } = Object(delivery) as { readonly trace?: object };
+      await deliver({ id, headers: { eventId, ...(traceparent ? { traceparent } : {}), ...trace }, isMandatory }, emit);
       return;
     }
     if (!this.warned.has(client)) {

@@ -5,6 +5,7 @@ import { NatsHeaders } from '../nats/capture-headers.js';
 import type { Resender } from '../shared/resender.js';
 import { headersOf, optionsOf, storedKeyOf, valueOf } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
+import { withStoredOutput } from './serialized.js';
 
 interface Client {
   emit(pattern: unknown, data: unknown): { subscribe(observer: object): unknown };
@@ -32,7 +33,8 @@ function emit(client: Client, message: CapturedOutboxMessage): Promise<void> {
   return new Promise((resolve, reject) => {
     const { pattern } = optionsOf(message.delivery);
     const given: unknown = typeof pattern === 'string' ? JSON.parse(pattern) : message.delivery.destination;
-    client.emit(given, toData(message)).subscribe({ complete: resolve, error: reject });
+    const data = withStoredOutput(client, toData(message), message.delivery);
+    client.emit(given, data).subscribe({ complete: resolve, error: reject });
   });
 }
 

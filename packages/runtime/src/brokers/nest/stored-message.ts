@@ -1,10 +1,12 @@
 // Rebuilds the arguments of Nest's `emit` from an outbox row, for the relay.
 
 import { MqttRecord, NatsRecord, RmqRecord } from '@nestjs/microservices';
+import { parseObject } from '../../message/body.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { fillHeaders } from '../nats/stored-headers.js';
-import { headersOf, optionsOf, storedKeyOf, valueOf } from '../shared/stored-message.js';
+import { bytesOf, headersOf, optionsOf, storedKeyOf, valueOf } from '../shared/stored-message.js';
 import type { Fields } from '../shared/stored-message.js';
+import { restoreOutput } from './serialized.js';
 
 /** The arguments of a captured `emit`. */
 export interface CapturedEmit {
@@ -26,13 +28,19 @@ export async function toCapturedEmit(message: CapturedOutboxMessage): Promise<Ca
   return {
     pattern: pattern === undefined ? delivery.destination : toPattern(pattern, delivery.destination),
     data: await toData(message, record, fields),
-    eventId,
+    eventId: idInOutput(message) ?? eventId,
   };
 }
 
+/** A custom serializer may have set the header, for Kafka or among RabbitMQ's options. */
+function idInOutput({ delivery }: CapturedOutboxMessage): unknown {
+  const output = Object(restoreOutput(delivery)) as { headers?: Fields; options?: { headers?: Fields } };
+  return (output.options ?? output).headers?.['eventId'];
+}
+
 /** A body that had an `eventId` has kept it, and the service's own copy may have no header. */
-function idInBody({ payload }: CapturedOutboxMessage): string | undefined {
-  const { eventId } = (JSON.parse(payload) ?? {}) as Fields;
+function idInBody(message: CapturedOutboxMessage): string | undefined {
+  const eventId = parseObject(bytesOf(message).toString())?.['eventId'];
   return typeof eventId === 'string' && /^[0-9a-f]{8}-(?:[0-9a-f]{4}-){3}[0-9a-f]{12}$/i.test(eventId)
     ? eventId
     : undefined;

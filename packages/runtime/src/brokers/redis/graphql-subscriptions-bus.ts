@@ -1,5 +1,6 @@
 import { isContent, storeContent, toJson, valueWithId } from '../../message/body.js';
 import type { Content } from '../../message/body.js';
+import { withInstances } from '../../message/instances.js';
 import type { Bus } from '../shared/bus.js';
 import { assertMethod, fieldsOf, toMessage, toText } from '../shared/captured-message.js';
 import { serverOf } from './client-server.js';
@@ -11,7 +12,8 @@ export const graphqlRedisBus: Bus = {
     assertMethod('graphqlRedisBus', call, ['publish']);
     const [trigger, body] = call.args;
     const id = newId();
-    const payload = valueWithId(body, id);
+    const copy = valueWithId(body, id);
+    const payload = fieldsOf(call.client)['serializer'] ? withInstances(copy, body) : copy;
     const message = toMessage(id, storeContent(serialize(payload, call.client)), {
       destination: trigger,
       server: serverOf(fieldsOf(call.client)['redisPublisher']),

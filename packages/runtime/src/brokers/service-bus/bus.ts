@@ -4,6 +4,7 @@ import { assertMethod, cannotStore, clientOf, fieldsOf, headersWithId, toMessage
 import { idForBody, ownId } from '../../message/event-id.js';
 import { snapshot } from '../../message/snapshot.js';
 import type { Fields } from '../../message/snapshot.js';
+import { keptFields, notStored } from '../shared/kept-fields.js';
 
 /**
  * Captures `sendMessages` of a sender of Azure Service Bus, with one message or an array.
@@ -26,20 +27,6 @@ export const serviceBusBus: Bus & { readonly clientFields: readonly string[] } =
   },
 };
 
-/** The fields of a ServiceBusMessage that the client sends, besides the body, the id and the application's properties. */
-const optionNames = [
-  'contentType',
-  'correlationId',
-  'partitionKey',
-  'sessionId',
-  'replyToSessionId',
-  'timeToLive',
-  'subject',
-  'to',
-  'replyTo',
-  'scheduledEnqueueTimeUtc',
-];
-
 function readMessage(entity: unknown, given: Fields, id: string): { sent: Fields; message: CapturedMessage } {
   if ('tryAddMessage' in given)
     throw cannotStore(
@@ -53,10 +40,8 @@ function readMessage(entity: unknown, given: Fields, id: string): { sent: Fields
     id,
   );
   const content = Buffer.isBuffer(body) ? body : (toJson(body) ?? 'null');
-  const fields = optionNames
-    .filter((name) => given[name] !== undefined)
-    .map((name): [string, unknown] => [name, given[name]]);
-  const options = snapshot({ ...Object.fromEntries(fields), messageId: ownId(given['messageId'], id) });
+  const fields = keptFields(given, ['body', 'applicationProperties', ...notStored.serviceBusMessage]);
+  const options = snapshot({ ...fields, messageId: ownId(given['messageId'], id) });
   const headers = headersWithId(snapshot(given['applicationProperties']), id, body ?? null);
   return {
     sent: { ...options, body, applicationProperties: headers },

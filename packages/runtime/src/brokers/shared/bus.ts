@@ -20,6 +20,8 @@ export interface CapturedMessage {
   /** JSON text. */
   readonly payload: string;
   readonly delivery: Delivery;
+  /** Runs the client's serializer, and returns the message with its output. Call it once, during the request. */
+  readonly serialize?: () => Promise<CapturedMessage>;
 }
 
 /** A snapshot of a call: later changes to the caller's objects do not reach it. */

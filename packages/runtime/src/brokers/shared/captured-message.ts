@@ -50,9 +50,9 @@ function isSigned(headers: Fields | undefined): boolean {
   return names.some((name) => /signature|hmac|digest|checksum|hash/i.test(name));
 }
 
-/** A JSON column changes the order of keys and the spacing. */
-function keepBytes(body: StoredBody): StoredBody {
-  return body.encoding === 'json' ? { ...body, payload: JSON.stringify(body.payload), encoding: 'text' } : body;
+/** Debezium and earlier releases do not restore the order of keys. */
+function keepBytes({ keyOrder, ...body }: StoredBody): StoredBody {
+  return keyOrder === undefined ? body : { ...body, payload: JSON.stringify(body.payload), encoding: 'text' };
 }
 
 function checkedName(what: string, value: unknown): string {

@@ -1,5 +1,7 @@
 // Combines single publishes into batch requests, for brokers that accept several messages at once.
 
+import { isDeepStrictEqual } from 'util';
+import { sendUntraced } from '../../telemetry/propagation.js';
 import { BrokerFault } from './publisher.js';
 
 /** The outcome of one message: null when the broker has confirmed it. */
@@ -9,6 +11,8 @@ export type Answer = Error | null;
 export interface Outgoing {
   readonly destination: string;
   readonly bytes: number;
+  /** Further fields of its request. Only messages that agree in them share one. */
+  readonly request?: object | undefined;
 }
 
 export interface GatheringOptions<Item> {
@@ -67,7 +71,8 @@ export class Gathering<Item extends Outgoing> {
   /** One bad message can fail a whole request. In that case, each message is resent separately. */
   private async sendPart(part: readonly Waiting<Item>[]): Promise<BrokerFault | null> {
     try {
-      const answers = await this.options.send(part.map(({ item }) => item));
+      // Instrumentation would give all messages of the request the trace of the first.
+      const answers = await sendUntraced(() => this.options.send(part.map(({ item }) => item)));
       part.forEach(({ settle }, index) => {
         settle(
           answers[index] === undefined ? new BrokerFault('the broker did not answer for this message') : answers[index],
@@ -91,7 +96,7 @@ export class Gathering<Item extends Outgoing> {
     let size = Infinity;
     for (const one of all) {
       size += one.item.bytes;
-      if (last.length >= count || size > bytes) {
+      if (last.length >= count || size > bytes || !isDeepStrictEqual(last[0]?.item.request, one.item.request)) {
         last = [];
         parts.push(last);
         size = one.item.bytes;

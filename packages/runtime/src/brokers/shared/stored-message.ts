@@ -2,15 +2,17 @@
 // `captured-message`.
 
 import type { Delivery, Escaped } from '../../message/delivery.js';
+import { restoreText } from '../../message/key-order.js';
 import type { CapturedOutboxMessage } from '../../message/outbox-message.js';
 import { compactJson } from './compact-json.js';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns the body of a captured message as the broker gets it, or null if it has none. */
-export function contentOf({ payload, delivery: { encoding } }: CapturedOutboxMessage): Buffer | null {
+export function contentOf({ payload, delivery: { encoding, keyOrder } }: CapturedOutboxMessage): Buffer | null {
   if (encoding === 'none') return null;
-  if (encoding === 'json') return Buffer.from(compactJson(payload));
+  if (encoding === 'json')
+    return Buffer.from(keyOrder === undefined ? compactJson(payload) : restoreText(payload, keyOrder));
   const text: unknown = JSON.parse(payload);
   if (typeof text !== 'string' || (encoding !== 'text' && encoding !== 'base64'))
     throw new TypeError(`its payload does not have the encoding '${String(encoding)}'`);

@@ -9,6 +9,7 @@ import type { CapturedRoute, Delivery, RedisServer } from '../../message/deliver
 import type { OutboxMessage } from '../../message/outbox-message.js';
 import type { Route } from '../../message/route-types.js';
 import type { ClaimedRow } from '../../store/shared/claimed-row.js';
+import { sendInTrace, sendUntraced } from '../../telemetry/propagation.js';
 import { untraced } from '../../telemetry/trace-context.js';
 import { withLifetimeLeft, withRouteLifetimeLeft } from './lifetime.js';
 import { withTrace, withTracedHeaders } from './traced-route.js';
@@ -90,12 +91,9 @@ function findCapturedDestination(route: CapturedRoute, publishers: readonly Publ
     const deliver = async (message: OutboxMessage): Promise<void> => {
       const left = withLifetimeLeft(route.transport, deliveryOf(message), message);
       if (left === null) return;
-      await untraced(() =>
-        publishCaptured(route, {
-          ...message,
-          delivery: withTracedHeaders(route, left, message.traceparent, message.payload),
-        }),
-      );
+      const delivery = withTracedHeaders(route, left, message.traceparent, message.payload);
+      const send = (): Promise<void> => publishCaptured(route, { ...message, delivery });
+      await (delivery.trace === undefined ? sendUntraced(send) : sendInTrace(delivery.trace, send));
     };
     return { broker, publisher, route, deliver, server: publisher.server?.() };
   }

@@ -26,6 +26,7 @@ const places: Readonly<Record<string, readonly Place[] | undefined>> = {
     { path: ['headers', 'Nats-TTL', '0'], unitMs: 1_000 },
   ],
   nest: [
+    { path: ['serialized', 'value', 'options', 'expiration'], unitMs: 1 },
     { path: ['options', 'fields', 'expiration'], unitMs: 1 },
     { path: ['options', 'fields', ...mqttExpiry], unitMs: 1_000 },
   ],

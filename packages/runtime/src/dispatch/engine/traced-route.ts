@@ -29,13 +29,20 @@ export function withTracedHeaders(
   traceparent?: string | null,
   payload = '{}',
 ): Delivery {
-  const name = places[transport]?.slice(-1)[0];
-  if (!traceparent || name === undefined) return delivery;
-  if (Object.keys(delivery.headers ?? {}).length >= (maxHeaders[transport] ?? Infinity)) return delivery;
+  const parentName = places[transport]?.slice(-1)[0];
+  if (parentName === undefined || delivery.headers?.[parentName] !== undefined) return delivery;
+  const prefix = transport === 'pubsub' ? 'googclient_' : '';
   const isAws = transport === 'sqs' || transport === 'sns';
-  const value = isAws ? { DataType: 'String', StringValue: traceparent } : traceparent;
-  const traced = { ...delivery, headers: { [name]: value, ...delivery.headers } };
-  return isAws && !fitsAws(traced, payload) ? delivery : traced;
+  let traced = delivery;
+  // `traceparent` comes first, in case there is no room for the others.
+  for (const [field, text] of Object.entries({ traceparent, ...delivery.trace })) {
+    if (!text || Object.keys(traced.headers ?? {}).length >= (maxHeaders[transport] ?? Infinity)) continue;
+    const name = field === 'traceparent' ? parentName : prefix + field;
+    const value = isAws ? { DataType: 'String', StringValue: text } : text;
+    const next = { ...traced, headers: { [name]: value, ...traced.headers } };
+    if (!isAws || fitsAws(next, payload)) traced = next;
+  }
+  return traced;
 }
 
 const maxHeaders: Readonly<Record<string, number>> = { sqs: 10, sns: 10, pubsub: 100 };

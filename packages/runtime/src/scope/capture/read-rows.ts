@@ -6,6 +6,9 @@ import { allows } from '../../message/delivery.js';
 import type { CapturedRoute, Delivery } from '../../message/delivery.js';
 import { integrationEvent } from '../../message/integration-event.js';
 import type { OutboxRow } from '../../store/shared/types.js';
+import { readTraceFields } from '../../telemetry/propagation.js';
+import type { TraceFields } from '../../telemetry/propagation.js';
+import { completeLater } from '../state/incomplete-rows.js';
 import type { LevelOptions, SendMode } from '../state/options.js';
 
 export type Send = (args: readonly unknown[], onSent?: OnSent) => unknown;
@@ -26,7 +29,14 @@ export function readRows(options: SendOptions, bus: Bus, call: ClientCall): Read
   if (fallback === undefined)
     throw new Error(`A message for '${bus.transport}' has no route among the 'events' of withOutbox. Add one.`);
   const { messages, args, result } = bus.read(call, newId);
-  const rows = messages.map((message) => toRow(routeOf(routes, message.delivery) ?? fallback, message));
+  const trace = readTraceFields();
+  const rows = messages.map((message) => {
+    const route = routeOf(routes, message.delivery) ?? fallback;
+    const row = toRow(route, message, trace);
+    const { serialize } = message;
+    if (serialize !== undefined) completeLater(row, async () => toRow(route, await serialize(), trace));
+    return row;
+  });
   return { rows, args, result, mode: modeOf(options, rows[0]?.type ?? fallback.type) };
 }
 
@@ -53,6 +63,7 @@ export function modeOf({ send = 'awaited' }: SendOptions, type: string): SendMod
 function toRow(
   { type }: CapturedRoute,
   { id, payload, delivery }: CapturedMessage,
+  trace: TraceFields | null,
 ): OutboxRow & { readonly delivery: string } {
   const { key, destination } = delivery;
   // A broker orders the messages of one key within a topic or queue, whatever their types.
@@ -63,6 +74,6 @@ function toRow(
     aggregateId: toAggregateId(key || id),
     type,
     payload,
-    delivery: JSON.stringify(delivery),
+    delivery: JSON.stringify(trace === null ? delivery : { ...delivery, trace }),
   };
 }

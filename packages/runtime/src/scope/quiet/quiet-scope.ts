@@ -5,7 +5,6 @@
 import { setImmediate } from 'timers';
 import { captureStack, findOrigin, listSitesInScope } from '../../prove/trace-text.js';
 import { isTracing, traceEarlyCommit } from '../../prove/trace.js';
-import { insertRows } from '../../store/rows.js';
 import { isConnectionLost } from '../../store/shared/database-errors.js';
 import { deleteRows } from '../../store/update-rows.js';
 import { log } from '../../telemetry/logger.js';
@@ -22,6 +21,7 @@ import { Turns } from '../connection/turns.js';
 import { yieldToNotes } from '../sends/mark-sent.js';
 import { rowsOf } from '../state/deferred.js';
 import { frames, openFrame, outside } from '../state/frames.js';
+import { insertCompleted } from '../state/incomplete-rows.js';
 import { nameOf } from '../state/scope.js';
 import type { Frame, Quiet, QuietMessage, Scope } from '../state/scope.js';
 import { isInFailurePath } from './failure-path.js';
@@ -263,7 +263,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       isStored = false;
     };
     const traced = this.outer.isCurrentOwn ? [] : [message];
-    const insert: Work = (handle) => insertRows(handle, rows).then(() => outer.traceRows(traced));
+    const insert: Work = (handle) => insertCompleted(handle, rows).then(() => outer.traceRows(traced));
     if (rows.length > 0) void outside(() => this.outer.run(outer, insert).catch(onFailure));
     const send = (given: QuietMessage, where: Stored): void => {
       if (isDue) this.sends.add([logged(given)], isStored ? where : null);
@@ -326,8 +326,8 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
     const pool =
       (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
     this.lastWrite.pool ??= pool;
-    const insert: Work = (handle) => insertRows(handle, rows).then(() => outer?.traceRows(messages));
-    const failure = await this.runAndCommit(outer === null ? (handle) => insertRows(handle, rows) : insert, outer);
+    const insert: Work = (handle) => insertCompleted(handle, rows).then(() => outer?.traceRows(messages));
+    const failure = await this.runAndCommit(outer === null ? (handle) => insertCompleted(handle, rows) : insert, outer);
     if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
     return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
   }
@@ -414,7 +414,7 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       reportStoreFailure(nameOf(this.scope), rows.length, error);
       stored = null;
     };
-    if (stored !== null) await this.outer.run(own.outer, (handle) => insertRows(handle, rows)).catch(onFailure);
+    if (stored !== null) await this.outer.run(own.outer, (handle) => insertCompleted(handle, rows)).catch(onFailure);
     await shared.commit();
     if (rows.length === 0) this.noteCommit(own.needsRealCommit ? 'connection' : 'isolation');
     else this.noteCommit('earlier-message', this.protection.findCommitSite('earlier-message', own.messages));

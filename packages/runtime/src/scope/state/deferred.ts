@@ -3,16 +3,19 @@ import type { OnSent } from '../../brokers/shared/send-outcome.js';
 import { checkRows, dropsSend } from '../../prove/crash-pass.js';
 import type { RunAlone } from '../../prove/crash-pass.js';
 import { findTracedRow } from '../../prove/trace.js';
-import { insertRows } from '../../store/rows.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { notConfirmed, unconfirmable } from '../sends/mark-sent.js';
 import { findRecovery, heldRows, isRepeated, releaseRows, repeatedRows } from '../sends/recovery-link.js';
 import { outside } from './frames.js';
+import { insertCompleted } from './incomplete-rows.js';
 import type { Deferred } from './scope.js';
 
-export async function storeAll(handle: Parameters<typeof insertRows>[0], deferred: readonly Deferred[]): Promise<void> {
+export async function storeAll(
+  handle: Parameters<typeof insertCompleted>[0],
+  deferred: readonly Deferred[],
+): Promise<void> {
   const rows = deferred.flatMap(rowsOf);
-  if (rows.length > 0) await insertRows(handle, rows);
+  if (rows.length > 0) await insertCompleted(handle, rows);
 }
 
 /** Records the successful direct publish on these rows, in the background. */

@@ -248,7 +248,7 @@ export function finishHandler(
       ({ name, aggregate }) =>
         `'${name.type}' is stored under its own id, as nothing tells that of its ${aggregate.type}: '--aggregate-id <expression>' names it, for a relay that keeps the order of each aggregate.`,
     );
-  const payloads = payloadNotes(new Code(code.context), code.findings);
+  const payloads = payloadNotes(new Code(code.context), code.findings, 'explicit');
   const followUps = [...notes, ...withoutId, ...payloads, ...new Set(events.flatMap(({ note }) => note.followUps))];
   const unresolvedRouteIn = events.some(({ needsRoute }) => needsRoute) ? routesFile(code.context) : undefined;
   const edits = finishEdits(code.edits);

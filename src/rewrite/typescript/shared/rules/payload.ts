@@ -9,15 +9,19 @@ import { listSubjects, note, type GivenNote, type Note } from '../../../../core/
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import { supports } from '../../../../scaffold/api-level.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../../engine/secrets.js';
 import { followFurther } from '../trace/alternatives.js';
 import type { Code } from '../trace/code.js';
 import { describe, type TraceFrame } from '../trace/trace.js';
 import { findModelOf, type Model } from './model-fields.js';
+import { unkeptNotes } from './unkept.js';
 
 const MAX_DEPTH = 12;
 
-export function payloadNotes(code: Code, findings: readonly Finding[]): readonly GivenNote[] {
+type Form = 'captured' | 'explicit';
+
+export function payloadNotes(code: Code, findings: readonly Finding[], form: Form = 'captured'): readonly GivenNote[] {
   const records = findings.flatMap(({ publish }) =>
     partsOf(code, publish).flatMap((part) => findRecords(code, part, 0)),
   );
@@ -29,7 +33,8 @@ export function payloadNotes(code: Code, findings: readonly Finding[]): readonly
   return [
     ...new Map(warnings.map((each) => [each.text, each])).values(),
     ...(withoutModel.size === 0 ? [] : [describeUnseenFields(listSubjects([...withoutModel]))]),
-    ...hashingNotes(code, findings),
+    ...hashingNotes(code, findings, form),
+    ...(form === 'captured' ? unkeptNotes(code, findings) : []),
   ];
 }
 
@@ -120,7 +125,11 @@ function isRecord(node: ts.Node): boolean {
 }
 
 /** Warns if a sender or subscriber hashes or signs data, since the database preserves JSON values but not their bytes. */
-function hashingNotes(code: Code, findings: readonly Finding[]): readonly Note[] {
+function hashingNotes(code: Code, findings: readonly Finding[], form: Form): readonly Note[] {
+  // Recovery and the relay restore a captured body. Debezium, which serves only Kafka, does not.
+  const isRestored = form === 'captured' && supports(code.context.workspace, code.context.service, 'exactCopies');
+  if (isRestored && !findings.some(({ publish }) => /kafka|nest/.test(publish.bus))) return [];
+  const subject = isRestored ? 'If you use Debezium, a' : 'A';
   const names = findings.flatMap(({ publish }) => [findEventName(publish), publish.destination]);
   const senders = findings
     .flatMap(({ publish }) => [...publish.path, publish])
@@ -136,7 +145,7 @@ function hashingNotes(code: Code, findings: readonly Finding[]): readonly Note[]
   return [
     note(
       'task',
-      `A stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
+      `${subject} stored message is sent with the same JSON values, not the same bytes: the database changes key order and spacing. Check that ${describe(digest)} does not depend on them.`,
     ),
   ];
 }
