@@ -33,10 +33,17 @@ async function issue(id) {
 
 it('says what a row does not keep', async () => {
   const body = "this.client.emit('lent', { id, sum: createHash('sha1').update('a').digest('hex') });";
-  const files = nest("@Inject('EVENTS') private readonly client: ClientProxy", { lend: body }, "import { createHash } from 'crypto';");
+  const files = nest(
+    "@Inject('EVENTS') private readonly client: ClientProxy",
+    { lend: body },
+    "import { createHash } from 'crypto';",
+  );
   const { run, write } = await project(files, nestPackages);
   const readNotes = async () => (await run('rewrite', 'Loans.lend', '--to', 'dual-publish')).notes.join();
   expect((await readNotes()).match(/If you use Debezium|does not keep/g)).toEqual(['If you use Debezium']);
-  write('src/client.ts', "import { ClientKafka } from '@nestjs/microservices';\nexport class Own extends ClientKafka { emit(to, data) { return super.emit(to, [data]); } }");
+  write(
+    'src/client.ts',
+    "import { ClientKafka } from '@nestjs/microservices';\nexport class Own extends ClientKafka { emit(to, data) { return super.emit(to, [data]); } }",
+  );
   expect(await readNotes()).toContain("does not keep what the client's own code in src/client.ts does");
 });

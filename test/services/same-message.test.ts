@@ -23,6 +23,7 @@ import { Kafka } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import * as nats from 'nats';
 import { createClient } from 'redis';
+import { Producer } from 'sqs-producer';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { kafkaBus } from '../../packages/runtime/src/brokers/kafka/kafkajs-bus.js';
 import { kafkaResender } from '../../packages/runtime/src/brokers/kafka/resend.js';
@@ -82,12 +83,19 @@ it('gives each message of a batch its own trace, and splits it where the request
       return readRows({ events: [route] }, kafkaBus, { method: 'send', args }).rows;
     });
   const producer = {
-    send: ({ lane, messages }) => requests.push([lane, ...messages.map(({ headers }) => withTrace(headers).traceparent[3])]),
+    send: ({ lane, messages }) =>
+      requests.push([lane, ...messages.map(({ headers }) => withTrace(headers).traceparent[3])]),
   };
-  const publisher = { brokerOfCaptured: () => 'kafka', publishCaptured: (_, row) => kafkaResender.send(producer, row, route) };
+  const publisher = {
+    brokerOfCaptured: () => 'kafka',
+    publishCaptured: (_, row) => kafkaResender.send(producer, row, route),
+  };
   const rows = await store([...read('1', 'slow'), ...read('2', 'slow'), ...read('3', 'fast')]);
   await Promise.all(rows.map(findDestinations({}, [publisher], [route]).get('placed').deliver));
-  expect(requests).toEqual([['slow', '1', '2'], ['fast', '3']]);
+  expect(requests).toEqual([
+    ['slow', '1', '2'],
+    ['fast', '3'],
+  ]);
 });
 
 describe("Nest's custom serializer", () => {
@@ -95,7 +103,11 @@ describe("Nest's custom serializer", () => {
   async function emit(serialize, Client = nest.ClientKafka) {
     const send = vi.fn();
     const client = Object.assign(new Client({ serializer: { serialize } }), { connect() {}, _producer: { send } });
-    const { rows, args } = readRows({ events: [routeOf(nestBus)] }, nestBus, { client, method: 'emit', args: ['a', { id: 7 }] });
+    const { rows, args } = readRows({ events: [routeOf(nestBus)] }, nestBus, {
+      client,
+      method: 'emit',
+      args: ['a', { id: 7 }],
+    });
     const [{ storedDelivery }] = await store(rows);
     await nestBus.settle(client.emit(...args));
     return [send.mock.calls[0][0].messages[0].value, JSON.parse(storedDelivery).serialized?.value.value];
@@ -313,7 +325,14 @@ describe.skipIf(!redis.available)('on Redis', () => {
     const serializer = (data) => JSON.stringify(encode(data));
     const client = new RedisPubSub({ publisher: connect(), subscriber: connect(), serializer });
     const call = (draw) => ['publish', channel, draw.value()];
-    await compare({ ...common, client, receive, bus: ['redis/graphql-subscriptions-bus', 'graphqlRedisBus'], call });
+    await compare({
+      ...common,
+      client,
+      receive,
+      bus: ['redis/graphql-subscriptions-bus', 'graphqlRedisBus'],
+      hasSerializer: true,
+      call,
+    });
   });
 
   it.each(serializers(encodePacket))('Nest, with %s serializer', async (_, options) => {
@@ -521,9 +540,10 @@ describe.skipIf(!aws.available)('on AWS', () => {
     region: 'eu-north-1',
     credentials: { accessKeyId: 'key', secretAccessKey: 'secret' },
   };
+  const north = { DataType: 'String', StringValue: 'north' };
   const drawAttributes = ({ some }: Draw) => ({
     MessageAttributes: some({
-      tenant: { DataType: 'String', StringValue: 'north' },
+      tenant: north,
       bytes: { DataType: 'Binary', BinaryValue: new Uint8Array([0, 255]) },
     }),
   });
@@ -567,6 +587,23 @@ describe.skipIf(!aws.available)('on AWS', () => {
     });
   });
 
+  it('sqs-producer', async () => {
+    const { sqs, QueueUrl, receive } = await subscribe();
+    await compare({
+      client: Producer.create({ sqs, queueUrl: QueueUrl }),
+      receive,
+      bus: ['aws/sqs-producer-bus', 'sqsProducerBus'],
+      resender: ['aws/resend', 'sqsResender'],
+      publisher: ['aws/sqs-publisher', 'SqsPublisher', config],
+      differences: ['Trace'],
+      carriesTrace: true,
+      call: ({ text, some }) => [
+        'send',
+        { id: 'a', body: text(), ...some({ messageAttributes: { tenant: north }, delaySeconds: 0, unknown: 1 }) },
+      ],
+    });
+  });
+
   it('SNS', async () => {
     const [client, { name, arn, receive }] = [new SNS(config), await subscribe()];
     const { TopicArn } = await client.createTopic({ Name: name });
@@ -579,7 +616,8 @@ describe.skipIf(!aws.available)('on AWS', () => {
       publisher: ['aws/sns-publisher', 'SnsPublisher', config],
       differences: ['Trace'],
       carriesTrace: true,
-      call: (draw) => ['publish', { TopicArn, Message: draw.text(), ...drawAttributes(draw) }],
+      // Moto delivers nothing from a topic to a queue if an attribute is binary.
+      call: ({ text, some }) => ['publish', { TopicArn, Message: text(), MessageAttributes: some({ tenant: north }) }],
     });
   });
 

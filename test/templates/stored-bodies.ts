@@ -12,7 +12,9 @@ const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth);
 export const bodies: readonly (readonly [string, Buffer, Delivery['encoding']])[] = (
   [
     ['an object', '{"b":[1,-2.5,9007199254740991,true,null],"a":{"b":"\\"\\\\u0000:{😀"}}', 'json'],
-    ['an array', ' [{"a":1},{"a":2}] ', 'json'],
+    ['an array', '[{"zebra":1,"a":1},{"zebra":2,"a":2}]', 'json'],
+    ['spacing', ' [{"a":1},{"a":2}] ', 'text'],
+    ['the same keys in two orders', '[{"b":1,"a":1},{"a":2,"b":2}]', 'text'],
     ['JSON of 30 levels', nested(30), 'json'],
     ['JSON of 200 levels', nested(200), 'text'],
     ['an escaped NUL', '{"a":"\\u0000"}', 'text'],
@@ -52,7 +54,6 @@ export async function expectStoredWhole(roundTrip: RoundTrip, body: Buffer, enco
   const content = contentOf({ id: 'id', type: 'order.placed', aggregateId: '7', payload, delivery });
 
   expect(delivery.encoding).toBe(encoding);
-  if (encoding === 'json') expect(JSON.parse(String(content))).toEqual(JSON.parse(String(args[1])));
-  else expect(content).toEqual(args[1]);
+  expect(content).toEqual(args[1]);
   expect(headersOf(delivery)).toEqual(headers);
 }

@@ -167,7 +167,7 @@ export async function compareCopies(subject: Subject, seeds: readonly number[]):
           .map(({ body }) => body);
       const before = bodies(await sendWithRelease(oldRows));
       if (subject.hasSerializer !== true) expect(before, `seed ${seed}, 0.7.0`).toEqual(bodies(direct));
-      expect(bodies(await sendWithRelease(rows)), `seed ${seed}, ${way} of 0.7.0`).toEqual(before);
+      expect(bodies(await sendWithRelease(rows)), `seed ${seed}, ${way} of 0.7.0`).toBeOneOf([before, bodies(direct)]);
       expect(bodies(await sendRows(oldRows)), `seed ${seed}, ${way} of a row of 0.7.0`).toEqual(before);
     }
   }

@@ -136,7 +136,9 @@ function readKafka({ key: givenKey, value, headers: givenHeaders, ...rest }: Fie
   const body = encodeForKafka(value, id);
   const headers = headersWithId(snapshot(givenHeaders), id, body);
   const fields = snapshot(keptFields(rest) ?? {});
-  return { sent: { ...fields, key, value: body, headers }, body, key, headers, options: { record: 'kafka', fields } };
+  // A partitioner can tell a Buffer from the string that the row's key would be.
+  const options = { record: 'kafka', fields: Buffer.isBuffer(key) ? { ...fields, key } : fields };
+  return { sent: { ...fields, key, value: body, headers }, body, key, headers, options };
 }
 
 function encodeForKafka(value: unknown, id: string | null): unknown {

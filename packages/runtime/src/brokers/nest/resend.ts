@@ -52,7 +52,7 @@ function toData(message: CapturedOutboxMessage): unknown {
   const value = valueOf(message);
   if (record === undefined) return value;
   if (record === 'key-value') return { ...fields, value };
-  if (record === 'kafka') return { ...fields, key: storedKeyOf(delivery), value, headers: headersOf(delivery) };
+  if (record === 'kafka') return { key: storedKeyOf(delivery), ...fields, value, headers: headersOf(delivery) };
   const create = propertyOf(microservices, record) as new (data: unknown, rest: unknown) => unknown;
   return new create(value, record === 'NatsRecord' ? new NatsHeaders(headersOf(delivery), null) : fields);
 }

@@ -72,7 +72,7 @@ async function toData(message: CapturedOutboxMessage, record: string | undefined
     case 'NatsRecord':
       return new NatsRecord(body, fillHeaders(await emptyNatsHeaders(), headersOf(message.delivery)));
     case 'kafka':
-      return { ...fields, key: storedKeyOf(message.delivery), value: body, headers: headersOf(message.delivery) };
+      return { key: storedKeyOf(message.delivery), ...fields, value: body, headers: headersOf(message.delivery) };
     case 'key-value':
       return { ...fields, value: body };
     default:

@@ -11,7 +11,7 @@ export function warnOfSharedId(
   { scope }: Frame,
   { id, type, payload, delivery }: OutboxRow & { readonly delivery: string },
 ): void {
-  if (warnedTypes.has(type) || payload.includes(id) || delivery.includes('"eventId"')) return;
+  if (warnedTypes.has(type) || payload.includes(id) || hasIdBesideBody(delivery)) return;
   const { eventId } = Object(JSON.parse(payload)) as { readonly eventId?: unknown };
   if (!isUuid(eventId)) return;
   if (scope.eventIds.inBodies.has(eventId.toLowerCase())) {
@@ -30,11 +30,18 @@ export function warnOfMissingId({ id, type, payload, delivery }: OutboxRow & { r
     /^\s*"?\s*\{/.test(payload) ||
     payload.includes(id) ||
     delivery.includes(id) ||
-    delivery.includes('"eventId"')
+    hasIdBesideBody(delivery)
   )
     return;
   warnedTypes.add(type);
   log.warn(
     `'${type}' is not a JSON object and carries no event id, so no inbox can drop the relay's copy. Send an object.`,
   );
+}
+
+/** A stream entry has its fields in a list among the options. `keyOrder` names only the fields of the body. */
+function hasIdBesideBody(delivery: string): boolean {
+  if (delivery.includes('"eventId":')) return true;
+  const { options = {} } = JSON.parse(delivery) as { readonly options?: object };
+  return JSON.stringify(options).includes('"eventId"');
 }
