@@ -3,6 +3,7 @@ import type { JobBranch } from '../../core/finding.js';
 import type { BindingFact, Expression, FunctionFact, Step } from '../../ir/facts.js';
 import { allSteps, dotted, expressionsBelow, expressionsOf } from '../../ir/visit.js';
 import { mayVary, type FunctionValue } from '../domain/values.js';
+import { LOG_CALL } from '../heuristics/buses.js';
 import { evaluate } from '../interpreter/evaluate.js';
 import { moduleFrame } from '../interpreter/modules.js';
 import { lineAt, type InterpreterState } from '../interpreter/state.js';
@@ -15,8 +16,7 @@ interface Arm {
 
 type IsJobName = (e: Expression) => boolean;
 
-const IDLE_CALL =
-  /(?:^|\.)_?(?:console|log|logger)\.\w+$|^(?:JSON\.stringify|String|Error|Promise\.(?:resolve|reject))$/i;
+const IDLE_CALL = /^(?:JSON\.stringify|String|Error|Promise\.(?:resolve|reject))$/;
 
 export function findJobBranches(state: InterpreterState, { file, id, self }: FunctionValue): readonly JobBranch[] {
   const fact = state.program.functionFact(file, id);
@@ -53,7 +53,7 @@ export function findInboxJobs(
 }
 
 function isIdle(e: Expression): boolean {
-  if (e.kind === 'call') return IDLE_CALL.test(toText(e.callee));
+  if (e.kind === 'call') return IDLE_CALL.test(toText(e.callee)) || LOG_CALL.test(toText(e.callee));
   if (e.kind === 'new') return /(?:Error|Exception)$/.test(toText(e.callee));
   return e.kind !== 'assign';
 }

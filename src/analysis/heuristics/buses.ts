@@ -31,6 +31,9 @@ export const COMMAND_BUS = byPattern('command-bus', /command|query|queries/i);
 /** An object such as `logger` in `logger[level](event)` is no table of listeners. */
 export const LOGGER_OBJECT = byPattern('logger-object', /log|console|metric/i);
 
+/** A worker's branch that only makes calls such as `logger.warn` needs no inbox. */
+export const LOG_CALL = byPattern('log-call', /(?:^|\.)_?(?:console|log|logger)\.\w+$/i);
+
 /** A method such as `flush` publishes the events that a bus has collected. */
 export const FLUSH_METHOD = byPattern('flush-method', /^(?:flush|drain|release)/i);
 
