@@ -4,7 +4,7 @@
 import { hasMethod, propertyOf } from '../../common/reflection.js';
 
 interface Connection {
-  request(subject: string, data: Uint8Array): Promise<{ readonly data: Uint8Array }>;
+  request(subject: string, data: Buffer): Promise<{ readonly data: Uint8Array }>;
 }
 
 /** For the package `nats`, and for those of `@nats-io`, which may wrap the error. */

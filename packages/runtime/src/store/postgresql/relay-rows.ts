@@ -190,8 +190,8 @@ export async function leaseRows(
   transaction: Transaction,
   rows: readonly ClaimedRow[],
   milliseconds: number,
-  attempt: 0 | 1 = 1,
-  _graceMs?: number,
+  // Only MongoDB's variant needs the grace period, as it holds no lock.
+  ...[attempt = 1]: [attempt?: 0 | 1, graceMs?: number | undefined]
 ): Promise<Lease> {
   const {
     rows: [row],
