@@ -70,7 +70,7 @@ describe('a publish through a package that no adapter knows', { timeout: 120_000
       const answer = `${verdicts[name].questions[0].id}=yes`;
       await runOk(root, ['rewrite', name, '--to', 'dual-publish', '--answer', answer, '--write']);
     }
-    await runOk(root, ['relay', '--write']);
+    await runOk(root, ['relay', '--repeat', '--force', 'the test has no subscriber', '--write']);
 
     symlinkSync(path.resolve(import.meta.dirname, '../../node_modules'), path.join(root, 'node_modules'));
     const options = { cwd: root, env: { DATABASE_URL: database.url, OUTBOX_CUT_OVER_AT: '2000-01-01T00:00:00Z' } };

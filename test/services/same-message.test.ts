@@ -1,17 +1,23 @@
 // A copy from recovery or the relay is the message that the handler would have sent.
+import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { setImmediate, setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { EventBridge, PutEventsCommand } from '@aws-sdk/client-eventbridge';
 import { PublishCommand, SNS } from '@aws-sdk/client-sns';
 import { SendMessageCommand, SQS } from '@aws-sdk/client-sqs';
 import { ServiceBusClient } from '@azure/service-bus';
 import { AmqpConnection } from '@golevelup/nestjs-rabbitmq';
 import { PubSub } from '@google-cloud/pubsub';
+import { jetstream } from '@nats-io/jetstream';
+import * as natsIo from '@nats-io/transport-node';
 import * as nest from '@nestjs/microservices';
 import { context } from '@opentelemetry/api';
+import { SqsService } from '@ssut/nestjs-sqs';
 import aedes from 'aedes';
 import { connect as connectManager } from 'amqp-connection-manager';
 import amqp from 'amqplib';
@@ -30,7 +36,8 @@ import { kafkaResender } from '../../packages/runtime/src/brokers/kafka/resend.j
 import { nestBus } from '../../packages/runtime/src/brokers/nest/bus.js';
 import { findDestinations } from '../../packages/runtime/src/dispatch/engine/destinations.js';
 import { readRows } from '../../packages/runtime/src/scope/capture/read-rows.js';
-import { isLong } from '../repetitions.js';
+import { isLong, repetitions } from '../repetitions.js';
+import { temporaryProject } from '../project.js';
 import { startFakePubSub } from './fake-pubsub.js';
 import { FakeServiceBus } from './fake-service-bus.js';
 import { rules } from './same-message/differences.js';
@@ -437,17 +444,25 @@ describe.skipIf(!natsServer.available)('on NATS', () => {
     return { connection, subject, receive };
   }
 
-  it.each(['natsBus', 'jetStreamBus'])('%s', async (bus) => {
+  it.each(
+    ['natsBus', 'jetStreamBus'].flatMap((bus) => [
+      [bus, 'nats'],
+      [bus, '@nats-io'],
+    ]),
+  )('%s of %s', async (bus, library) => {
+    const newer = library === 'nats' ? null : closing(await natsIo.connect(config));
     const isCore = bus === 'natsBus';
     const { connection, subject, receive } = await subscribe(isCore);
     if (!isCore) await (await connection.jetstreamManager()).streams.add({ name: subject, subjects: [subject] });
     const options = isCore ? { reply: 'answers' } : { msgID: 'own', expect: { streamName: subject } };
     await compare({
-      client: isCore ? connection : connection.jetstream(),
+      client: isCore ? (newer ?? connection) : newer ? jetstream(newer) : connection.jetstream(),
       receive,
       bus: ['nats/bus', bus],
       resender: ['nats/resend', 'natsResender'],
-      publisher: ['nats/nats-publisher', 'NatsPublisher', config],
+      publisher: newer
+        ? ['nats/nats-io-publisher', 'NatsIoPublisher', config]
+        : ['nats/nats-publisher', 'NatsPublisher', config],
       differences: ['Trace'],
       carriesTrace: true,
       call: ({ content, some, headers }) => [
@@ -567,13 +582,21 @@ describe.skipIf(!aws.available)('on AWS', () => {
     return { sqs, name, QueueUrl, arn: `arn:aws:sqs:eu-north-1:123456789012:${name}`, receive };
   }
 
-  it('SQS', async () => {
+  /** The package is large, so only the long tests install it. */
+  async function createOlderClient() {
+    const cwd = temporaryProject({ 'package.json': '{}' });
+    const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.OUTBOXIFY_TEST_CA_CERTS };
+    await promisify(execFile)('npm', ['install', '--ignore-scripts', '--no-audit', 'aws-sdk@2'], { cwd, env });
+    return new (createRequire(`${cwd}/`)('aws-sdk/clients/sqs'))(config);
+  }
+
+  it.each([3, ...repetitions(2)])('SQS, with version %i of the SDK', async (version) => {
     const { sqs, QueueUrl, receive } = await subscribe();
     await compare({
-      client: sqs,
+      client: version === 3 ? sqs : await createOlderClient(),
       receive,
-      bus: ['aws/bus', 'sqsBus'],
-      resender: ['aws/resend', 'sqsResender', SendMessageCommand],
+      bus: version === 3 ? ['aws/bus', 'sqsBus'] : ['aws/sdk-v2-bus', 'sqsV2Bus'],
+      resender: ['aws/resend', 'sqsResender', version === 3 ? SendMessageCommand : undefined],
       publisher: ['aws/sqs-publisher', 'SqsPublisher', config],
       differences: ['Trace'],
       carriesTrace: true,
@@ -600,6 +623,27 @@ describe.skipIf(!aws.available)('on AWS', () => {
       call: ({ text, some }) => [
         'send',
         { id: 'a', body: text(), ...some({ messageAttributes: { tenant: north }, delaySeconds: 0, unknown: 1 }) },
+      ],
+    });
+  });
+
+  it('@ssut/nestjs-sqs', async () => {
+    const { sqs, QueueUrl, receive } = await subscribe();
+    const discovery = { providerMethodsWithMetaAtKey: async () => [] };
+    const client = new SqsService({ producers: [{ name: 'orders', queueUrl: QueueUrl, sqs }] }, discovery);
+    await client.onModuleInit();
+    await compare({
+      client,
+      receive,
+      bus: ['aws/nestjs-sqs-bus', 'nestSqsBus'],
+      resender: ['aws/resend', 'sqsResender'],
+      publisher: ['aws/sqs-publisher', 'SqsPublisher', config],
+      differences: ['Trace'],
+      carriesTrace: true,
+      call: ({ pick, text, value, some }) => [
+        'send',
+        'orders',
+        { id: 'a', body: pick(text(), value()), ...some({ messageAttributes: { tenant: north }, delaySeconds: 0 }) },
       ],
     });
   });
