@@ -178,9 +178,10 @@ export function packageExportOf(
   if (declaration !== null && ts.isBindingElement(declaration) && ts.isObjectBindingPattern(declaration.parent)) {
     // An ES module takes a CommonJS package apart: `const { Pool } = pg`.
     const whole = declaration.parent.parent.initializer;
-    const object = whole !== undefined && whole.end < node.pos ? packageExportOf(code, whole) : null;
-    if (object?.name !== 'default') return null;
-    return { module: object.module, name: declaration.propertyName?.getText() ?? node.text };
+    const from =
+      whole !== undefined && ts.isIdentifier(whole) ? importOf(code, node.getSourceFile(), whole.text) : null;
+    const isWholePackage = from !== null && 'package' in from && ['default', '*'].includes(from.exported ?? from.name);
+    if (isWholePackage) return { module: from.package, name: declaration.propertyName?.getText() ?? node.text };
   }
   const alias = declaration !== null && ts.isVariableDeclaration(declaration) ? declaration.initializer : undefined;
   if (alias !== undefined && alias.end < node.pos) return packageExportOf(code, alias);
