@@ -81,14 +81,16 @@ it('keeps a trial inside the service, and stops a later rewrite that may store a
   expect(await run('rewrite any --to dual-publish --write')).toMatchObject({ outcome: 'written' });
 });
 
-it('lets a relay without the list repeat everything, with its gate, until --no-repeat', async () => {
+it('lets a relay without the list repeat everything, with a warning, until --no-repeat', async () => {
   const { cwd, run, repeated } = await startService();
   const parts = 'src/outbox/relay/parts.js';
   const readParts = () => readFileSync(path.join(cwd, parts), 'utf8');
   editFile(cwd, 'src/outbox/recovery.js', (text) => text.replace("'none'", "'inside'"));
   for (const line of ['relay --inside', 'relay', 'update', 'relay --repeat feed']) await run(`${line} --write`);
   expect([await repeated(), readParts().includes('on-request')]).toEqual(['all', false]);
-  expect(codes(await run('rewrite retire --to dual-publish --write'))).toEqual([open, 'gate-not-met']);
+  expect((await run('rewrite retire --to dual-publish')).notes.join()).toMatch(
+    /Before this goes live: 'sell'.* has no inbox/,
+  );
 
   editFile(cwd, parts, (text) => text.replace('needsCutOver: false', "$&, defaultOrder: 'none'"));
   await run('relay --no-repeat --write');
