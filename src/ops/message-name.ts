@@ -22,6 +22,20 @@ export function readMessageName(delivery: unknown): MessageName {
   }
 }
 
-export function describeType({ type, name }: MessageName & { readonly type: string }): string {
+export interface NamedType extends MessageName {
+  readonly type: string;
+}
+
+/** How many of the oldest pending rows are read for their names. */
+export const nameSample = 1_000;
+
+export async function listPendingNames(table: OperatedTable): Promise<readonly NamedType[]> {
+  const rows = await table.connection.query<{ readonly type: string; readonly delivery: unknown }>(
+    `SELECT message_type AS type, ${selectDelivery(table)} FROM ${table.name} WHERE status = 'pending' ORDER BY occurred_at LIMIT ${nameSample}`,
+  );
+  return rows.map(({ type, delivery }) => ({ type, ...readMessageName(delivery) }));
+}
+
+export function describeType({ type, name }: NamedType): string {
   return name === undefined || name === type ? type : `${type}#${name}`;
 }

@@ -3,6 +3,7 @@ import type { BatchOptions } from './batches.js';
 import type { Backlog, CutOverOrder, CutOverPlan, CutOverRequest, CutOverResult } from './cut-over.js';
 import type { FailedMessage, FailedSelection, RetrySelection } from './failed.js';
 import type { Figures } from './figures.js';
+import type { NamedType } from './message-name.js';
 import type { ParityWindow, Sighting, StoredEvent, StoredEvents } from './parity.js';
 import type { Purged } from './purge.js';
 import type { Receipt, StoredMessage } from './show.js';
@@ -31,6 +32,7 @@ export interface OutboxOperations extends Retention {
     selection: RetrySelection,
   ): Promise<{ readonly count: number; readonly unknownIds: readonly string[] }>;
   retryFailed(selection: RetrySelection, options: BatchOptions): Promise<number>;
+  listPendingNames(): Promise<readonly NamedType[]>;
   readMessage(id: string): Promise<StoredMessage | null>;
   readEvents(window: ParityWindow): Promise<StoredEvents>;
   markedInstant(): Promise<string | null>;

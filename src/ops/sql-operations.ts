@@ -3,6 +3,7 @@ import { forUsualColumns, type DatabaseConnection } from '../check/schema/connec
 import { cutOver, markedInstant, planCutOver, readWholeBacklog } from './cut-over.js';
 import { countRetryable, listFailed, retryFailed } from './failed.js';
 import { readFigures } from './figures.js';
+import { listPendingNames } from './message-name.js';
 import type { Operations } from './operations.js';
 import { readEvents, readSightings } from './parity.js';
 import { countOldInbox, countSentOutbox, purgeInbox, purgeOutbox } from './purge.js';
@@ -23,6 +24,7 @@ export function sqlOperations(plain: DatabaseConnection, tables: TablesConfig): 
         listFailed: (selection) => listFailed(table, selection),
         countRetryable: (selection) => countRetryable(table, selection),
         retryFailed: (selection, options) => retryFailed(table, selection, options),
+        listPendingNames: () => listPendingNames(table),
         readMessage: (id) => readMessage(table, id),
         readEvents: (window) => readEvents(table, window),
         markedInstant: () => markedInstant(table),

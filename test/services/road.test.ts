@@ -94,6 +94,8 @@ it.skipIf(!postgres.available || !redis.available)(
     const done = ['fine 1', 'fine 2', 'slip 1', 'slip 2'];
     await deploy(2, { done, rows: [direct, direct, relayed, relayed], duplicates: [0, 1] });
 
+    await database.query("UPDATE outbox SET status = 'pending'");
+    expect(await run(`ops lag --db ${database.url}`)).toContain('such as slip, fine');
     await database.query("UPDATE outbox SET status = 'failed'");
     const [, id] = /(\S+) +loans#slip[^]*loans#fine/.exec(await run(`ops failed --db ${database.url}`));
     expect(await run(`ops show ${id} --db ${database.url}`)).toContain('loans#slip');

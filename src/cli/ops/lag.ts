@@ -3,9 +3,11 @@ import type { CappedCount } from '../../ops/figures.js';
 import { printable } from '../../report/text.js';
 import type { OpsRun } from './index.js';
 
+const maxNames = 10;
+
 /** `ops lag`: how far the relay is behind. */
 export async function runLag({ context, options, database }: OpsRun): Promise<ExitCode> {
-  await database.outbox();
+  const table = await database.outbox();
   const figures = await database.readFigures();
   const { out } = context;
   if (options.format === 'json') {
@@ -23,9 +25,14 @@ export async function runLag({ context, options, database }: OpsRun): Promise<Ex
       `sent     ${countText(outbox.sent)}${outbox.cutOver.count === 0 ? '' : `, of these ${countText(outbox.cutOver)} by the cut-over`}`,
     );
     if (outbox.recovered.count > 0) out.print(`         ${countText(outbox.recovered)} of these by recovery`);
+    const waiting = await table.listPendingNames();
     for (const { type, pending, failed, oldestPendingSeconds } of outbox.types) {
       const age = oldestPendingSeconds === null ? '' : `, the oldest for ${durationText(oldestPendingSeconds)}`;
       out.print(`  ${printable(type)}  ${pending} pending${age}${failed === 0 ? '' : `, ${failed} failed`}`);
+      const names = new Set(
+        waiting.flatMap((each) => (each.type === type && each.name !== type ? (each.name ?? []) : [])),
+      );
+      if (names.size > 0) out.print(`    such as ${printable([...names].slice(0, maxNames).join(', '))}`);
     }
   }
   for (const { consumer, messages, duplicates } of inbox?.consumers ?? []) {

@@ -3,7 +3,7 @@ import { ToolError } from '../../core/errors.js';
 import { chooseInstant, instantIn, markOf, sortBacklog, type Backlog } from '../cut-over.js';
 import type { FailedMessage, RetrySelection } from '../failed.js';
 import { closedByService, cutOverMark, droppedMark, handedOverMark, sendNotes } from '../figures.js';
-import { readMessageName } from '../message-name.js';
+import { nameSample, readMessageName } from '../message-name.js';
 import type { InboxOperations, Operations, OutboxOperations } from '../operations.js';
 import { idsAtOnce, settleTime, type Sighting, type StoredEvent } from '../parity.js';
 import { countLimit } from '../purge.js';
@@ -167,8 +167,16 @@ function failures(outbox: Collection): Pick<OutboxOperations, 'listFailed' | 'co
   };
 }
 
-function messages(outbox: Collection, now: Clock): Pick<OutboxOperations, 'readMessage' | 'readEvents'> {
+function messages(
+  outbox: Collection,
+  now: Clock,
+): Pick<OutboxOperations, 'listPendingNames' | 'readMessage' | 'readEvents'> {
   return {
+    async listPendingNames() {
+      const oldest = [{ $match: { status: 'pending' } }, { $sort: { occurred_at: 1 } }, { $limit: nameSample }];
+      const found = await read<OutboxDocument>(outbox, [...oldest, { $project: { message_type: 1, delivery: 1 } }]);
+      return found.map((each) => ({ type: each.message_type, ...readMessageName(each.delivery) }));
+    },
     async readMessage(id) {
       const [found] = await read<OutboxDocument>(outbox, [{ $match: { _id: id.toLowerCase() } }]);
       if (found === undefined) return null;
