@@ -11,7 +11,7 @@ import type { Handle } from '../store/run.js';
 import type { NotedKey } from '../store/shared/claim-store.js';
 import { claimLimits, query } from './claim-database.js';
 import type { MessageIds } from './message-id.js';
-import { reportUnrecorded } from './reports.js';
+import { reportUnrecorded } from './unrecorded.js';
 
 export interface HeldClaim {
   /** Marks the message as done, or frees it for another delivery. Never rejects. */

@@ -1,22 +1,9 @@
-// Logs and counts the messages that an inbox skips, and those that it could not record.
+// Logs and counts the messages that an inbox skips.
 
-import { systemClock } from '../common/clock.js';
-import { countDelivery, countUnrecorded } from '../telemetry/inbox-metrics.js';
-import { log, writeLine } from '../telemetry/logger.js';
+import { countDelivery } from '../telemetry/inbox-metrics.js';
+import { writeLine } from '../telemetry/logger.js';
 
 export function reportDelivery(consumer: string, eventId: string, isFirst: boolean): void {
   countDelivery(consumer, isFirst);
   if (!isFirst) writeLine('info', `'${consumer}' skipped a duplicate of the event ${eventId}.`);
-}
-
-const quietMs = 60_000;
-const loggedAt = new Map<string, number>();
-
-/** Logs at most one line a minute for each consumer, since an outage affects every message. */
-export function reportUnrecorded(consumer: string, eventId: string, cause: unknown): void {
-  countUnrecorded(consumer);
-  const now = systemClock.now();
-  if (now - (loggedAt.get(consumer) ?? -Infinity) < quietMs) return;
-  loggedAt.set(consumer, now);
-  log.error(`the inbox of '${consumer}' could not record the event ${eventId}, so a copy of it may run too.`, cause);
 }

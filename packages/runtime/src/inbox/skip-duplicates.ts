@@ -9,7 +9,8 @@ import type { HeldClaim } from './held-claims.js';
 import { identify } from './message-id.js';
 import type { MessageIds } from './message-id.js';
 import { hideIds, isCalledByOwnWork, leaveClaim, runClaimed } from './passed-on-ids.js';
-import { reportDelivery, reportUnrecorded } from './reports.js';
+import { reportDelivery } from './reports.js';
+import { reportUnrecorded } from './unrecorded.js';
 import { takeClaim } from './take-claim.js';
 
 type Callback = (...args: unknown[]) => unknown;

@@ -13,7 +13,7 @@ import { explainRepeat, noteRun, readJobRun } from './job-runs.js';
 import type { JobRun } from './job-runs.js';
 import { toUuid } from './message-id.js';
 import type { MessageIds } from './message-id.js';
-import { reportUnrecorded } from './reports.js';
+import { reportUnrecorded } from './unrecorded.js';
 
 interface Request {
   readonly ids: MessageIds;

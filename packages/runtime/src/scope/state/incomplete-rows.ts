@@ -1,8 +1,14 @@
 // Lets the insert of a row wait for the client's serializer, which may be asynchronous.
+import { clearTimeout, setTimeout } from 'timers';
 import { insertRows } from '../../store/rows.js';
 import type { OutboxRow } from '../../store/shared/types.js';
 import { log } from '../../telemetry/logger.js';
 import { outside } from './frames.js';
+
+interface IncompleteRow extends OutboxRow {
+  /** Set while a serializer runs. It resolves to the fields to store, and never rejects. */
+  readonly completed?: Promise<OutboxRow>;
+}
 
 /** The handler's write stays uncommitted meanwhile. */
 const serializerLimitMs = 1_500;
@@ -22,7 +28,10 @@ export function completeLater(row: OutboxRow, serialize: () => Promise<OutboxRow
   Object.assign(row, { completed: inTime.then((whole) => Object.assign(row, whole), keepInput) });
 }
 
-export function insertCompleted(handle: Parameters<typeof insertRows>[0], rows: readonly OutboxRow[]): Promise<void> {
+export function insertCompleted(
+  handle: Parameters<typeof insertRows>[0],
+  rows: readonly IncompleteRow[],
+): Promise<void> {
   if (rows.every(({ completed }) => completed === undefined)) return insertRows(handle, rows);
   const completing = rows.map(async (row) => ({ ...row, ...(await row.completed) }));
   return Promise.all(completing).then((whole) => insertRows(handle, whole));

@@ -18,8 +18,6 @@ export interface OutboxRow {
   readonly traceparent?: string | null;
   /** JSON text of a `Delivery`. A row without one goes where its route says. */
   readonly delivery?: string;
-  /** Set while a serializer runs. It resolves to the fields to store, and never rejects. */
-  readonly completed?: Promise<OutboxRow>;
   /** The initial `last_error`, which says that the direct publish is not confirmed. */
   readonly note?: string;
 }
