@@ -68,7 +68,7 @@ describe.skipIf(!mongo.available).each([
     },
   );
 
-  /** A held write's concern is that of its commit, to which the driver adds a limit of ten seconds. */
+  /** A held write's concern is that of its commit. A limit of 0 is none. */
   async function observe(work) {
     await kit.db.db().collection('items').deleteMany({});
     commands.length = 0;
@@ -76,7 +76,7 @@ describe.skipIf(!mongo.available).each([
     const sent = commands.findLast((each) => Object.values(each)[0] === 'items');
     const commit = commands.find((each) => each.commitTransaction === 1 && sent.autocommit === false);
     const writeConcern = { ...(commit ?? sent).writeConcern };
-    if (commit !== undefined && writeConcern.wtimeout === 10_000) delete writeConcern.wtimeout;
+    if (writeConcern.wtimeout === 0) delete writeConcern.wtimeout;
     const asked = Object.fromEntries(Object.entries(sent).filter(([name]) => !ofSession.includes(name)));
     return { isHeld: commit !== undefined, seen: { outcome, ...asked, writeConcern } };
   }
@@ -102,6 +102,16 @@ describe.skipIf(!mongo.available).each([
         isSent: isWritten,
       });
     }
+  });
+
+  it('a write that is not held counts as an early commit', async () => {
+    const insert = () =>
+      kit.db
+        .db()
+        .collection('items')
+        .insertOne({ _id: 'a' }, { writeConcern: { w: 1, wtimeoutMS: 50_000 } });
+    await kit.scope(async () => [await insert(), kit.publish('a')], quiet);
+    expect(kit.earlyCommits('statement')).toBe(1);
   });
 
   it('a transaction of several writes commits with the majority that one of them asks for', async () => {

@@ -20,7 +20,7 @@ import type { Transaction } from './database.js';
 import { twinOf, watchSessions, written } from './twin-session.js';
 import type { SessionConnection, Twin } from './twin-session.js';
 import { findOlderClient, olderClients } from './versions.js';
-import { commitWith, findOwnConcern, isReplicated, mayWaitForCommit } from './write-concern.js';
+import { commitWith, findCommitOptions, findOwnConcern, isReplicated, mayWaitForCommit } from './write-concern.js';
 import type { WriteConcern } from './write-concern.js';
 
 type Method = (...args: unknown[]) => unknown;
@@ -235,7 +235,7 @@ function connect(client: Client): SessionConnection {
       release();
       session = given;
     },
-    begin: () => Promise.resolve(session.startTransaction(options)),
+    begin: () => Promise.resolve(session.startTransaction({ ...options, ...findCommitOptions(client) })),
     commit: () => session.commitTransaction(),
     rollBack: () => session.abortTransaction(),
     release,
@@ -329,8 +329,8 @@ function runQuietly(call: Call, send: (args: unknown[]) => unknown): Promise<unk
   const isRead = reads.test(name);
   if (isRead && scope.hasBegun && !isAffected(call)) return runInScope(call, unaffected, () => send([...args]));
   // A builder cannot be executed a second time, as a write is after a conflict.
-  const isApart = name.startsWith('execute') || !mayWaitForCommit(concern ?? {});
-  const write: Statement = { kind: isApart ? 'apart' : 'write' };
+  const kind = name.startsWith('execute') ? 'apart' : 'write';
+  const write: Statement = { kind, mayFailAtCommit: !mayWaitForCommit(concern ?? {}) };
   const hasReadConcern = Boolean(propertyOf(args[optionsIndexOf(name)], 'readConcern'));
   const statement: Statement = isRead ? { kind: 'read', mayAbort: hasReadConcern || !isLookup(call) } : write;
   return runInScope(call, statement, (session) => {

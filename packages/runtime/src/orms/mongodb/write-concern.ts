@@ -40,11 +40,22 @@ export function isReplicated({ w = 1 }: WriteConcern): boolean {
   return w !== 0 && w !== 1;
 }
 
+/** Returns the options with which a commit waits as a write with the client's concern does. */
+export function findCommitOptions(client: object): object {
+  const concern = toConcern(propertyOf(client, 'writeConcern'));
+  return concern === null ? {} : toCommitOptions(concern);
+}
+
+/** Recent drivers give a commit a limit of ten seconds, which a write does not have. 0 is for none. */
+function toCommitOptions(concern: WriteConcern): object {
+  return { writeConcern: { wtimeout: 0, ...concern } };
+}
+
 /** Gives the open transaction of a session this concern. */
 export function commitWith(writeConcern: WriteConcern, session: Transaction, client: object): void {
   // Each version keeps a concern in a form of its own. A transaction without a command never reaches the server.
   const sample = (client as { startSession(): Transaction }).startSession();
-  sample.startTransaction({ writeConcern } as object);
+  sample.startTransaction(toCommitOptions(writeConcern));
   Object.assign(optionsOf(session), { writeConcern: propertyOf(optionsOf(sample), 'writeConcern') });
   Promise.resolve(sample.endSession()).catch(ignore);
 }

@@ -36,7 +36,7 @@ async function findFault({ dialect, database }: Pool, handle: Handle): Promise<s
     const returned = ArrayBuffer.isView(sameText) ? Buffer.from(sameText as Uint8Array).toString() : sameText;
     if (returned !== text) return valueFault;
     if (number !== 1.5 || (!isMysql && commits !== 1))
-      return 'a type parser changes integers or floats. Give that parser to your own queries, and not to the pool';
+      return "a type parser or 'binary' changes integers or floats. Set that for your own queries, and not for the pool";
     return Number(commits) === 1
       ? null
       : "its sessions have 'autocommit' off. Turn it on, and begin transactions explicitly";

@@ -19,6 +19,7 @@ import type { Work } from '../connection/separate-connection.js';
 import { SharedConnection } from '../connection/shared-connection.js';
 import { Turns } from '../connection/turns.js';
 import { yieldToNotes } from '../sends/mark-sent.js';
+import { holdDuring } from '../sends/recovery-link.js';
 import { rowsOf } from '../state/deferred.js';
 import { frames, openFrame, outside } from '../state/frames.js';
 import { insertCompleted } from '../state/incomplete-rows.js';
@@ -327,7 +328,9 @@ export class QuietScope implements Quiet, PoolScope, QuietLender<Connection> {
       (this.hasBegun ? this.transaction?.shared.pool : outer?.pool) ?? this.lastWrite.pool ?? findProcessPool();
     this.lastWrite.pool ??= pool;
     const insert: Work = (handle) => insertCompleted(handle, rows).then(() => outer?.traceRows(messages));
-    const failure = await this.runAndCommit(outer === null ? (handle) => insertCompleted(handle, rows) : insert, outer);
+    const storing = this.runAndCommit(outer === null ? (handle) => insertCompleted(handle, rows) : insert, outer);
+    // MongoDB shows the rows while their commit still waits for other members, so recovery has to be kept from them.
+    const failure = await (pool?.dialect === 'mongodb' ? holdDuring(rows, storing) : storing);
     if (failure !== null) reportStoreFailure(nameOf(this.scope), rows.length, failure.error);
     return failure === null && pool !== null ? this.storedIn(pool, outer) : null;
   }

@@ -114,6 +114,7 @@ export class QuietTransaction<Real extends Connection> {
       this.scope.onAutocommit(reason);
       return result;
     };
+    if (statement.mayFailAtCommit === true) return autocommit('statement');
     if (dialect === 'postgresql') {
       const traits = findTraits(this.shared.pool) ?? (await readTraits(this.shared.pool, connection));
       // The commit of a serializable transaction may fail, and the write has to get that error.

@@ -112,6 +112,11 @@ export function releaseRows(rows: readonly { readonly id: string }[]): void {
   for (const { id } of rows) heldRows.delete(id);
 }
 
+export function holdDuring<T>(rows: readonly { readonly id: string }[], work: Promise<T>): Promise<T> {
+  holdRows(rows);
+  return work.finally(() => releaseRows(rows));
+}
+
 /** Waits for the end of a process that is being killed. It goes on only if the signal is ignored, as it is for process 1. */
 export async function waitForKill(unsent: readonly { readonly id: string }[]): Promise<void> {
   const held = unsent.filter(({ id }) => heldRows.has(id));
