@@ -161,8 +161,8 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
       for (const id of ids) messages.get(id).setbacks += 1;
       directAt = Math.max(directAt, time() + 55_000);
     },
-    /** The first process with recovery has started, and now takes up the backlog. */
-    onLateStart: () => void (directAt = Infinity),
+    /** The first process with recovery has started, and takes up the backlog at its first poll. */
+    onLateStart: () => void ([directAt, movedAt] = [Infinity, clock.now() + 5_000]),
     onLog: (line) => void (isOutrun ||= line.includes('overtake the backlog')),
     /** A handler has waited this long, and then sends by itself or not. */
     onDecision(message, waitedMs, isBehind, replica) {
