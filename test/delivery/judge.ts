@@ -19,6 +19,8 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
   const backlog = new Set();
   const unfailed = new Set();
   let [backlogEndedAt, backlogBeganAt, movedAt, failedAt] = [-Infinity, 0, 0, 0];
+  /** Within two seconds of its end, a backlog goes on for the replicas that knew of it. For the others it begins anew. */
+  let refilledAt = 0;
   let [doubtedAt, loneWitnesses] = [-Infinity, 0];
   let [isOutrun, directAt] = [false, scenario.directAt];
   const time = () => clock.now() - startedAt;
@@ -47,8 +49,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
       const isOfBatch = earlier.sentAt === message.sentAt && earlier.failedAt >= message.sentAt;
       return isUnordered || isWitness || isOfBatch;
     }
-    const isUnaware =
-      message.knewAt < backlogBeganAt && (message.sentAt - backlogBeganAt < 5_500 || !message.isPolling);
+    const isUnaware = message.knewAt < backlogBeganAt && (message.sentAt - refilledAt < 5_500 || !message.isPolling);
     const isAbandoned = !message.isPolling && message.sentAt - backlogBeganAt >= 7_500;
     return (
       isUnaware ||
@@ -112,6 +113,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
       const waits = row.status === 'pending' && isInBacklog(row) && row.type !== 'unknown';
       if (waits && backlog.size === 0 && since(backlogEndedAt) > 2_000)
         [backlogBeganAt, isOutrun] = [clock.now(), false];
+      if (waits && backlog.size === 0) refilledAt = clock.now();
       if (waits) backlog.add(row);
       // A good message counts as rejected only if, under this claim, its own send has failed in a way that it may have caused.
       if (!waits && row.status === 'pending' && message.isSuspect) message.setbacks += 1;
