@@ -148,7 +148,7 @@ function callClient(client: object, method: string, args: readonly unknown[], on
   const answer = call(method, args);
   const isJetStream = 'nc' in client && types.isPromise(answer);
   const result = isJetStream
-    ? (answer as Promise<unknown>).catch((error: unknown) => watchStreamError(client, args[0], error, onSent))
+    ? Promise.resolve(answer).catch((error: unknown) => watchStreamError(client, args[0], error, onSent))
     : answer;
   // NATS buffers while it reconnects. `flush` resolves when the server has read everything so far.
   if (result === undefined && has('flush') && has('drain'))

@@ -51,7 +51,7 @@ function toError(code: unknown, text: unknown, isSenderFault?: unknown): Error {
   const isThrottled = /Throttl|TooManyRequests|LimitExceeded|OverLimit|SlowDown/.test(code);
   const isOfServer = isSenderFault === false || /^(?:Internal|ServiceUnavailable)/.test(code);
   const status = isThrottled ? 429 : isOfServer ? 500 : 400;
-  return Object.assign(new Error(`${code}: ${String(text ?? '')}`), { code, status });
+  return Object.assign(new Error(`${code}: ${typeof text === 'string' ? text : ''}`), { code, status });
 }
 
 function toUnconfirmed(): Error {
