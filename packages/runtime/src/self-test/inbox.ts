@@ -4,6 +4,7 @@ import { rejects } from 'assert';
 import { randomUUID } from '../common/random-uuid.js';
 import { withInbox } from '../inbox/with-inbox.js';
 import { SqlNames } from '../store/shared/sql-names.js';
+import { setLogger } from '../telemetry/logger.js';
 import { expectEqual } from './kit.js';
 import type { Checks } from './kit.js';
 import { count, remove } from './tables.js';
@@ -18,6 +19,8 @@ export const checks: Checks = {
         await context.write();
         if (error !== undefined) throw error;
       });
+    // Without `info`, the expected skip stays out of the report.
+    setLogger({ warn: (line) => console.warn(line), error: (line) => console.error(line) });
     try {
       await rejects(deliver(new Error('on purpose')), /on purpose/);
       expectEqual({ rowsAfterFailure: await count(context, context.name) }, { rowsAfterFailure: 0 });
