@@ -57,7 +57,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
     ],
   };
   const sabotages: readonly (readonly [string, Batch['by'], Program, RegExp, string, string])[] = [
-    ['stores no rows', 'hand', plain, /await insertRows\(/, 'void (', 'write-without-row'],
+    ['stores no rows', 'hand', plain, /await insertCompleted\(/, 'void (', 'write-without-row'],
     ['notes a send that failed', 'hand', plain, /const watch = /, 'onSent(); const watch = ', 'wrong-note'],
     ['ignores enlist', 'hand', plain, /return driver\.isRoot\(.*;/, 'return target;', 'write-without-row'],
     [
@@ -106,7 +106,7 @@ describe.skipIf(!postgres.available)('the oracle', { timeout }, () => {
       ...plain,
       body: [{ kind: 'read' }, { kind: 'if', isTaken: true, body: [{ ...write, path: 'port' }, publish] }],
     };
-    const sabotage = (text: string): string => text.replace('await insertRows(', 'void (');
+    const sabotage = (text: string): string => text.replace('await insertCompleted(', 'void (');
     const { failures } = await runBatch({
       ...onPostgres,
       by: 'hand',
