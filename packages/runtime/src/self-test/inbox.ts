@@ -19,8 +19,8 @@ export const checks: Checks = {
         await context.write();
         if (error !== undefined) throw error;
       });
-    // Without `info`, the expected skip stays out of the report.
-    setLogger({ warn: (line) => console.warn(line), error: (line) => console.error(line) });
+    // The failure and the copy are staged, so their log lines stay out of the report.
+    setLogger({ warn: (): void => undefined, error: (): void => undefined });
     try {
       await rejects(deliver(new Error('on purpose')), /on purpose/);
       expectEqual({ rowsAfterFailure: await count(context, context.name) }, { rowsAfterFailure: 0 });
