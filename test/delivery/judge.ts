@@ -141,7 +141,9 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
         .get(message.key)
         .find((each) => each.number < message.number && !mayOvertake(message, each, isDirect));
       if (overtaken !== undefined) fail('order', `${message.number} has overtaken ${overtaken.number}`);
-      if (!isDirect) loneWitnesses -= 1;
+      // Other processes go on in order while a lone witness waits for its client to connect again.
+      const isInOrder = awaited.get(message.key)[0] === message;
+      if (!isDirect && (!isInOrder || since(doubtedAt) > 2_000)) loneWitnesses -= 1;
       forget(message);
     },
     /** The code has got an error, so no event may follow. */

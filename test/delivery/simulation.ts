@@ -81,13 +81,20 @@ async function simulate(engine, random, given) {
       if (ids.length > 0) judge.onLostWrite(ids);
       throw new Error('the database is down');
     };
+    /** By id, the rows of the last claim that has taken it. They wait together if its next statement fails. */
+    const claims = new Map();
     const call = (name, args) => {
       const result = table.store[name](...args);
+      if (name === 'claim') for (const { id } of result) claims.set(id, result);
       if (name === 'survey' && result.some(({ backlog }) => backlog !== null)) replica.knewAt = clock.now();
       return result;
     };
-    const listAtStake = (name, [first]) =>
-      name === 'markUnsent' ? first.map(({ id }) => id) : name === 'readPayloads' ? first : [];
+    const listAtStake = (name, [first]) => {
+      if (name !== 'markUnsent' && name !== 'readPayloads') return [];
+      const ids = first.map((row) => row.id ?? row);
+      const isBeingTaken = claims.has(ids[0]) && !replica.loop.heartbeat.claimed.has(ids[0]);
+      return isBeingTaken ? claims.get(ids[0]).map(({ id }) => id) : ids;
+    };
     const store = Object.fromEntries(
       Object.keys(table.store).map((name) => [
         name,
