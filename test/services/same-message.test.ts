@@ -52,6 +52,8 @@ const compare = (subject: Subject) => compareCopies(subject, seeds);
 const [redis, rabbitmq, kafka, natsServer, aws] = await Promise.all(
   ['redis', 'rabbitmq', 'kafka', 'nats', 'aws'].map((name) => service(name)),
 );
+// Its native part takes minutes to build.
+const confluent = isLong() ? await service('kafka-javascript') : { available: false };
 const hourMs = 3_600_000;
 
 function createInbox(seen: object[] = []) {
@@ -197,6 +199,67 @@ describe.skipIf(!kafka.available)('on Kafka', () => {
           ['sendBatch', { topicMessages: [{ topic, messages }], ...options }],
         );
       },
+    });
+  });
+
+  describe.skipIf(!confluent.available)("Confluent's client", () => {
+    const load = () => createRequire(import.meta.url)(confluent.url);
+    const common = {
+      publisher: ['kafka/confluent-publisher', 'ConfluentPublisher', { kafkaJS: config }],
+      differences: ['Time of arrival', 'Trace'],
+    } as const;
+    /** Without a key or a partition, librdkafka chooses a partition at random. */
+    function drawMessage(draw: Draw) {
+      const fields = drawFields(draw);
+      return { ...fields, partition: fields.partition ?? (fields.key ? undefined : 1), value: draw.content() };
+    }
+
+    it('with the API of kafkajs', async () => {
+      const { topic, receive } = await subscribe();
+      const client = closing(new (load().KafkaJS.Kafka)({ kafkaJS: config }).producer(), 'disconnect');
+      await client.connect();
+      await compare({
+        ...common,
+        client,
+        receive,
+        bus: ['kafka/kafkajs-bus', 'kafkaBus'],
+        resender: ['kafka/resend', 'kafkaResender'],
+        call(draw) {
+          const record = { topic, messages: [drawMessage(draw)] };
+          return draw.pick(['send', record], ['sendBatch', { topicMessages: [record] }]);
+        },
+      });
+    });
+
+    it.each(['Producer', 'HighLevelProducer'])("as node-rdkafka's %s", async (name) => {
+      const { topic, receive } = await subscribe();
+      const client = new (load()[name])({ 'bootstrap.servers': kafka.url, partitioner: 'murmur2_random' });
+      const hasSerializer = name === 'HighLevelProducer';
+      if (hasSerializer) client.setValueSerializer((value) => Buffer.from(JSON.stringify(encode(value))));
+      await once(closing(client, 'disconnect').connect(), 'ready');
+      await compare({
+        ...common,
+        client,
+        receive,
+        hasSerializer,
+        bus: ['kafka/rdkafka-bus', 'rdkafkaBus'],
+        call(draw) {
+          const { partition = null, key = null, headers = {}, timestamp: time } = drawMessage(draw);
+          const list = Object.entries(headers).flatMap(([header, all]) =>
+            [all].flat().map((each) => ({ [header]: each })),
+          );
+          const rest = hasSerializer ? [list, () => undefined] : [undefined, list];
+          return [
+            'produce',
+            topic,
+            partition,
+            hasSerializer ? draw.value() : draw.bytes(),
+            key,
+            time && Number(time),
+            ...rest,
+          ];
+        },
+      });
     });
   });
 

@@ -29,7 +29,8 @@ type Part = readonly [module: string, name: string, ...args: unknown[]];
 export interface Subject {
   readonly client: object;
   readonly bus: Part;
-  readonly resender: Part;
+  /** Missing if only the relay sends the rows of this bus. */
+  readonly resender?: Part;
   readonly publisher: Part;
   readonly differences?: readonly Difference[];
   /** Whether a consumer of a copy can read the request's trace. */
@@ -74,7 +75,11 @@ async function loadParts({ bus, resender, publisher }: Subject, load: typeof loa
     if (typeof part !== 'function') return part;
     return /^[A-Z]/.test(name) ? new part(...args) : part(...args);
   };
-  const parts = { bus: await create(bus), resender: await create(resender), publisher: await create(publisher) };
+  const parts = {
+    bus: await create(bus),
+    resender: resender && (await create(resender)),
+    publisher: await create(publisher),
+  };
   onTestFinished(() => parts.publisher.close());
   return parts;
 }
@@ -149,6 +154,7 @@ export async function compareCopies(subject: Subject, seeds: readonly number[]):
     expectSame('direct', direct.map(withoutIds), plain.map(withoutIds));
 
     for (const [way, sendRows, sendWithRelease] of ways) {
+      if (way === 'recovery' && subject.resender === undefined) continue;
       // Another request may have started the send.
       const copies = await inRequest('f'.repeat(32), () => tenant.run('south', () => sendRows(rows)));
       expectSame(way, copies, direct);
