@@ -14,6 +14,8 @@ export interface TypeFact {
   readonly module?: string;
   /** In PHP: null or another scalar is allowed as well. */
   readonly isNullable?: boolean;
+  /** PHP's `static`: the class that the method is called on. */
+  readonly isLate?: true;
   /** Members of an object type literal. */
   readonly members?: readonly MemberFact[];
 }
@@ -37,12 +39,19 @@ export type Expression =
   | CallFact
   | (Range & {
       readonly kind: 'new';
+      /** PHP's `new static`. */
+      readonly isLate?: true;
       readonly callee: Expression;
       readonly args: readonly Expression[];
       readonly typeArgs: readonly TypeFact[];
       readonly line: number;
     })
-  | (Range & { readonly kind: 'string'; readonly value: string })
+  | (Range & {
+      readonly kind: 'string';
+      readonly value: string;
+      /** PHP's `static::class`. `value` is the class in which it is written. */
+      readonly isLate?: true;
+    })
   /** A template or a concatenation: literal pieces and holes in order; in the text a hole is `${}`. */
   | (Range & { readonly kind: 'template'; readonly text: string; readonly parts: readonly Expression[] })
   | (Range & { readonly kind: 'object'; readonly properties: readonly PropertyFact[] })

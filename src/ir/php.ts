@@ -10,6 +10,8 @@ export const SYNTAX = {
   except: '(except)',
   /** The whole condition: the kernel's environment is `test`. */
   isTestEnvironment: '(is test environment)',
+  /** The `$class` of `$class::create()`, which is an object or the name of a class. */
+  namedClass: '(named class)',
   /** The literal `null`, as an operator without operands. */
   null: '(null)',
   /** `throw` as an expression, and `exit`. */

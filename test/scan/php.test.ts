@@ -56,6 +56,53 @@ describe('a method that a library may call', () => {
   });
 });
 
+describe('the class of a message', () => {
+  const family = (modifier: string): string => `<?php
+namespace Ferry;
+trait Makes {
+    static function byTrait(): static { return new static(); }
+}
+trait MakesSelf {
+    static function bySelf(): self { return new self(); }
+}
+${modifier} class Notice {
+    use Makes;
+    static function create(): self { return new static(); }
+    static function forwarded() { return static::create(); }
+    static function viaSelf() { return self::create(); }
+    static function named() { $class = static::class; return new $class(); }
+    static function called() { $class = get_called_class(); return $class::create(); }
+    static function decoded(): static { return unserialize(''); }
+    /** @return static */
+    static function documented() { return unserialize(''); }
+    static function any(): self { return unserialize(''); }
+    function cloned(): self { $copy = clone $this; return $copy; }
+    function renewed(): self { return new static(); }
+}
+class Middle extends Notice { static function viaParent() { return parent::create(); } }
+final class Booked extends Middle { use MakesSelf; }
+final class Noted extends Middle { use MakesSelf; }`;
+  const listSent = (message: string, modifier: string) => {
+    const code = desk(`$this->em->flush(); $this->bus->dispatch(${message});`).replace('final class Booked {}', '');
+    const { findings } = scan({ 'src/Desk.php': code, 'src/Notice.php': family(modifier) });
+    return findings.map(({ publish }) => publish.messageClasses);
+  };
+  const factories = 'create forwarded viaSelf viaParent named called decoded documented byTrait bySelf'.split(' ');
+
+  it.each(factories)('is the one that the inherited %s() is called on', (factory) => {
+    for (const rest of ['', '->cloned()->renewed()']) {
+      expect(listSent(`Booked::${factory}()${rest}`, 'abstract')).toEqual([['Ferry\\Booked']]);
+      expect(listSent(`Noted::${factory}()${rest}`, 'abstract')).toEqual([]);
+    }
+  });
+
+  it.each(['abstract', '', '#[Marked]'])("may be a routed subclass of a declared '%s' class", (modifier) => {
+    for (const rest of ['', '->cloned()', '->renewed()'])
+      expect(listSent(`Notice::any()${rest}`, modifier)).toEqual([['Ferry\\Booked']]);
+    expect(listSent('new Middle()', modifier)).toEqual([]);
+  });
+});
+
 describe('what cannot be read', () => {
   it.each([
     ['inside a method', '<?php\nnamespace Ferry;\nclass Tickets {\n  function keep() { $a = = 1; }\n}', 4],

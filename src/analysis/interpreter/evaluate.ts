@@ -44,6 +44,7 @@ import { asMethod } from './prototypes.js';
 import { awaitedValue } from './queries.js';
 import { emptyWrite, PRESENCE_OPERATORS, withoutWrite } from './row-count-tests.js';
 import { setByClosures } from './set-by-closures.js';
+import { resolveCalledName } from './late-binding.js';
 import { lateClass, widenPropertyDefault } from './php-members.js';
 import type { Frame, InterpreterState } from './state.js';
 import { filledByType, typeValue } from './typing.js';
@@ -61,7 +62,7 @@ export function evaluate(state: InterpreterState, frame: Frame, e: Expression): 
     case 'boolean':
       return UNKNOWN;
     case 'string':
-      return { kind: 'string', value: e.value };
+      return e.isLate === true ? resolveCalledName(state, frame) : { kind: 'string', value: e.value };
     case 'template':
       return templateValue(state, frame, e);
     case 'member':

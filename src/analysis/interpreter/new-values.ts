@@ -14,6 +14,7 @@ import { hasSeveralAllocationSites, siteKey } from './allocation-sites.js';
 import { handOver } from './closures.js';
 import { constructorReturnValue, newInstance, pushConstruction } from './constructions.js';
 import { evaluate } from './evaluate.js';
+import { copiesInexactReceiver, resolveCreatedClass } from './late-binding.js';
 import { withConstructorHandles } from './own-handles.js';
 import type { Frame, InterpreterState } from './state.js';
 import { summarizeFunction } from './summaries.js';
@@ -23,7 +24,7 @@ import { withNewTypeArgs } from './type-arguments.js';
 
 /** Evaluates a `new` expression: of a project class, of a plain function, or, through the models, of a built-in or library class. */
 export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
-  const callee = evaluate(state, frame, e.callee);
+  const callee = resolveCreatedClass(state, frame, e, evaluate(state, frame, e.callee));
   const args = e.args.map((arg) => evaluate(state, frame, arg));
   const builtIn = state.model.construction(state, frame, { kind: 'built-in', expression: e, callee, args });
   if (builtIn !== null) return builtIn;
@@ -39,6 +40,7 @@ export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expre
           e.typeArgs,
         );
         pushConstruction(state, frame, { ref: value.ref, self: made, args }, e);
+        if (!state.isJavaScript && copiesInexactReceiver(frame, e, value.ref)) return frame.self;
         return constructorReturnValue(state, frame, { ref: value.ref, self: made, args }) ?? made;
       }
       if (value.kind === 'function') return constructFunction(state, frame, value, { e, args });

@@ -12,6 +12,7 @@ import { asyncContextKey } from './async-context.js';
 import { selfOf } from './commonjs.js';
 import { markCalled } from './completions.js';
 import { genericResult } from './generics.js';
+import { resolveLateType } from './late-binding.js';
 import { tellHandlesApart } from './handle-parameters.js';
 import { recordFailure } from './internal-errors.js';
 import { bindParameter } from './parameters.js';
@@ -256,7 +257,10 @@ function runBody(state: InterpreterState, run: Run, fact: FunctionFact): Summary
     bodyValue.kind === 'unknown' && fact.returns !== null
       ? genericResult(state, value.file, fact, run.args)
       : bodyValue;
-  const result = returned.kind === 'unknown' ? orElse(typeValue(state, value.file, fact.returns), bodyValue) : returned;
+  const result =
+    returned.kind === 'unknown'
+      ? orElse(resolveLateType(frame, fact.returns) ?? typeValue(state, value.file, fact.returns), bodyValue)
+      : returned;
   state.model.finish(state, frame, fact);
   const { nodes } = frame;
   return {

@@ -1,7 +1,7 @@
 import { lineAt } from '../../core/place.js';
 import type { CallFact, Expression, Range } from '../../ir/facts.js';
-import { functionName } from '../../ir/php.js';
-import { classAt, rangeOf, reference, type Context } from './context.js';
+import { functionName, SYNTAX } from '../../ir/php.js';
+import { classAt, isLateBound, rangeOf, reference, type Context } from './context.js';
 import { readClass } from './declarations.js';
 import { opaque, readExpression } from './expressions.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from './syntax.js';
@@ -54,6 +54,8 @@ function readCallee(context: Context, node: PhpNode): Expression {
   const alias = written === '$this' ? cls?.aliases.get(method) : undefined;
   if (alias !== undefined)
     return { kind: 'member', object: reference(file, alias.trait, first), name: alias.method, ...rangeOf(node) };
+  if (node.type === 'scoped_call_expression' && !isClassName(first))
+    return readMember(context, node, syntaxCall(context, SYNTAX.namedClass, [readExpression(context, first)], first));
   if (first.type !== 'relative_scope')
     return readMember(
       context,
@@ -105,6 +107,7 @@ export function readNew(context: Context, node: PhpNode): Expression {
   const isAnonymous = first.type === 'anonymous_class';
   return {
     kind: 'new',
+    ...(isLateBound(context, first) && { isLate: true }),
     ...rangeOf(node),
     callee: isAnonymous
       ? { kind: 'class', id: readClass(context.file, first), ...rangeOf(first) }

@@ -50,6 +50,11 @@ export function classAt({ file, cls }: Pick<Context, 'file' | 'cls'>, node: PhpN
   return written === 'parent' ? (cls?.base ?? written) : classNameOf(file.tree, node);
 }
 
+/** Whether a class name is `static`, which stands for the class that the method is called on. */
+export function isLateBound({ file }: Pick<Context, 'file'>, node: PhpNode): boolean {
+  return sourceOf(file.tree, node).toLowerCase() === 'static';
+}
+
 /** Returns an expression for a class or function, and notes that the file refers to it. */
 export function reference(file: FileContext, name: string, at: Range): Expression {
   file.references.add(name);

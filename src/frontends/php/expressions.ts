@@ -1,7 +1,7 @@
 import type { CallFact, Expression, PropertyFact, Range } from '../../ir/facts.js';
 import { SYNTAX } from '../../ir/php.js';
 import { isClassName, readCall, readClassReference, readMember, readNew, syntaxCall } from './calls.js';
-import { classAt, rangeOf, type Context } from './context.js';
+import { classAt, isLateBound, rangeOf, type Context } from './context.js';
 import { readFunction } from './functions.js';
 import { ENVIRONMENT_NAME } from './heuristics.js';
 import { concatenationParts, literalText } from './strings.js';
@@ -102,7 +102,7 @@ function readStaticMember(context: Context, node: PhpNode): Expression {
   const [scope, member] = node.children;
   if (scope === undefined) return opaque(node);
   const name = sourceOf(context.file.tree, member);
-  const isLate = sourceOf(context.file.tree, scope).toLowerCase() === 'static' && !name.startsWith('$');
+  const isLate = isLateBound(context, scope) && !name.startsWith('$');
   if (name.toLowerCase() !== 'class')
     return {
       kind: 'member',
@@ -111,7 +111,8 @@ function readStaticMember(context: Context, node: PhpNode): Expression {
       ...(isLate && { isLate }),
       ...rangeOf(node),
     };
-  return isClassName(scope) ? { kind: 'string', value: classAt(context, scope), ...rangeOf(node) } : opaque(node);
+  if (!isClassName(scope)) return opaque(node);
+  return { kind: 'string', value: classAt(context, scope), ...(isLate && { isLate }), ...rangeOf(node) };
 }
 
 function readText(context: Context, node: PhpNode, pieces: readonly PhpNode[]): Expression {

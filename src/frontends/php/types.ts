@@ -1,5 +1,5 @@
 import type { TypeFact } from '../../ir/facts.js';
-import { classAt, type Context } from './context.js';
+import { classAt, isLateBound, type Context } from './context.js';
 import { nameScopeAt, qualify } from './names.js';
 import { sourceOf, type PhpNode } from './syntax.js';
 
@@ -10,12 +10,12 @@ const LIST: TypeFact = { kind: 'array', name: '', args: [OTHER] };
 
 /** Returns a declared type. Null if there is none, or it names no class and no array. */
 export function readType(context: TypeContext, node: PhpNode | undefined): TypeFact | null {
+  if (node !== undefined && isLateBound(context, node)) return lateType(context);
   switch (node?.type) {
     case 'named_type':
       return classType(context, classAt(context, node));
     case 'primitive_type': {
       const name = sourceOf(context.file.tree, node).toLowerCase();
-      if (name === 'static' && context.cls !== null) return classType(context, context.cls.name);
       return name === 'array' || name === 'iterable' ? LIST : null;
     }
     case 'optional_type':
@@ -35,6 +35,10 @@ export function readType(context: TypeContext, node: PhpNode | undefined): TypeF
 export function classType({ file }: TypeContext, name: string): TypeFact {
   file.references.add(name);
   return { kind: 'reference', name, args: [] };
+}
+
+function lateType(context: TypeContext): TypeFact | null {
+  return context.cls === null ? null : { ...classType(context, context.cls.name), isLate: true };
 }
 
 function unionOf(parts: readonly (TypeFact | null)[]): TypeFact | null {
@@ -64,6 +68,7 @@ export function readDocType(
 }
 
 function parseDocType(context: TypeContext, text: string, at: number): TypeFact | null {
+  if (text === 'static' || text === '$this') return lateType(context);
   const item =
     /^\??(?:array|list|iterable|non-empty-\w+|\\?[\w\\]*(?:Collection|Traversable|Generator|Iterator))<(?:[^,<]+,)?\s*(.+)>/.exec(
       text,

@@ -53,6 +53,15 @@ export function ancestorsOf({ program }: InterpreterState, ref: ClassRef): Reado
   });
 }
 
+const descendants = oncePerObject((_program: Program) => new Map<string, readonly ClassRef[]>());
+
+/** Returns the concrete classes that extend, implement or use a class, interface or trait. */
+export function findDescendants(state: InterpreterState, name: string): readonly ClassRef[] {
+  return getOrMake(descendants(state.program), name, () =>
+    concreteClassesOf(state.program).filter((ref) => nameOf(state, ref) !== name && ancestorsOf(state, ref).has(name)),
+  );
+}
+
 /** Like `ancestorsOf`, for a class or interface given by name. */
 export function ancestorsByName(
   { program }: InterpreterState,

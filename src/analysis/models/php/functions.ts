@@ -2,6 +2,7 @@ import { putInto } from '../../domain/lists.js';
 import { alternatives, mayVary, union, UNKNOWN, type Value } from '../../domain/values.js';
 import { runInPlace } from '../../interpreter/callbacks.js';
 import { callMember, type Call } from '../../interpreter/calls.js';
+import { resolveCalledName } from '../../interpreter/late-binding.js';
 import { pushRisk } from '../../interpreter/push-calls.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
 import { collect } from '../../interpreter/steps.js';
@@ -25,6 +26,8 @@ export function phpArrayElements(values: readonly Value[]): Value[] {
 export function callFunction(state: InterpreterState, frame: Frame, name: string, call: Call): Value {
   const [first = UNKNOWN, ...rest] = call.args;
   if (name === 'clone()') return first;
+  if (name === 'get_called_class()') return resolveCalledName(state, frame);
+  if (name === 'get_class()' && call.fact.args[0]?.kind === 'this') return resolveCalledName(state, frame);
   if (name === 'call_user_func()') return runCallable(state, frame, first, { ...call, args: rest });
   if (name === 'call_user_func_array()')
     return runCallable(state, frame, first, { ...call, args: phpArrayElements(rest) });

@@ -4,6 +4,7 @@ import { mayBeStatement } from '../../domain/strings.js';
 import { alternatives, external, NOTHING, THERE, union, UNKNOWN, type Value } from '../../domain/values.js';
 import type { Call } from '../../interpreter/calls.js';
 import { evaluate } from '../../interpreter/evaluate.js';
+import { resolveClassNames } from '../../interpreter/late-binding.js';
 import { methodOf } from '../../interpreter/members.js';
 import type { Model } from '../../interpreter/model.js';
 import type { Frame, InterpreterState } from '../../interpreter/state.js';
@@ -90,6 +91,8 @@ function specialForm(state: InterpreterState, frame: Frame, fact: CallFact): Val
       // The last `$x` in `$x instanceof A ? … : $x`. Return copies: the originals also stand for unlisted classes of the declared type.
       return union(...alternatives(first).flatMap((each) => (isExcluded(each) ? [] : { ...each })));
     }
+    case SYNTAX.namedClass:
+      return resolveClassNames(state, frame, first);
     case SYNTAX.isTestEnvironment:
       return NOTHING; // certainly false
     case SYNTAX.throw:

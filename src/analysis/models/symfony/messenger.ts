@@ -20,6 +20,8 @@ import { messageHandlersOf, type Listener } from './listeners.js';
 import {
   callGetter,
   destinationOf,
+  findSubclasses,
+  isAbstractClass,
   messageClassesOf,
   transportsOf,
   type Destination,
@@ -98,7 +100,7 @@ function defaultStampsOf({ state, frame, call }: Dispatch, { value, ancestors }:
 
 /** Returns alternative lists of effects ("arms"): the handlers or sends for each class that the message may have. */
 function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): readonly (readonly Node[])[] {
-  const { state, settings, envelope } = dispatch;
+  const { state, frame, settings, envelope } = dispatch;
   if (classes.length === 0) return [unknownMessage(dispatch)];
   const destinationsFor = (each: MessageClass): readonly Destination[] =>
     destinationsOf(
@@ -107,13 +109,23 @@ function routedArms(dispatch: Dispatch, classes: readonly MessageClass[]): reado
         defaultStampsOf(dispatch, each)?.transports ??
         transportsOf(state, settings.messenger, each),
     );
+  // A class that reaches no broker may stand for a subclass that does, and an abstract one always stands for another.
+  const widened = classes.map((each) => {
+    const own = destinationsFor(each);
+    if (own.includes('broker')) return [each];
+    const subclasses = findSubclasses(state, frame.file, each);
+    if (isAbstractClass(state, each) && !own.includes('same-database')) return subclasses;
+    return [each, ...subclasses.filter((other) => destinationsFor(other).join() !== own.join())];
+  });
+  const possible = widened.flat().filter((each, at, all) => all.findIndex(({ name }) => name === each.name) === at);
   // Classes guessed from a declared type share one publish per destination.
-  const groups = groupBy(classes, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
-  return [...groups.values()].map((group) =>
+  const groups = groupBy(possible, (each) => (each.isGuess ? destinationsFor(each).join() : each.name));
+  const arms = [...groups.values()].map((group) =>
     destinationsFor(group[0] as MessageClass).flatMap((destination) =>
       destination === 'sync' ? handleOneOf(dispatch, group) : send(dispatch, group, destination),
     ),
   );
+  return widened.some((each) => each.length === 0) ? [...arms, unknownMessage(dispatch)] : arms;
 }
 
 /** With more candidate classes than this, a declared type such as `Command` does not tell which handler runs. */

@@ -12,6 +12,7 @@ import {
   ancestorsOf,
   attributeArgument,
   constantText,
+  findDescendants,
   nameOf,
   type Ancestor,
 } from '../php/classes.js';
@@ -42,6 +43,22 @@ export function messageClassesOf(state: InterpreterState, file: string, message:
     },
   );
   return classes.filter(({ name }, index) => classes.findIndex((other) => other.name === name) === index);
+}
+
+/** Whether no object can have exactly this class. Of a package's class, only the name tells. */
+export function isAbstractClass({ program }: InterpreterState, { name, value }: MessageClass): boolean {
+  if (value.kind === 'instance') return program.classFact(value.ref).isAbstract;
+  return !isCreated(value) && /Interface$|\\Abstract\w+$/.test(name);
+}
+
+function isCreated(value: Value): boolean {
+  return (value.kind === 'instance' && value.isExact === true) || (value.kind === 'external' && value.isMade === true);
+}
+
+/** Returns the subclasses that a message may have instead. It has none if its `new` was seen. */
+export function findSubclasses(state: InterpreterState, file: string, message: MessageClass): readonly MessageClass[] {
+  if (isCreated(message.value) && !isAbstractClass(state, message)) return [];
+  return findDescendants(state, message.name).flatMap((ref) => messageClassesOf(state, file, instanceOf(ref, true)));
 }
 
 /** Returns the result of `$message->name()`, which a library calls during `call`. The method's effects are discarded. */

@@ -270,7 +270,9 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   // The runtime takes each message of a listed class, also one that the scan pairs with no write.
   const mayBeListed = (step: TraceStep): boolean => {
     const type = messageClass(code, step, 0);
-    return type === null || code.project.lineage(type).some((name) => messages.includes(name));
+    if (type === null) return true;
+    const possible = [type, ...code.project.descendants(type).map(({ name }) => name)];
+    return possible.flatMap(code.project.lineage).some((name) => messages.includes(name));
   };
   const taken = publishesAmong(plan.steps).filter(
     (step) => pairings.some(({ publish }) => publish === step) || mayBeListed(step),

@@ -1,12 +1,15 @@
 /** Infers the class of an expression from the declarations and assignments near it. */
 import { groupBy } from '../../../../core/group.js';
 import { getOrMake } from '../../../../core/memo.js';
+import { classNameOf } from '../../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import {
   ancestorsOf,
   argumentValues,
   findAll,
   isFunction,
+  isMethodCall,
+  isName,
   nameOf,
   oncePerNode,
   ownPropertyName,
@@ -15,6 +18,7 @@ import {
   type Located,
 } from '../source/nodes.js';
 import { classAround, createdClass, declaredClass, propertiesOf, type PhpProject } from '../source/project.js';
+import { inferFactoryResult } from './factories.js';
 
 export const ENVELOPE = 'Symfony\\Component\\Messenger\\Envelope';
 
@@ -27,18 +31,29 @@ const known = new WeakMap<PhpNode, string | null>();
 
 function findClassOf(project: PhpProject, { file, node: written }: Located): string | null {
   const node = unwrap(written);
-  if (node.type === 'object_creation_expression') return createdClass({ file, node });
   const property = ownPropertyName(file, node);
   if (property !== null) return propertyClass(project, { file, node }, property);
-  if (node.type !== 'variable_name') return null;
+  if (node.type !== 'variable_name') return findMadeClass(project, { file, node });
   const values = assignedValues({ file, node });
   const parameter = parameterOf({ file, node });
   const classes = new Set([
-    ...values.map((value) => createdClass({ file, node: unwrap(value) })),
+    ...values.map((value) => findMadeClass(project, { file, node: value })),
     ...(parameter === undefined ? [] : [declaredClass({ file, node: parameter })]),
   ]);
   if (classes.size !== 1) return null;
   return [...classes][0] ?? null;
+}
+
+/** Returns the class of a `new` or of a named constructor's result, also after calls such as `->withNote(…)`. */
+function findMadeClass(project: PhpProject, { file, node: written }: Located): string | null {
+  const node = unwrap(written);
+  const [receiver] = node.children;
+  if (receiver === undefined) return null;
+  const inferResult = (called: string | null): string | null =>
+    called === null ? null : inferFactoryResult(project, called, nameOf(file, node));
+  if (isMethodCall(node)) return inferResult(findMadeClass(project, { file, node: receiver }));
+  if (node.type === 'scoped_call_expression' && isName(receiver)) return inferResult(classNameOf(file, receiver));
+  return createdClass({ file, node });
 }
 
 function propertyClass(project: PhpProject, place: Located, name: string): string | null {
