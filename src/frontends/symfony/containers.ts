@@ -14,6 +14,8 @@ export interface KernelContainer extends LoadedConfig {
   readonly kernel: Kernel;
   /** The paths and globs that it loads in every environment. */
   readonly patterns: readonly string[];
+  /** If its class cannot be read completely: what it was seen to load. The rest is assumed from convention. */
+  readonly seen: Pick<KernelContainer, 'files' | 'patterns'> | null;
 }
 
 /** A `resource` that registers a folder's classes as services. */
@@ -44,8 +46,11 @@ export function readContainers(workspace: Workspace, root: string): readonly Ker
           findFiles(workspace, `${folder}/*`).some((file) => !/\/outbox\.\w+$/.test(file)),
       )
       .map((folder) => `${folder}/*.{yaml,php}`);
-    const imports = loaded.documents.flatMap((document) => importedPaths(kernel, document));
-    return { ...loaded, kernel, patterns: [...packages, ...imports] };
+    const listImports = ({ documents }: LoadedConfig): readonly string[] =>
+      documents.flatMap((document) => importedPaths(kernel, document));
+    const seen =
+      kernel.configuringFile === null || isExplicit ? null : { files: own.files, patterns: listImports(own) };
+    return { ...loaded, kernel, patterns: [...packages, ...listImports(loaded)], seen };
   });
 }
 

@@ -3,7 +3,7 @@ import type { ServiceConfig } from '../../core/config.js';
 import { isCoveredBy } from '../../core/glob.js';
 import type { Reason } from '../../core/outcome.js';
 import { findResources, isForProduction } from '../../frontends/symfony/containers.js';
-import { globBase, isGlob } from '../../frontends/symfony/glob.js';
+import { findFiles, globBase, isGlob } from '../../frontends/symfony/glob.js';
 import { usualWiring } from './wiring.js';
 import { classFile } from '../common/php-layout.js';
 import { readGenerated } from '../../workspace/generated.js';
@@ -39,6 +39,7 @@ export function planWiring(workspace: Workspace, service: ServiceConfig): Wiring
   const draft: Draft = { workspace, service, kernels, files: new Map(), texts: new Map(), problems: new Set() };
   keepExisting(draft);
   for (const kernel of kernels) if (kernel.lack === null && !isWired(kernel)) wire(draft, kernel);
+  for (const kernel of kernels) if (kernel.lack === null) importIfAssumed(draft, kernel);
   excludeFromResources(draft);
   return {
     kernels,
@@ -53,7 +54,7 @@ function isWired(kernel: CheckedKernel): boolean {
   return kernel.wiringFiles.some((file) => loads(kernel, file) || !/\/packages\/outbox\.\w+$/.test(file));
 }
 
-function loads({ patterns }: CheckedKernel, file: string): boolean {
+function loads({ patterns }: Pick<CheckedKernel, 'patterns'>, file: string): boolean {
   // A wildcard does not descend into the folders that it matches.
   const isDeeper = (glob: string): boolean =>
     isGlob(glob) && !glob.includes('**') && isCoveredBy(posix.dirname(file), glob);
@@ -95,6 +96,37 @@ function wire(draft: Draft, kernel: CheckedKernel): void {
     );
 }
 
+/** Imports the configuration by name where a kernel is only assumed to load its folder. Loading it twice is harmless. */
+function importIfAssumed(draft: Draft, kernel: CheckedKernel): void {
+  const { seen } = kernel;
+  const file = [...draft.files.keys()].find((each) => loads(kernel, each));
+  if (seen === null || file === undefined || loads(seen, file)) return;
+  if (appearsLoaded(draft.workspace, kernel, file)) return;
+  const unfit = draft.kernels.filter((other) => other.lack !== null || other.entityManager !== kernel.entityManager);
+  const isImported = hostsOf(kernel)
+    .filter((host) => !unfit.some((other) => hostsOf(other).includes(host)))
+    .some(
+      (host) => draft.texts.has(host) || edit(draft, host, (text) => addImport(host, text, relativeTo(host, file))),
+    );
+  if (!isImported)
+    draft.problems.add(
+      `What '${kernel.name}' loads is only known at run time. Import '${file}' in its configuration, or the container may not compile.`,
+    );
+}
+
+/** Code that names the folder `packages` as a whole, or runs Symfony's default, which loads it. */
+const LOADS_PACKAGES =
+  /\bpackages\}?(?:\/\*|\/?['"])|(?:parent::(?:configureContainer|registerContainerConfiguration)|(?:configureContainer|registerContainerConfiguration)\s+as)\b/;
+
+/** Whether the configuration of an earlier set-up appears to be loaded, so that it needs no further import. */
+function appearsLoaded(workspace: Workspace, { kernel }: CheckedKernel, file: string): boolean {
+  if (workspace.read(file) === null) return false;
+  if (kernel.classFiles.some((each) => LOADS_PACKAGES.test(workspace.read(each) ?? ''))) return true;
+  return [...kernel.classFiles, ...findFiles(workspace, `${kernel.configDir}/**/*.{php,xml,yaml,yml}`)].some(
+    (each) => each !== file && workspace.read(each)?.includes(posix.basename(file)) === true,
+  );
+}
+
 /** Returns the new files that a kernel would load as it is, the most conventional first. */
 function findLoadedPlaces(kernel: CheckedKernel): readonly string[] {
   const folders = kernel.patterns.map((pattern) => globBase(pattern.replace(/\{(\w+)\}/g, '$1')));
@@ -112,8 +144,8 @@ function findLoadedPlaces(kernel: CheckedKernel): readonly string[] {
 }
 
 /** Returns the files that could import the configuration for all environments, the best first. */
-function hostsOf({ files, kernel }: CheckedKernel): readonly string[] {
-  const main = files
+function hostsOf({ files, seen, kernel }: CheckedKernel): readonly string[] {
+  const main = (seen?.files ?? files)
     .filter(
       (file) =>
         /(?:^|\/)(?:services|config)\.\w+$/.test(file) && !isForProduction(file) && !file.includes('/Resources/'),
