@@ -77,6 +77,9 @@ class Generator {
       () => `if (coin()) ${inner()} else ${inner()}`,
       () => `foreach ([1, 2] as ${this.pick([v, '$i'])}) ${inner(1)}`,
       () => `try ${inner()} catch (Exception) ${inner()}`,
+      () => `try ${inner()} catch (Exception) {\n${this.pick([...leave, ...jumps])}\n}`,
+      () => `for (${v} = ${n}; coin(); see(${w})) ${inner(1)}`,
+      () => `switch (coin()) {\ncase true:\n${v} = ${n};\nbreak;\ndefault:\n${w} = 0;\n}`,
       () => `try ${inner()} finally {\nsee(${v});\n}`,
       () =>
         `switch (coin()) {\ncase true:\n${this.block(depth + 1, 0, isVoid).join('\n')}\nbreak;\ndefault:\nsee(${v});\n}`,

@@ -8,7 +8,7 @@ import { groupBy } from '../../../../core/group.js';
 import { childOfType, fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import type { Range } from '../../../../ir/facts.js';
 import type { Verdict } from '../../../engine/verdict.js';
-import { isTail } from './flow.js';
+import { isTail, leavesFunction, outcomesOf } from './flow.js';
 import { indentableLines, indentAt, indentUnit, insert, replace, startsLine, withComments } from './layout.js';
 import { ancestorsOf, bodyOf, contains, describe, findAll, findOwn, isLoop, nameOf } from './nodes.js';
 import type { Region } from './region.js';
@@ -105,16 +105,14 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
   const mayExist =
     variable.declaration !== undefined ||
     mentions.some(({ node }) => node.start < region.start || (loop !== undefined && contains(loop, node)));
-  const isSetEachRound = loop !== undefined && variable.isSetAt(first, around.find(isLoop));
+  const isSetEachRound = isSetInRound(variable, first, around.find(isLoop));
   // Through a reference, even a later assignment reaches what the closure has left behind.
   const isTied = inside.some(({ access }) => access === 'alias' || access === 'rebind');
-  const isSeenLater =
-    isAliased ||
-    (loop !== undefined && needsOldValue && !isSetEachRound) ||
-    outside.some(
-      ({ node, access }) =>
-        (isTied || access !== 'assign') && (node.start >= region.end || (loop !== undefined && contains(loop, node))),
-    );
+  const readers = outside
+    .filter(({ node }) => node.start >= region.end || (loop !== undefined && contains(loop, node)))
+    .filter(({ node, access }) => isTied || (access !== 'assign' && !isReassignedBefore(region, variable, node)))
+    .map(({ node }) => node);
+  const isSeenLater = isAliased || (loop !== undefined && needsOldValue && !isSetEachRound) || readers.length > 0;
   const isOutput = isSeenLater && inside.some(({ access }) => access !== 'read');
   const rebound = inside.find(({ access }) => access === 'rebind');
   if (isOutput && rebound !== undefined)
@@ -127,16 +125,36 @@ function crossingOf(region: Region, variable: Variable, verdict: Verdict): Cross
     name,
     input: needsOldValue && mayExist ? binding : 'none',
     isOutput,
-    // A `catch` around the region has to see the variable even if the closure never returns.
     canBeResult:
       !isAliased &&
       !region.returns &&
       region.continues.length === 0 &&
-      !around.some(({ type }) => type === 'try_statement') &&
+      !around.some((node) => node.type === 'try_statement' && isReadAfterError(node, readers, loop !== undefined)) &&
       inside.every(({ access }) => access !== 'alias') &&
       !needsOldValue &&
       statements.some((each) => variable.isAssignedBy(each)),
   };
+}
+
+/** Whether a variable is assigned again on every way from a region to a later mention, or to one in the next round. */
+function isReassignedBefore(region: Region, variable: Variable, mention: PhpNode): boolean {
+  if (mention.start >= region.end) return variable.isSetAt(mention, { start: region.end, end: region.fn.end });
+  const loop = ancestorsOf(mention, region.fn).find((node) => isLoop(node) && contains(node, region));
+  return isSetInRound(variable, mention, loop);
+}
+
+/** Whether each round of a loop assigns a variable before a node runs. */
+function isSetInRound(variable: Variable, node: PhpNode, loop: PhpNode | undefined): boolean {
+  // The first part of a `for` runs only once.
+  const round = loop?.type === 'for_statement' ? fieldOf(loop, 'body') : loop;
+  return round !== undefined && variable.isSetAt(node, round);
+}
+
+/** Whether one of some mentions may run after an error in a `try`, when the closure has not returned its result. */
+function isReadAfterError(statement: PhpNode, mentions: readonly PhpNode[], isInLoop: boolean): boolean {
+  const [body = statement, ...catches] = outcomesOf(statement);
+  const goesOn = !catches.every(leavesFunction);
+  return mentions.some((node) => (contains(body, node) ? goesOn && isInLoop : goesOn || contains(statement, node)));
 }
 
 /** A call that takes the closure: its text before and after it. */

@@ -7,6 +7,7 @@ import type { Range } from '../../../../ir/facts.js';
 import { branchesOf, isBlock, isJump, leavesFunction, outcomesOf, statementsOf } from './flow.js';
 import {
   ancestorsOf,
+  argumentsOf,
   argumentValues,
   bodyOf,
   contains,
@@ -35,7 +36,13 @@ export interface Mention {
 }
 
 /** Whether a function or method of this name may take an argument by reference. */
-export type TakesReference = (name: string) => boolean;
+export type TakesReference = (name: string, argument: Argument) => boolean;
+
+interface Argument {
+  /** Null if it is passed by name. */
+  readonly position: number | null;
+  readonly isOfFunction: boolean;
+}
 
 const ALWAYS_VISIBLE = /^\$(?:this|GLOBALS|_(?:GET|POST|SERVER|FILES|COOKIE|SESSION|REQUEST|ENV))$/;
 
@@ -125,7 +132,10 @@ function isPassedByReference(file: PhpFile, argument: PhpNode, takesReference: T
   const call = argument.parent?.parent;
   if (call == null) return false;
   const name = call.type === 'object_creation_expression' ? '__construct' : nameOf(file, call);
-  return takesReference(/^[\w\\]+$/.test(name) ? name.replace(/^.*\\/, '') : '');
+  return takesReference(/^[\w\\]+$/.test(name) ? name.replace(/^.*\\/, '') : '', {
+    position: fieldOf(argument, 'name') === undefined ? argumentsOf(call).indexOf(argument) : null,
+    isOfFunction: call.type === 'function_call_expression',
+  });
 }
 
 /** The mentions of one variable in a function. */
@@ -160,17 +170,27 @@ export class Variable {
    * Whether it is certain to have been assigned when a node runs. With `since`, only assignments in that range count.
    */
   isSetAt(node: PhpNode, since?: Range): boolean {
-    if (this.mentions.some((each) => each.node.parent?.type === 'unset_statement' && each.access === 'rebind'))
-      return false;
-    if (since === undefined && this.declaration !== undefined) return true;
+    const unsets = this.mentions.filter(
+      (each) => each.node.parent?.type === 'unset_statement' && each.access === 'rebind',
+    );
+    const loops = ancestorsOf(node, this.fn).filter(isLoop);
+    // An `unset` can come between an assignment and the node: in the text, or in a loop that lacks the assignment.
+    const lasts = ({ start }: Range): boolean => {
+      const end = loops.findLast((loop) => loop.type === 'for_statement' || loop.start > start)?.end ?? node.start;
+      return !unsets.some((each) => start <= each.node.start && each.node.start <= end);
+    };
+    if (since === undefined && this.declaration !== undefined && lasts(this.declaration)) return true;
     return [node, ...ancestorsOf(node, this.fn)]
       .flatMap(runBefore)
-      .some((earlier) => (since === undefined || contains(since, earlier)) && this.isAssignedBy(earlier));
+      .some(
+        (earlier) => (since === undefined || contains(since, earlier)) && lasts(earlier) && this.isAssignedBy(earlier),
+      );
   }
 
   /** Whether it has been assigned whenever a statement or expression completes. */
   isAssignedBy(node: PhpNode): boolean {
-    const assignsOrLeaves = (body: PhpNode): boolean => this.isAssignedBy(body) || leavesFunction(body);
+    const assignsOrLeaves = (body: PhpNode): boolean =>
+      this.isAssignedBy(body) || leavesFunction(body) || isJump(body) || (isBlock(body) && body.children.some(isJump));
     if (isBlock(node)) return statementsOf(node).some((each) => this.isAssignedBy(each));
     if (node.type === 'try_statement') return outcomesOf(node).every(assignsOrLeaves);
     if (node.type === 'if_statement') {
@@ -178,10 +198,22 @@ export class Variable {
       const isInCondition = node.children.some((each) => each.field === 'condition' && this.isAssignedBy(each));
       return isInCondition || (isTotal && bodies.every(assignsOrLeaves));
     }
-    if (isLoop(node) || node.type === 'switch_statement' || findOwn([node], isJump).length > 0) return false;
+    if (node.type === 'switch_statement') return this.isAssignedByEachCase(fieldOf(node, 'body')?.children ?? []);
+    if (isLoop(node) || findOwn([node], isJump).length > 0) return false;
     return this.mentions.some(
       (each) => each.access === 'assign' && contains(node, each.node) && isUnconditional(each.node, node),
     );
+  }
+
+  private isAssignedByEachCase(cases: readonly PhpNode[]): boolean {
+    const assigns = (each: PhpNode): boolean => {
+      const statements = statementsOf(each);
+      if (statements.length === 0) return each !== cases.at(-1);
+      const jump = statements.findIndex((statement) => findOwn([statement], isJump).length > 0);
+      const certain = jump === -1 ? statements : statements.slice(0, jump);
+      return certain.some((statement) => this.isAssignedBy(statement) || leavesFunction(statement));
+    };
+    return cases.some(({ type }) => type === 'default_statement') && cases.every(assigns);
   }
 }
 
