@@ -14,6 +14,8 @@ export interface Note {
 }
 
 export type NoteKind =
+  /** That a patch protects none of its messages from a crash. It is shown before anything else. */
+  | 'limit'
   /** What a crash can still lose. */
   | 'protection'
   /** What an outage of the broker now does to a request. */

@@ -10,6 +10,8 @@ const members = String.raw`
     private \Symfony\Contracts\EventDispatcher\EventDispatcherInterface $events;
     private \Acme\Monitoring\Tracker $tracker;
     private \Acme\Broker\Topology $topology;
+    private \Psr\Clock\ClockInterface $clock;
+    private \Symfony\Component\HttpFoundation\Request $request;
     private $log;
     private bool $isReady = false;
     private int $failures = 0;
@@ -53,6 +55,16 @@ it.each([
   ['a computed level', `${FLUSH} $this->logger->{$rows[0]}('a'); $this->logger->log($rows[0], 'a'); ${SEND}`, ''],
   ['a computed level of an untyped logger', `${FLUSH} $level = $rows[0]; $this->log->$level('a'); ${SEND}`, ''],
   ['a computed method of a client', `${FLUSH} $this->http->{$rows[0]}('a'); ${SEND}`, 'gap?'],
+  ['date arithmetic before the only flush', `${SEND} $due = $this->clock->now()->add($rows[0])->sub($rows[1]); ${FLUSH}`, ''],
+  ['arithmetic on an untyped date', `${SEND} $due = (clone $rows[0])->sub(new \\DateInterval('P1D')); ${FLUSH}`, ''],
+  ['date arithmetic between two flushes', `${FLUSH} $due = (new \\DateTime())->modify('noon')->add($rows[0]); ${SEND} ${FLUSH}`, ''],
+  ['an object without the connection', `${SEND} $days = new \\Acme\\Days('de'); $days->skip(2); ${FLUSH}`, ''],
+  ['an object with the connection', `${SEND} $days = new \\Acme\\Days(); $days->setDb($this->db); $days->skip(2); ${FLUSH}`, 'gap?'],
+  ['an unknown call before the only flush', `${SEND} $rows[0]->sub($rows[1]); ${FLUSH}`, 'gap?'],
+  ["a request's parameters", `${FLUSH} $this->request->query->all(); ${SEND}`, ''],
+  ["an object among a request's attributes", `${FLUSH} $this->request->attributes->get('a')->run(); ${SEND}`, 'gap?'],
+  ['a query expression', `${FLUSH} $query = $this->em->createQueryBuilder(); $query->expr()->eq('a', 'b'); ${SEND}`, ''],
+  ['a mail that is only built', `${FLUSH} (new \\Symfony\\Bridge\\Twig\\Mime\\TemplatedEmail())->from('a')->subject('b'); ${SEND}`, ''],
   ['a catch that logs and wraps', caught(`$this->logger->{$rows[0]}('a'); ${THROW}`), 'gap?'],
   ['a catch that reports', caught('$this->tracker->notifyException($e); throw $e;'), 'gap?'],
   ['a catch that counts', caught("$this->failures += 1; $this->tracker->increment('failed_sends');"), 'gap?'],
@@ -65,4 +77,18 @@ it.each([
   const prepared = await shop.rewrite('Subject.run', 'dual-publish');
   expect(outcomeOf(prepared)).toBe(outcome);
   if (outcome === '') expect(prepared.followUps[0]).toContain('Protection: all-writes.');
+});
+
+// prettier-ignore
+it.each([
+  ['is only the subject of a search', `${FLUSH} preg_match('/a/', $rows[0]); ${SEND} return $rows;`, false],
+  ['takes the matches of a search', `${FLUSH} preg_match('/a/', 'a', $rows); ${SEND} return $rows;`, true],
+  ['is set again before it is read', `${FLUSH} foreach ($rows as $row) { ${SEND} } foreach ($rows as $row) { echo $row; }`, false],
+  ['is unset later', `$id = 1; ${FLUSH} $b = $id; ${SEND} unset($id);`, false],
+  ['is set unless the loop goes on', `foreach ($rows as $row) { if ($row) { $id = 1; } else { continue; } ${INSERT} $b = $id; ${SEND} }`, false],
+  ['is read in the same try', `try { ${FLUSH} $id = 1; ${SEND} echo $id; } catch (\\DomainException) {}`, false],
+  ['is read in a catch', `try { ${FLUSH} $id = 1; ${SEND} } catch (\\DomainException) { echo $id; }`, true],
+])('a variable that %s', async (name, body, needsReference) => {
+  const { changes } = await open({ name, outcome: '', body }, 'dual-publish').rewrite('Subject.run', 'dual-publish');
+  expect(changes.find(({ file }) => file.endsWith('Subject.php'))?.after?.includes('&$')).toBe(needsReference);
 });

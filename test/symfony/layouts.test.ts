@@ -193,6 +193,47 @@ it('refuses until a kernel that came later is set up, unless an earlier answer s
   expect(await rewrite()).toMatchObject({ outcome: 'dry-run' });
 });
 
+describe('a kernel that loads a computed path', () => {
+  const computing = (type: string): Files => ({
+    ...usual,
+    'src/Kernel.php': kernel(
+      `function registerContainerConfiguration(${type} $loader) { $loader->load($this->home()); }`,
+    ),
+  });
+
+  it('imports the configuration itself, once', async () => {
+    const { root, run, rewrite } = project(computing('LoaderInterface'));
+    await run('migration', 'outbox', '--write');
+    await run('update', '--write');
+
+    expect(
+      readTree(root)
+        .get('src/Kernel.php')
+        ?.match(/config\/packages\/outbox\.yaml/g),
+    ).toHaveLength(1);
+    expect(await rewrite()).toMatchObject({ outcome: 'dry-run' });
+  });
+
+  it('is left to its owner if it cannot be edited', async () => {
+    const { root, run, rewrite } = project(computing(''));
+
+    expect(JSON.stringify(await run('migration', 'outbox', '--write'))).toContain('wire-by-hand');
+    expect(await rewrite()).toMatchObject({ reasons: [{ code: 'no-outbox' }] });
+    writeFileSync(path.join(root, 'config/main.yaml'), 'imports: [packages/outbox.yaml]');
+    expect(await rewrite()).toMatchObject({ outcome: 'dry-run' });
+  });
+});
+
+it('says first that a patch with a gap protects only against an outage', async () => {
+  const { root, run } = project({ ...usual, 'src/Casting.php': casting.replace('flush();', 'flush(); sleep(1);') });
+  await run('migration', 'outbox', '--write');
+  const args = ['rewrite', '--to', 'dual-publish', '--answer', 'gap=as-is'];
+
+  const { stderr } = await outboxify([...args, 'Casting.cast'], { cwd: root });
+  expect(stderr).toMatch(/^This patch protects only against an outage.* holds no write/);
+  expect((await outboxify([...args, '--all'], { cwd: root })).stdout).toContain('Limit 1: This patch protects only');
+});
+
 it('refuses a port that another kernel with the outbox does not have', async () => {
   const { verdicts } = project({
     ...usual,

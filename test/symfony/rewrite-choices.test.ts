@@ -93,6 +93,8 @@ describe('a message for doctrine://', () => {
     const answers = { 'gap:src/Service/Subject.php:Subject.run': 'as-is' };
 
     expect((await last.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
+    const [question] = (await gap.rewrite('Subject.run', 'dual-publish')).questions ?? [];
+    expect(question?.choices.map(({ value }) => value)).toEqual(['harmless', 'close']);
     expect((await gap.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toMatchObject([
       { code: 'own-outbox' },
     ]);

@@ -37,6 +37,7 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
     .flatMap((row) => (row.questions ?? []).map((question) => ({ row, text: question.text, question })))
     .toSorted((a, b) => kinds.indexOf(kindOf(a.question.id)) - kinds.indexOf(kindOf(b.question.id)));
   const byChoices = [...groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
+  const limits = rows.flatMap((row) => textsOf(row.notes ?? [], 'limit').map((text) => ({ row, text })));
   const warnings = rows.flatMap((row) => textsOf(row.notes ?? [], 'warning').map((text) => ({ row, text })));
   const refusals = rows.flatMap((row) => {
     const [first, ...more] = row.reasons ?? [];
@@ -44,6 +45,7 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
     return first === undefined ? [] : { row, text: `${first.message} (${first.code})${rest}` };
   });
   return [
+    ...numbered('limit', limits),
     ...numbered('warning', warnings),
     ...numbered('reason', refusals),
     ...numbered(
@@ -68,8 +70,9 @@ function numbered(noun: string, entries: readonly Entry[]): readonly Remark[] {
   }));
 }
 
-function choicesKey({ id, choices }: Question): string {
-  return JSON.stringify([kindOf(id), choices]);
+function choicesKey({ id, choices, recommended }: Question): string {
+  // The recommendation for a gap is printed once, with the choices.
+  return JSON.stringify([kindOf(id), choices, kindOf(id) === 'gap' ? recommended?.value : null]);
 }
 
 /** Remarks with the same choices form one paragraph, which ends with those choices. */

@@ -1,4 +1,4 @@
-import { note, toNote, toSentence } from '../../core/note.js';
+import { note, textsOf, toNote, toSentence } from '../../core/note.js';
 import { formatUndoRecords } from '../../editing/format.js';
 import { keepingAnalyses } from '../../analysis/recent.js';
 import { ToolError } from '../../core/errors.js';
@@ -125,6 +125,7 @@ export function report(
     if (id !== 'unanswered') out.print(`Refused (${id}): ${message}`);
   for (const line of decisionLines(outcome.questions)) out.print(line);
   if (outcome.snippet !== undefined) out.print(`\nTo do it by hand:\n\n${outcome.snippet}`);
+  for (const text of textsOf(notes, 'limit')) out.note(text);
   printFiles(context, outcome);
   for (const line of noteLines(notes, answers)) out.note(line);
   if (outcome.outcome === 'dry-run') out.note("Nothing was written. Add '--write', or '--commit' to write and commit.");

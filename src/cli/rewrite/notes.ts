@@ -7,7 +7,7 @@ const TASKS: readonly NoteKind[] = ['warning', 'unrecovered', 'deploy', 'task', 
 export function noteLines(notes: readonly Note[], answers: Readonly<Record<string, string>> = {}): readonly string[] {
   const used = Object.entries(answers).map(([id, value]) => `${id}=${value}`);
   const tasks = TASKS.flatMap((wanted) => notes.filter(({ kind }) => kind === wanted));
-  const others = notes.filter(({ kind }) => !TASKS.includes(kind) && kind !== 'answer' && kind !== 'next');
+  const others = notes.filter(({ kind }) => ![...TASKS, 'answer', 'next', 'limit'].includes(kind));
   return [
     ...others.map(toSentence),
     ...(used.length === 0 ? [] : [`Answers used: ${used.join(', ')}`]),

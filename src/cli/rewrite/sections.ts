@@ -94,6 +94,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
     ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
   ];
   return [
+    { title: 'Limited protection', lines: followUps(prepared, quote, 'limit') },
     {
       title: 'Why',
       lines: isFirstStage

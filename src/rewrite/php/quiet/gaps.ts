@@ -4,17 +4,19 @@
  * crash in between loses the event. The answer `as-is` accepts that, `harmless` and `publish-first` take the call out
  * of the way, and `close` puts all of it into one transaction.
  */
+import { note, type Note } from '../../../core/note.js';
 import type { SourceLine } from '../../../core/outcome.js';
 import { describeUseless, gapQuestion, listLines, type GapFacts } from '../../engine/questions/protection.js';
 import type { Decision } from '../../engine/verdict.js';
 import { findDeclarableCall } from '../shared/rules/harmless-calls.js';
-import { isToOwnDatabase } from '../shared/rules/own-database.js';
+import { isToOwnDatabase, needsOnlyTransaction } from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type ScopePlan } from '../shared/rules/plan-state.js';
 import { describe } from '../shared/source/nodes.js';
 import { rootOf, viaText, type TraceStep } from '../shared/trace/steps.js';
 import { findCallsInMiddleware } from './barriers.js';
 import { isIn, type Commits } from './commits.js';
 import type { SendOutcome } from './failed-sends.js';
+import { isFlushObserved } from './observing-bundles.js';
 import type { MessageProtection } from './protection.js';
 import type { Pairing } from './pairings.js';
 
@@ -22,6 +24,8 @@ const ONLY_CLOSE_HELPS = {
   value: 'close',
   reason: "A message for 'doctrine://' is safe only in the transaction of its write.",
 };
+
+const OBSERVED_FLUSH = 'A listener of FOSElasticaBundle or API Platform tells other systems of each flush.';
 
 interface PlannedScope {
   readonly commits: Commits;
@@ -61,7 +65,7 @@ export function askAboutGap(
   const calls = [...new Set(withGap.flatMap(({ places }) => places).map(describeWithWay))];
   const question = gapQuestion(idOf(plan, 'gap'), {
     calls,
-    other: null,
+    other: isFlushObserved(plan.code) ? OBSERVED_FLUSH : null,
     lines: listGapLines(plan, withGap),
     ...remedies,
   });
@@ -76,17 +80,50 @@ export function askAboutGap(
     pairings.some(
       ({ publish, earlier, position }) =>
         isToOwnDatabase(plan, publish) &&
-        position === 'behind' &&
+        (position === 'behind' || (position === 'between' && obstacle !== undefined)) &&
         (obstacle !== undefined || !earlier.some((write) => isIn(region, write))),
     ),
   );
-  plan.verdict.decide({ ...question, text, ...(gainsNothing ? { recommended: ONLY_CLOSE_HELPS } : {}) });
+  // Without an outage to protect against, a scope that holds nothing only turns a phantom event into a lost one.
+  const gainsLittle =
+    plan.findings.every(needsOnlyTransaction) && scopes.every(({ obstacle }) => obstacle !== undefined);
+  const asked = { ...question, text, ...(gainsLittle && { recommended: ONLY_CLOSE_HELPS }) };
+  plan.verdict.decide(gainsNothing ? withoutAsIs(asked) : asked);
   if (gainsNothing && plan.verdict.answerTo(question.id) === 'as-is')
     plan.verdict.refuse(
       'own-outbox',
       `${describeSubject(plan)} queues its message in the database of its write, so with the gap left as it is there is nothing to rewrite. Answer 'close' to put both into one transaction.`,
     );
   return question;
+}
+
+/** Takes away the choice that would be refused. */
+function withoutAsIs(question: Decision): Decision {
+  const [first = question.choices[0], ...rest] = question.choices.filter(({ value }) => value !== 'as-is');
+  return {
+    ...question,
+    text: question.text.replace(/(?:Keep that gap|Leave it so)\?$/, 'How should that gap be closed?'),
+    choices: [first, ...rest],
+    recommended: ONLY_CLOSE_HELPS,
+    notOffered: [{ value: 'as-is', reason: ONLY_CLOSE_HELPS.reason }, ...(question.notOffered ?? [])],
+  };
+}
+
+/** Returns what a reviewer has to know first of a patch in which every message has a gap. */
+export function describeLimit(
+  scopes: readonly PlannedScope[],
+  messages: readonly MessageProtection[],
+): readonly Note[] {
+  if (messages.length === 0 || messages.some(({ protection }) => protection !== 'gap')) return [];
+  const holdsWrite = scopes.some(({ commits: { region, pairings, obstacle } }) => {
+    const writes = pairings.flatMap(({ earlier, later }) => [...earlier, ...later]);
+    return obstacle === undefined && writes.some((write) => isIn(region, write));
+  });
+  const extent = scopes.some(({ outcome }) => outcome?.option === 'recover')
+    ? 'This patch protects only against an outage of the broker, not against a crash.'
+    : 'This patch does not protect against every crash.';
+  const cause = holdsWrite ? 'The write and its message can still commit separately.' : 'Its scope holds no write.';
+  return [note('limit', `${extent} ${cause}`)];
 }
 
 /**

@@ -58,7 +58,7 @@ import { findBarriers } from './barriers.js';
 import { isIn, planCommits, type Commits } from './commits.js';
 import { chooseOutcome, type SendOutcome } from './failed-sends.js';
 import { checkFailureNotice } from './failure-notices.js';
-import { askAboutGap, listDeclarable, refuseUseless } from './gaps.js';
+import { askAboutGap, describeLimit, listDeclarable, refuseUseless } from './gaps.js';
 import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
 import { planPublishFirst } from './publish-first.js';
 import { findQuietRegions, findPairings, sendsInPlace, withClearPositions, type Pairing } from './pairings.js';
@@ -148,6 +148,7 @@ export function planQuietly(
   if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
   else
     result = toResult(plan, [...imports.edits(), ...edits], scopes, [
+      ...(asksAboutGap ? describeLimit(scopes, protections) : []),
       ...describeBetterProtected(protections, protection),
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
       ...describeChange(survey, pairings),

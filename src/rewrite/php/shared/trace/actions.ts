@@ -22,7 +22,7 @@ import {
 import type { PhpCode } from './code.js';
 import { findCountedEntities } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
-import { isExternal, isQueuedMail, mayBeOfPackage, mayThrow, receiverClass } from './external-calls.js';
+import { isExternal, isOnValue, isQueuedMail, mayBeOfPackage, mayThrow, receiverClass } from './external-calls.js';
 import { dropsLock, isDrop, lockUseOf } from './locks.js';
 import { outsideEffectOf } from './outside-effects.js';
 import type { TraceFrame, StepKind } from './steps.js';
@@ -158,7 +158,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (isQueuedMail(code, call, resolved)) return [...read, 'mail'];
   if (isExternal(code, call, resolved)) return [...read, 'external'];
   if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
-  if (changesEntity(call, resolved)) return [...read, 'change'];
+  if (changesEntity(call, resolved) && !isOnValue(code, call)) return [...read, 'change'];
   return mayThrow(call, resolved) ? [...read, 'library'] : read;
 }
 

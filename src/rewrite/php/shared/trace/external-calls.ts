@@ -7,8 +7,18 @@ import { MAILER, type ResolvedCall } from '../../../../core/finding.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE } from '../../../../ir/php.js';
-import { isCall, isMethodCall, isName, nameOf, unwrap, type Located } from '../source/nodes.js';
-import { classAround } from '../source/project.js';
+import {
+  argumentValues,
+  enclosingFunction,
+  findAll,
+  isCall,
+  isMethodCall,
+  isName,
+  nameOf,
+  unwrap,
+  type Located,
+} from '../source/nodes.js';
+import { classAround, declaredClass } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { isAsynchronous } from './routing.js';
 import { assignedValues, classOf, parameterOf } from './types.js';
@@ -19,7 +29,7 @@ const EXTERNAL_FUNCTIONS =
 
 /** Packages that compute in the process, only log and measure, or use the connection that the transaction is on. */
 const LOCAL_PACKAGES =
-  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|Hashids\\|Sqids\\|Nette\\Utils\\(?!FileSystem)|Illuminate\\Support\\|PhpAmqpLib\\(?:Message|Wire)\\|EasyCorp\\|Lexik\\Bundle\\JWT|SM\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
+  /^(?:Doctrine\\(?!ODM)|DoctrineExtensions\\|Gedmo\\|Psr\\(?:Log|Clock|Container|EventDispatcher|Http\\Message)\\|Monolog\\|Sentry\\|Prometheus\\|OpenTelemetry\\|Twig\\|Ramsey\\|Carbon\\|Cron\\|RRule\\|Recurr\\|League\\Period\\|Safe\\DateTime\w*$|Cake\\Chronos\\|Brick\\|Money\\|Webmozart\\|Assert\\|Faker\\|Pagerfanta\\|Knp\\Component\\Pager\\|League\\(?:CommonMark|HTMLToMarkdown|Uri)\\|JMS\\Serializer\\|Cocur\\|libphonenumber\\|phpseclib\d?\\Crypt\\|Firebase\\JWT\\|Lcobucci\\|Lambdish\\|Hashids\\|Sqids\\|Nette\\Utils\\(?!FileSystem)|Illuminate\\Support\\|PhpAmqpLib\\(?:Message|Wire)\\|EasyCorp\\|Lexik\\Bundle\\JWT|SM\\|SymfonyCasts\\|Symfony\\(?:Bridge\\(?:Doctrine|Twig|Monolog)|Bundle\\(?:FrameworkBundle|SecurityBundle)|Contracts\\(?:EventDispatcher|Translation|Service)|Component\\(?:Asset|Clock|Console|DependencyInjection|EventDispatcher|ExpressionLanguage|Form|HtmlSanitizer|HttpFoundation|HttpKernel|Intl|Messenger|Mime|OptionsResolver|PasswordHasher|Property\w+|Routing|Security|Serializer|Stopwatch|String|Translation|Uid|Validator|Workflow|Yaml))\\)/;
 
 /** Services of any package whose name says that they compute. */
 const LOCAL_SERVICES =
@@ -27,7 +37,14 @@ const LOCAL_SERVICES =
 
 /** Classes and functions that make a value whose methods only compute, and return such values or scalars. */
 const VALUE_MAKERS =
-  /^(?:u|Date(?:Time(?:Immutable|Zone)?|Interval)|Doctrine\\Common\\Collections\\Criteria|(?:Carbon|Cake\\Chronos|Ramsey\\Uuid|Brick\\(?:Math|Money|DateTime)|Money|Symfony\\Component\\(?:Mime|String|Uid))\\.+)$/;
+  /^(?:u|now|date_create\w*|Date(?:Time(?:Immutable|Interface|Zone)?|Interval|Period)|Safe\\DateTime\w*|Symfony\\Component\\Clock\\DatePoint|Doctrine\\Common\\Collections\\Criteria|(?:Carbon|Cron|RRule|Recurr|League\\Period|Cake\\Chronos|Ramsey\\Uuid|Brick\\(?:Math|Money|DateTime)|Money|Symfony\\Bridge\\Twig\\Mime|Symfony\\Component\\(?:Mime|Stopwatch|String|Uid))\\.+)$/;
+/** Methods of services that return such a value. */
+const VALUE_METHODS: readonly (readonly [type: RegExp, method: RegExp])[] = [
+  [/Clock(?:Interface)?$/, /^now$/],
+  [/^Doctrine\\(?:ORM|DBAL)\\/, /^(?:expr|getExpressionBuilder|getFilters)$/],
+  [/^Symfony\\Component\\Console\\/, /^(?:createProgressBar|createTable|section)$/],
+  [/^Twig\\Environment$/, /^(?:load|createTemplate)$/],
+];
 const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
 
 /** Clients, of which any method but a few may leave the process. */
@@ -43,7 +60,8 @@ const NEVER_FAIL =
 const COMPUTES =
   /^(?:get(?:Class(?:Name|Metadata)?|Name|Alias|Locale|Options?|Parameter)|supports\w*|(?:en|de)code|(?:de)?normalize|(?:de|un)?serialize|slugify|hash|format\w*|createNew)$/;
 /** Methods of a value whose class is not known: an entity's recorded events, a date or an id. */
-const CONVERTS = /^(?:(?:release|pull|pop)\w*Events|modify|diff|\w*Id|uuid|name|__toString)$/;
+const CONVERTS =
+  /^(?:(?:release|pull|pop)\w*Events|modify|diff\w*|(?:add|sub)(?:Second|Minute|Hour|Day|Week|Month|Year)s?|(?:start|end)Of[A-Z]\w+|jsonSerialize|\w*Id|uuid|name|__toString)$/;
 /** Methods that configure or inspect a client, and send nothing. */
 const BUILDERS = /^(?:with|set[A-Z]|create(?:Lock|Request)$|is[A-Z])/;
 
@@ -88,10 +106,18 @@ export function isUnknownCall(code: PhpCode, call: Located): boolean {
   const resolved = code.resolved(call);
   const type = receiverClass(code, call, resolved);
   if (call.node.type === 'scoped_call_expression' && ENUM_METHODS.test(name) && isOnEnum(code, call)) return false;
+  if (type === null && isOnRequestBag(code, call)) return false;
   if (type === null) return !COMPUTES.test(name) && !CONVERTS.test(name) && !isOnValue(code, call);
   const own = code.project.findClass(type);
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
   return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !LOCAL_SERVICES.test(type) && !COMPUTES.test(name);
+}
+
+/** True for `$request->query->all()`. */
+function isOnRequestBag({ project }: PhpCode, { file, node: call }: Located): boolean {
+  const bag = fieldOf(call, 'object');
+  const node = bag?.type === 'member_access_expression' ? fieldOf(bag, 'object') : undefined;
+  return node !== undefined && classOf(project, { file, node }) === 'Symfony\\Component\\HttpFoundation\\Request';
 }
 
 function isOnEnum(code: PhpCode, call: Located): boolean {
@@ -104,7 +130,7 @@ function isOnEnum(code: PhpCode, call: Located): boolean {
  * Whether a call ends a chain that starts with a value, as `Criteria::expr()->eq()` does. A variable may hold its
  * start.
  */
-function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
+export function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
   const seen = new Set<PhpNode>();
   const isValue = (written: PhpNode | undefined): boolean => {
     if (written === undefined) return false;
@@ -113,19 +139,66 @@ function isOnValue(code: PhpCode, { file, node: call }: Located): boolean {
     if (VALUE_MAKERS.test(classOf(code.project, place) ?? '')) return true;
     if (node.type === 'function_call_expression') return VALUE_MAKERS.test(nameOf(file, node));
     if (node.type === 'scoped_call_expression') return VALUE_MAKERS.test(receiverClass(code, place, undefined) ?? '');
-    if (isMethodCall(node)) return isValue(fieldOf(node, 'object'));
-    if (node.type !== 'variable_name' || parameterOf(place) !== undefined) return false;
+    if (isMethodCall(node)) return isValueCall(code, place) || isValue(fieldOf(node, 'object'));
+    if (node.type === 'clone_expression') return isValue(node.children[0]);
+    if (node.type === 'conditional_expression') return node.children.slice(-2).every(isValue);
+    if (node.type !== 'variable_name') return false;
+    const parameter = parameterOf(place);
+    if (parameter !== undefined && !VALUE_MAKERS.test(declaredClass({ file, node: parameter }) ?? '')) return false;
     const values = assignedValues(place);
     return values.length > 0 && values.every((value) => seen.has(value) || (seen.add(value) && isValue(value)));
   };
-  return isValue(fieldOf(call, 'object'));
+  return isValueCall(code, { file, node: call }) || isValue(fieldOf(call, 'object'));
+}
+
+/** Whether a call is on a value or returns one. Without a type, an interval as its argument shows a date. */
+function isValueCall(code: PhpCode, call: Located): boolean {
+  const resolved = code.resolved(call);
+  if (resolved?.callee.kind === 'project') return false;
+  const name = nameOf(call.file, call.node);
+  const type = receiverClass(code, call, resolved);
+  if (type !== null)
+    return VALUE_MAKERS.test(type) || VALUE_METHODS.some(([types, methods]) => types.test(type) && methods.test(name));
+  const [node] = argumentValues(call.node);
+  if (node === undefined || !/^(?:add|sub)$/.test(name)) return false;
+  const place = { file: call.file, node };
+  const isMade = node.type === 'scoped_call_expression';
+  return (isMade ? receiverClass(code, place, undefined) : classOf(code.project, place)) === 'DateInterval';
+}
+
+/**
+ * Whether a call is on a package's object that the function has made itself from plain values, so that it cannot have
+ * the connection: `(new Holidays('de'))->nextWorkday($date)`.
+ */
+function isSelfContained(code: PhpCode, { file, node: call }: Located): boolean {
+  const seen = new Set<PhpNode>();
+  const isPlain = (written: PhpNode | undefined): boolean => {
+    if (written === undefined) return false;
+    const place = { file, node: unwrap(written) };
+    const { node } = place;
+    if (seen.has(node) || /^(?:(?:encapsed_)?string|integer|float|boolean|null)$/.test(node.type)) return true;
+    seen.add(node);
+    const type = classOf(code.project, place);
+    if (VALUE_MAKERS.test(type ?? '')) return true;
+    if (isMethodCall(node)) return [fieldOf(node, 'object'), ...argumentValues(node)].every(isPlain);
+    if (node.type === 'object_creation_expression')
+      return type !== null && code.project.findClass(type) === null && argumentValues(node).every(isPlain);
+    if (node.type !== 'variable_name' || parameterOf(place) !== undefined) return false;
+    // Another call on the same variable may hand it the connection.
+    const isOnVariable = (each: PhpNode): boolean =>
+      isMethodCall(each) && sourceOf(file, fieldOf(each, 'object')) === sourceOf(file, node);
+    const values = assignedValues(place);
+    return values.length > 0 && [...values, ...findAll([enclosingFunction(node) ?? node], isOnVariable)].every(isPlain);
+  };
+  // An active record finds its connection by itself.
+  return !/^(?:save|delete|update|insert|create|store|exec)/.test(nameOf(file, call)) && isPlain(call);
 }
 
 /** Whether a call may run code that writes through the project's connection. A known client does not. */
 export function mayWriteUnseen(code: PhpCode, call: Located): boolean {
   if (!isCall(call.node) || !isUnknownCall(code, call)) return false;
   const type = receiverClass(code, call, code.resolved(call)) ?? '';
-  return !CLIENTS.test(type) && !CACHES.test(type);
+  return !CLIENTS.test(type) && !CACHES.test(type) && !isSelfContained(code, call);
 }
 
 /**
