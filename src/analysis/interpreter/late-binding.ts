@@ -4,6 +4,7 @@ import { mapAlternatives, mayVary, UNKNOWN, type Value } from '../domain/values.
 import { classKey } from '../symbols/keys.js';
 import type { ClassRef } from '../symbols/program.js';
 import { chainOf } from './class-hierarchy.js';
+import { evaluate } from './evaluate.js';
 import { instanceOf } from './instances.js';
 import type { Frame, InterpreterState } from './state.js';
 
@@ -29,8 +30,9 @@ export function resolveClassNames({ program }: InterpreterState, { file }: Frame
   });
 }
 
-/** Returns the classes that a `new` instantiates. `written` is the value of what follows the keyword. */
-export function resolveCreatedClass(state: InterpreterState, frame: Frame, e: New, written: Value): Value {
+/** Returns the classes that a `new` instantiates. */
+export function resolveCreatedClass(state: InterpreterState, frame: Frame, e: New): Value {
+  const written = evaluate(state, frame, e.callee);
   if (state.isJavaScript) return written;
   const called = findCalledClass(frame);
   if (written.kind !== 'class' || called === null) return resolveClassNames(state, frame, written);

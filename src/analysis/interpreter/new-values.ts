@@ -24,7 +24,7 @@ import { withNewTypeArgs } from './type-arguments.js';
 
 /** Evaluates a `new` expression: of a project class, of a plain function, or, through the models, of a built-in or library class. */
 export function newValue(state: InterpreterState, frame: Frame, e: Extract<Expression, { kind: 'new' }>): Value {
-  const callee = resolveCreatedClass(state, frame, e, evaluate(state, frame, e.callee));
+  const callee = resolveCreatedClass(state, frame, e);
   const args = e.args.map((arg) => evaluate(state, frame, arg));
   const builtIn = state.model.construction(state, frame, { kind: 'built-in', expression: e, callee, args });
   if (builtIn !== null) return builtIn;
