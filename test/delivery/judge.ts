@@ -40,6 +40,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
   /** The manual's reasons for which a message may arrive before an earlier one of its key. */
   function mayOvertake(message, earlier, isDirect) {
     if (message.withdraws || earlier.setbacks > 0) return true;
+    if (message.setbacks > 0 && !message.hasJoined) return true;
     if (earlier.hasMetSilence && (!scenario.hasKeys || since(earlier.sentAt) > 7_000)) return true;
     if (!isDirect) {
       const isUnordered = scenario.order === 'key' && !scenario.hasKeys && earlier.sentAt >= message.sentAt;
@@ -115,6 +116,7 @@ export function createJudge({ clock, scenario, startedAt, findOutage, hasService
         [backlogBeganAt, isOutrun] = [clock.now(), false];
       if (waits && backlog.size === 0) refilledAt = clock.now();
       if (waits) backlog.add(row);
+      message.hasJoined ||= waits;
       // A good message counts as rejected only if, under this claim, its own send has failed in a way that it may have caused.
       if (!waits && row.status === 'pending' && message.isSuspect) message.setbacks += 1;
       message.isSuspect = false;

@@ -26,6 +26,10 @@ it(`delivery keeps its promises for the seeds from ${first} to ${end}`, { timeou
   expect(wrong).toEqual([]);
 });
 
+it('polls again soon after a short failure of the database, however often a lane has met it', async () => {
+  expect((await createSimulation(runtime.load)(1_202_023)).faults).toEqual([]);
+});
+
 const calm = {
   poisons: [],
   kills: [],

@@ -35,7 +35,9 @@ export class RecoveryLoop implements LaneOwner {
   private readonly running = new Set<Lane>();
   private readonly queued = new Set<Lane>();
   private failures = 0;
-  private failuresInARow = 0;
+  /** Only polls count. A lane retries many times a second, and would make a short outage look long. */
+  private failedPolls = 0;
+  private hasFailedSincePoll = false;
   private polling: Promise<void> | null = null;
   private isWoken = false;
   private hasPolled = false;
@@ -93,7 +95,7 @@ export class RecoveryLoop implements LaneOwner {
     // The service has closed its pool under the statement.
     if (this.openStore() === null) return;
     this.failures += 1;
-    this.failuresInARow += 1;
+    this.hasFailedSincePoll = true;
     this.reports.databaseFault(error);
   }
 
@@ -129,7 +131,7 @@ export class RecoveryLoop implements LaneOwner {
     const routes = Array.from(host.routes.values());
     if (this.isService) host.reportLacks(routes);
     else if (host.hasOtherWork()) host.reportLacks(routes.filter(({ way }) => 'publisher' in way));
-    const backOffMs = Math.min(this.failuresInARow, maxBackOffTicks) * this.settings.tickMs;
+    const backOffMs = Math.min(this.failedPolls, maxBackOffTicks) * this.settings.tickMs;
     const pauseMs = Math.max(backOffMs, this.pollMs / pollShare, host.hasOtherWork() ? 0 : sparsePollMs);
     if (host.clock.now() - this.polledAt >= pauseMs) await this.poll();
   }
@@ -215,14 +217,16 @@ export class RecoveryLoop implements LaneOwner {
     try {
       const groups = await store.survey(settings.selection);
       this.pollMs = Math.min(host.clock.now() - startedAt, sparsePollMs * pollShare);
-      if (this.failuresInARow > 0) this.claimsFrom = host.clock.now() + 3 * settings.beatMs;
-      this.failuresInARow = 0;
+      if (this.hasFailedSincePoll) this.claimsFrom = host.clock.now() + 3 * settings.beatMs;
+      this.hasFailedSincePoll = false;
+      this.failedPolls = 0;
       if (!this.hasStored && !host.hasOtherWork()) return;
       this.hasPolled = true;
       this.reports.surveyed(groups, startedAt, 2 * settings.graceMs);
       this.startLanes(groups.filter(({ type, isFailed }) => !isFailed && types.includes(type)));
       if (host.clock.now() >= this.upkeepAt) void this.keepUp(settings);
     } catch (error) {
+      this.failedPolls += 1;
       this.onPollFault(error);
     }
   }
