@@ -1,7 +1,8 @@
 // Counts how many broker findings of real repositories get a patch. See docs/measurements.md.
-//   npm run build && node bench/coverage.mjs [--sample 8] [--answers bench/gap-answers.json] [--patches <folder>] <checkout>...
+//   npm run build && node bench/coverage.mjs [--sample 8 | --labelled] [--answers bench/gap-answers.json] [--patches <folder>] <checkout>...
 // Of each checkout it draws up to `--sample` broker findings, always the same ones, and runs the commands on a copy:
 // `migration outbox --write`, and then the rewrite to dual-publish with its verification.
+// With `--labelled` it takes the findings of the dual writes in bench/scan/labels.csv, and counts those. Name each checkout owner__name.
 // Questions get their recommended choice, or else their first. Each risk counts as one question.
 // With `--answers`, a handler that the file lists is also rewritten with its answer to `gap`, for `protectedWithAnswers`.
 // If set-up asks for the database, it gets the one that the checkout's settings name, and the service's patches count as 'asks'.
@@ -19,9 +20,10 @@ import { prepareRewrite } from '../dist/src/rewrite/execute.js';
 import { findingsOfHandler } from '../dist/src/rewrite/planner.js';
 import { toPatch } from '../dist/src/workspace/patch.js';
 import { serviceOf } from '../dist/src/workspace/services.js';
+import { DUAL_WRITES, matches, parseLabels } from './scan/score.mjs';
 import { open, setUp } from './set-up.mjs';
 
-const options = { sample: { type: 'string', default: '8' }, answers: { type: 'string' }, patches: { type: 'string' } };
+const options = { sample: { type: 'string', default: '8' }, labelled: { type: 'boolean' }, answers: { type: 'string' }, patches: { type: 'string' } };
 const { values, positionals: checkouts } = parseArgs({ options, allowPositionals: true });
 const missing = checkouts.find((folder) => !existsSync(folder));
 if (checkouts.length === 0 || missing !== undefined || !/^[1-9]\d*$/.test(values.sample)) {
@@ -89,8 +91,9 @@ function shareOfPatches(protection) {
 }
 
 async function measure(copy, repository) {
+  const dualWrites = values.labelled ? readDualWrites(repository) : null;
   // `init` would only write down these services, at the price of one more analysis.
-  const { drawn, promised, workspace, services } = await scan(copy);
+  const { drawn, promised, workspace, services } = await scan(copy, dualWrites);
   if (drawn.length === 0) return [];
   const needed = new Set(drawn.map(({ handler }) => serviceOf(services, handler.file)));
   const setUps = new Map([...needed].map((service) => [service, setUp(workspace, service, 'outbox')]));
@@ -103,7 +106,7 @@ async function measure(copy, repository) {
     if (!byHandler.has(key)) byHandler.set(key, await attempt(input, finding, {}));
     const result = { ...byHandler.get(key) };
     result.protection = result.protections?.[id] ?? result.protection;
-    const { answer = 'as-is' } = labels.find((each) => each.repository.endsWith(`/${repository}`) && each.handler === key) ?? {};
+    const { answer = 'as-is' } = labels.find((each) => `/${each.repository}`.endsWith(`/${repository.replace('__', '/')}`) && each.handler === key) ?? {};
     if (answer !== 'as-is' && !withAnswer.has(key)) withAnswer.set(key, await attempt(input, finding, { gap: answer }));
     const answered = withAnswer.get(key) ?? result;
     result.answered = answered.protections?.[id] ?? answered.protection;
@@ -129,13 +132,24 @@ async function measure(copy, repository) {
     );
     writeFileSync(path.join(values.patches, `${name}.txt`), `${[...questions, ...result.followUps.map(({ text }) => text)].join('\n')}\n`);
   }
+  if (dualWrites !== null) {
+    const groups = dualWrites.map((label) => attempts.filter((_, at) => matches(drawn[at], label)));
+    const count = (test) => groups.filter((own) => own.length > 0 && own.every(test)).length;
+    const counts = [count(() => true), count(({ changes }) => changes.length > 0), count(({ answered }) => isProtected(answered))];
+    console.log(`labelled\t${repository}\t${dualWrites.length} dual writes; found, rewritten, protected: ${counts.join(', ')}`);
+  }
   return attempts;
 }
 
+function readDualWrites(folder) {
+  const all = parseLabels(readFileSync(path.join(import.meta.dirname, 'scan/labels.csv'), 'utf8'));
+  return all.filter(({ repository, label }) => repository.replace('/', '__') === folder && DUAL_WRITES.includes(label));
+}
+
 /** Returns what `scan` says of the drawn findings. The analysis is not kept, because a second one follows. */
-async function scan(copy) {
+async function scan(copy, dualWrites) {
   const { workspace, config, analysis } = open(copy);
-  const drawn = draw(analysis.result.findings);
+  const drawn = draw(analysis.result.findings, dualWrites);
   if (drawn.length === 0) return { drawn };
   const preview = await createPreview(analysis, { workspace, config });
   const isOffer = ({ possible, reasons, questions = [] }) => possible || (reasons.length === 0 && questions.length > 0);
@@ -143,7 +157,8 @@ async function scan(copy) {
   return { drawn, promised, workspace, services: withHandlerPackages(workspace, config.services, analysis) };
 }
 
-function draw(findings) {
+function draw(findings, dualWrites) {
+  if (dualWrites !== null) return findings.filter((each) => isForOutbox(each) && dualWrites.some((label) => matches(each, label)));
   const hash = ({ id }) => createHash('sha256').update(id).digest('hex');
   return findings
     .filter((finding) => isForOutbox(finding) && finding.stage === 'legacy')

@@ -2,7 +2,7 @@
 
 /** A call that is spread over lines can be reported on the line before its method's name. */
 const TOLERANCE = 1;
-const DUAL_WRITES = ['lost', 'phantom', 'both'];
+export const DUAL_WRITES = ['lost', 'phantom', 'both'];
 const LABELS = [...DUAL_WRITES, 'negative', 'ignore'];
 
 export function parseLabels(csv) {
@@ -16,7 +16,7 @@ export function parseLabels(csv) {
 }
 
 const isNear = (place, label) => place.file === label.file && Math.abs(place.line - label.line) <= TOLERANCE;
-const matches = ({ publish }, label) => [publish, ...publish.path].some((place) => isNear(place, label));
+export const matches = ({ publish }, label) => [publish, ...publish.path].some((place) => isNear(place, label));
 
 /** Scores the scan of one repository. Findings on an in-process bus count neither way. */
 export function score(labels, scan) {
