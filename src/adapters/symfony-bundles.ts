@@ -30,6 +30,8 @@ export interface Bundle {
   readonly members?: readonly (readonly [types: RegExp, member: RegExp, yields: string])[];
   /** The class behind the ids of its services. */
   readonly services?: readonly (readonly [id: RegExp, type: string])[];
+  /** Texts that show where the project saves in the bundle's place. The runtime does not hold that flush for a hook. */
+  readonly overrides?: readonly string[];
   /** Where a dispatch has to move, so that one function holds it and the flush. */
   readonly advice: string;
 }
@@ -37,13 +39,14 @@ export interface Bundle {
 const ENTITY_MANAGER = 'Doctrine\\ORM\\EntityManagerInterface';
 const OWN_ACTION = 'Dispatch in the code that saves the entity, after its flush';
 
-const SONATA_ADMIN = /^Sonata\\\w+\\Admin\\(?:\w+\\)?\w*Admin(?:Interface)?$/;
+export const SONATA_ADMIN = /^Sonata\\\w+\\Admin\\(?:\w+\\)?\w*Admin(?:Interface)?$/;
 const SONATA_HOOKED = /^Sonata\\\w+\\Admin\\(?:\w+\\)?\w*Admin(?:Extension)?(?:Interface)?$/;
 const SONATA_CONTROLLER = /^Sonata\\AdminBundle\\Controller\\CRUDController$/;
 const MODEL_MANAGER = 'Sonata\\AdminBundle\\Model\\ModelManagerInterface';
 
 const sonata: Bundle = {
   name: 'Sonata Admin',
+  overrides: ['extends ModelManager', 'implements ModelManagerInterface'],
   hooks: [
     { order: 'before', types: SONATA_HOOKED, names: /^pre(?:Persist|Update|Remove)$/ },
     { order: 'before', types: SONATA_HOOKED, names: /^pre(?:Validate|BatchAction)$/, isPerhaps: true },
@@ -83,11 +86,14 @@ const sonata: Bundle = {
 const EASY_ADMIN_CONTROLLER =
   /^(?:EasyCorp|JavierEguiluz)\\Bundle\\EasyAdminBundle\\Controller\\(?:AbstractCrud|(?:Easy)?Admin)Controller$/;
 
+export const EASY_ADMIN_AFTER = /^EasyCorp\\.*\\AfterEntity(?:Persisted|Updated|Deleted)Event$/;
+
 const easyAdmin: Bundle = {
   name: 'EasyAdmin',
+  overrides: ['function persistEntity(', 'function updateEntity(', 'function deleteEntity('],
   hooks: [
     { order: 'before', names: /^EasyCorp\\.*\\BeforeEntity(?:Persisted|Updated|Deleted)Event$/ },
-    { order: 'after', names: /^EasyCorp\\.*\\AfterEntity(?:Persisted|Updated|Deleted)Event$/ },
+    { order: 'after', names: EASY_ADMIN_AFTER },
     { order: 'after', types: EASY_ADMIN_CONTROLLER, names: /^getRedirectResponseAfterSave$/ },
     // Version 2 and earlier.
     { order: 'before', names: /(?:^easy_admin\.|\\EasyAdminEvents::)pre_(?:persist|update|remove)$/i },
@@ -113,6 +119,7 @@ const WRITE_STAGE = 'ApiPlatform\\GraphQl\\Resolver\\Stage\\WriteStageInterface'
 /** The order of its listeners to `kernel.view` depends on their priorities, so the analysis has a model for them. */
 export const apiPlatform: Bundle = {
   name: 'API Platform',
+  overrides: ['ApiPlatform\\State\\ProcessorInterface', 'DataPersisterInterface'],
   hooks: [
     {
       order: 'before',

@@ -97,6 +97,8 @@ export interface Write extends Place {
   readonly transactions?: readonly (TransactionSite | null)[];
   /** What had become of it when the event was published; `after`: it came later. Internal. */
   readonly order: WriteOrder;
+  /** Of a bundle's flush that the runtime can hold for a hook: the listeners that run first, and prevent that. Internal. */
+  readonly listenersBefore?: readonly string[];
 }
 
 export function transactionsOf({ transaction, transactions }: Write): readonly (TransactionSite | null)[] {

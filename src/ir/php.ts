@@ -35,3 +35,8 @@ export const SEND_EMAIL_MESSAGE = 'Symfony\\Component\\Mailer\\Messenger\\SendEm
 
 /** A message of this interface brings its own stamps, which may name its transport. */
 export const DEFAULT_STAMPS_PROVIDER = 'Symfony\\Component\\Messenger\\Message\\DefaultStampsProviderInterface';
+
+/** Whether this method of the generated outbox returns a quiet scope. Earlier releases wrote `quiet`. */
+export function opensQuietScope(method: string | null): boolean {
+  return method === 'scope' || method === 'quiet';
+}

@@ -4,6 +4,6 @@ declare(strict_types=1);
 
 namespace App\Outbox;
 
-/** Makes a listener's postFlush() run before the flush commits, so that what it stores commits with the data. */
+/** Makes postFlush(), or a bundle's hook after a flush, run before that flush commits, so that messages can join it. */
 #[\Attribute(\Attribute::TARGET_METHOD)]
 final class BeforeCommit {}

@@ -191,7 +191,7 @@ class Clerk { public function __invoke(Placed $placed): void {} }
       till(
         ['private OutboxInterface $outbox,'],
         [
-          '$this->outbox->quiet(recover: true)->dualPublish([Placed::class], function () use ($placed): void {',
+          '$this->outbox->scope()->dualPublish([Placed::class], function () use ($placed): void {',
           ...statements.map((line) => `    ${line}`),
           '});',
         ],

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { withBuses } from '../oracle/php/buses.js';
 import { programsFrom, runBatch, type Batch } from '../oracle/php/campaign.js';
 import { generate, outsideShapes, type Program, type Statement } from '../oracle/php/grammar.js';
 import { withHazards } from '../oracle/php/hazards.js';
@@ -58,6 +59,18 @@ const caughtFlush: Program = {
   body: [...unflushed.body.slice(2), { kind: 'try', id: 's4', ending: 'swallow', body: [{ kind: 'flush', id: 's5' }] }],
 };
 
+const onFlushingBus: Program = { ...undoing, seed: 1005, bus: 'flushingBus' };
+
+const postponed: Program = {
+  seed: 1006,
+  callers: ['worker'],
+  body: [
+    { kind: 'write', id: 's1', path: 'pending' },
+    { kind: 'publish', id: 's2', path: 'direct', stamp: 'after-current-bus', style: 'inline', isFromFactory: true },
+    { kind: 'flush', id: 's3' },
+  ],
+};
+
 /** Publishes ahead of a flush, and in transactions that write nothing or have failed. */
 const ONCE_DIFFERED = [114, 133, 175, 1053, 1154, 1177, 1209];
 
@@ -97,13 +110,16 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
         twoMessages,
         unflushed,
         caughtFlush,
-        ...programsFrom(1, 12),
+        onFlushingBus,
+        postponed,
+        ...programsFrom(1, 12).map(withBuses),
         ...ONCE_DIFFERED.map(generate),
       ],
     });
     expect(failures).toEqual([]);
     const done = rewrites.filter(({ refusal }) => refusal === null);
     expect(done.length).toBeGreaterThanOrEqual(16);
+    expect(rewrites.slice(5, 7).map(({ protections }) => protections)).toEqual([['all-writes'], ['all-writes']]);
     expect(new Set(done.flatMap(({ protections }) => protections))).toEqual(
       new Set(['all-writes', 'last-write', 'gap']),
     );
@@ -163,15 +179,22 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
     ...withoutRerun<Sabotage>(
       ['a rewrite that captures a changed variable by value', 'other-result', '&$total', '$total'],
       ['a rewrite that lists the wrong class', 'send-without-row', '[Placed::class]', '[\\stdClass::class]'],
-      ['a scope that holds no write', 'protection-broken', 'recover: true', 'recover: true, hold: false'],
+      ['a scope that holds no write', 'protection-broken', 'together: true)', 'together: true, hold: false)'],
     ),
     ...repetitions<Sabotage>(
-      ['a scope that rolls back', 'other-result', '->quiet(together: true, recover: true)', ''],
-      ['an error whose event follows', 'other-result', ', recover: true', ''],
+      ['a scope that rolls back', 'other-result', '->scope(together: true)', ''],
+      ['a bus that commits the held write', 'protection-broken', ' || $this->isDispatching', '', onFlushingBus],
+      ['a postponed message that is stored first', 'protection-broken', '&& $mayPrecedeWrite', '&& false', postponed],
+      ['an error whose event follows', 'other-result', 'box->scope(', 'box->quiet('],
     ),
     ...withoutRerun<Sabotage>(
-      ['an outage that fails the request', 'outage-fails-request', 'recover: true', 'withdraw: true'],
-      ['an error that a catch does not get', 'error-withheld', 'withdraw: true', 'recover: true', undoing],
+      [
+        'an outage that fails the request',
+        'outage-fails-request',
+        'together: true)',
+        'together: true, withdraw: true)',
+      ],
+      ['an error that a catch does not get', 'error-withheld', 'withdraw: true', '', undoing],
       ['a message that overtakes a backlog', 'overtakes-backlog', '1 === (int) $isFresh', 'false', twoMessages],
     ),
   ])('notices %s', async (_, rule, sound, broken, subject = program) => {

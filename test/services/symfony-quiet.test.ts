@@ -41,6 +41,23 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(await shop.rows()).toMatchObject([{ id: shop.sent()[0]?.eventId, error: 'legacy publish: sent' }]);
       });
 
+      it("lets the transaction of a message's bus nest in the held one, and keeps the write if that fails", async () => {
+        const result = await run(`
+        $queued = fn () => (int) $other->fetchOne('SELECT COUNT(*) FROM messenger_messages');
+        $remind = fn (int $id) => [$this->em->persist(new Purchase($id)), $this->commandBus->dispatch(new Reminder($id))];
+        $inside = $this->outbox->scope()->transactional(fn () => [$insert(1), $remind(2), [$seen(), $queued()]][2]);
+        $this->attempt(fn () => $this->outbox->scope()->transactional(fn () => [$insert(3), $remind(3)]));
+        return [$inside, $seen(), $other->executeStatement('DELETE FROM messenger_messages')];`);
+        expect(result).toEqual([['', 0], '1 2 3', 1]);
+      });
+
+      it('reports a message in a later transaction, unless that writes', async () => {
+        await run(`
+        $quiet(fn () => [$insert(1), $db->transactional(fn () => $this->send(new OrderPlaced(1)))]);
+        $quiet(fn () => [$insert(2), $db->transactional(fn () => [$this->send(new OrderPlaced(3)), $insert(3)])]);`);
+        expect(await shop.console(['app:outbox:metrics'])).toMatch(/early_commits_total.*"transaction".* 1$/m);
+      });
+
       it('keeps the writes before an error, a failed statement or an exit, and flushes nothing', async () => {
         await run(`
         $this->attempt(fn () => $quiet(fn () => [$insert(1), $insert(1)]));

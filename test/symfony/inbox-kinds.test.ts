@@ -29,7 +29,7 @@ it.each([
   const shop = openInbox(`${HTTP}\n${FLUSH}\n${SEND}`);
   for (const stage of [...stages, 'outbox-only'] as const)
     expect((await shop.rewrite(subject, stage)).reasons).toEqual([]);
-  expect(shop.read('Subject')).toMatch(/skipDuplicates\([^]*request\([^]*quiet\([^]*storeOnly\([^]*flush/);
+  expect(shop.read('Subject')).toMatch(/skipDuplicates\([^]*request\([^]*scope\([^]*storeOnly\([^]*flush/);
 });
 
 it('finds a write outside a claim', async () => {

@@ -69,8 +69,8 @@ describe('a message for doctrine://', () => {
 
   // prettier-ignore
   it.each([
-    ['after a flush', `${FLUSH} ${SEND}`, 'outbox->quiet()->transactional(', {}],
-    ['before its flush', `$this->em->persist($order); ${SEND} ${FLUSH}`, 'quiet(afterFlush: [OrderPaid::class])->transactional(', {}],
+    ['after a flush', `${FLUSH} ${SEND}`, 'outbox->scope()->transactional(', {}],
+    ['before its flush', `$this->em->persist($order); ${SEND} ${FLUSH}`, 'scope(afterFlush: true)->transactional(', {}],
     ['in the explicit form', `${FLUSH} ${SEND}`, 'em->wrapInTransaction(', explicit],
     ['in that form after a change that is not flushed', `${FLUSH} $order->pay(); ${SEND}`, 'getConnection()->transactional(', explicit],
     ['in that form after a statement', `$this->db->insert('log', []); ${SEND}`, 'getConnection()->transactional(', explicit],

@@ -30,7 +30,7 @@ describe('the diff of a PHP rewrite', () => {
 
   it('returns the scope where the handler only returns its result', async () => {
     const text = await rewrite([FLUSH, CREATE, SEND, 'return $made;']);
-    expect(text).toContain('return $this->outbox->quiet(recover: true)->dualPublish(');
+    expect(text).toContain('return $this->outbox->scope()->dualPublish(');
     expect(text.match(/return \$made;/g)).toHaveLength(1);
   });
 

@@ -91,16 +91,16 @@ const inboxRules: readonly Rule[] = [
 describe('dual-publish', () => {
   it.each(handlerRules)('after the answer close, $name: $outcome', (rule) => checkClosed(rule));
 
-  it("refuses a listener after API Platform's write", () => {
+  it("refuses a listener after API Platform's write that calls outside first", () => {
     const priority = '\\ApiPlatform\\Symfony\\EventListener\\EventPriorities::POST_WRITE';
-    const members = `#[${LISTENER}('kernel.view', priority: ${priority})] function afterWrite() { ${SEND} }`;
+    const members = `#[${LISTENER}('kernel.view', priority: ${priority})] function afterWrite() { ${HTTP} ${SEND} }`;
 
     return check({ name: '', body: '', members, outcome: 'hook' }, 'Subject.afterWrite', 'dual-publish');
   });
 
   it.each([
     ['sonata.admin.event.persistence.post_update', /Sonata Admin flushes outside.*model manager/],
-    ['sylius.order.pre_complete', /Sylius flushes outside.*update or delete handler/],
+    ['sylius.order.post_complete', /Sylius flushes outside.*update or delete handler/],
     ['easy_admin.post_persist', /EasyAdmin flushes outside.*'persistEntity'/],
   ])('refuses a listener to %s, and says where to dispatch instead', async (event, advice) => {
     const members = `#[${LISTENER}('${event}')] function hook() { ${SEND} }`;

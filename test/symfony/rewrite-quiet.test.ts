@@ -9,7 +9,7 @@ import { outboxify } from '../cli/in-process.js';
 import { repetitions, skipRerun, withoutRerun } from '../repetitions.js';
 import { onMariadb } from './accounts.js';
 import type { Shop } from './rewrites.js';
-import { base, closing, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
+import { base, closing, edited, FLUSH, HTTP, open, outcomeOf, php, SEND, type Rule } from './rules.js';
 
 const INSERT = "$this->db->insert('log', []);";
 const PERSIST = '$this->em->persist(new Order());';
@@ -36,6 +36,11 @@ const caller = (body: string): Rule['files'] => ({
     `class Caller { function __construct(private Subject $subject, private Connection $db) {} function call(Order $order) { ${body} } }`,
   ),
 });
+const FLUSHING_BUS = edited(
+  'config/packages/messenger.yaml',
+  'event.bus: ~',
+  'event.bus: { middleware: [doctrine_transaction] }',
+);
 const RUN = '$this->subject->run($order, []);';
 const THROW = 'throw new \\DomainException();';
 const IN_TRANSACTION = caller(`$this->db->transactional(function () use ($order) { ${RUN} });`);
@@ -54,14 +59,14 @@ function inputOf(shop: Shop): Parameters<typeof contextFor>[0] {
 /** The handler's calls in their order, with each scope in brackets after its options. */
 function outline(shop: Shop): string {
   const [, body = ''] = /function run\(.*\n\s*\{([^]*?)\n {4}\}\n/.exec(shop.read('Subject')) ?? [];
-  const parts = /quiet\(([^)]*)\)|\}(?:,\s*)?\);|->(flush|insert|dispatch|request|commitSoFar|both|release)\(/g;
+  const parts = /scope\(([^)]*)\)|\}(?:,\s*)?\);|->(flush|insert|dispatch|request|commitSoFar|both|release)\(/g;
   return [...body.matchAll(parts)]
     .map(
       ([, options, call]) =>
         call ??
         (options === undefined
           ? ']'
-          : `${options.replace(/protection: .*|recover: true|: true|::class|\s/g, '').replace(/^,|,+$|,(?=[,\]])/g, '')}[`),
+          : `${options.replace(/protection: .*|: true|::class|\s/g, '').replace(/^,|,+$|,(?=[,\]])/g, '')}[`),
     )
     .join(' ');
 }
@@ -72,7 +77,7 @@ describe("a handler that calls a bundle's flush", () => {
 
   // prettier-ignore
   it.each([
-    [CRUD, 'EntityManagerInterface', `${PARENT} ${SEND}`, /quiet\(recover: true\)->dualPublish\([^]*parent::persistEntity[^]*dispatch[^]*\}\);/],
+    [CRUD, 'EntityManagerInterface', `${PARENT} ${SEND}`, /scope\(\)->dualPublish\([^]*parent::persistEntity[^]*dispatch[^]*\}\);/],
     [CRUD, 'EntityManagerInterface', `${SEND} ${PARENT}`, /afterFlush: [^]*dispatch[^]*parent::persistEntity[^]*\},\s*\);/],
     ['', '\\ApiPlatform\\State\\ProcessorInterface', `$saved = $this->inner->process($order); ${SEND} return $saved;`, /dualPublish\([^]*inner->process[^]*dispatch/],
     ['', '\\ApiPlatform\\GraphQl\\Resolver\\Stage\\WriteStageInterface', `($this->inner)($order); ${SEND}`, /dualPublish\([^]*inner\)\([^]*dispatch/],
@@ -146,13 +151,14 @@ describe('the default rewrite', () => {
     ['a helper that writes and calls, in the scope', `${INSERT} if ($rows) { $this->both(); return; } ${SEND}`, 'gap', 'hold:false[ insert both dispatch ]'],
     ['two publishes', `${FLUSH} ${SEND} ${OTHER}`, 'all-writes', 'together[ flush dispatch dispatch ]'],
     ['a caught publish before another', `${FLUSH} try { ${SEND} } catch (\\Exception) {} ${OTHER}`, 'gap', '[ flush dispatch dispatch ]'],
-    ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush:[OrderPaid][ dispatch flush ]'],
+    ['a flush that the bus makes', `${PERSIST} ${SEND}`, 'all-writes', 'afterFlush[ dispatch ]', FLUSHING_BUS],
+    ['a publish before its flush', `${PERSIST} ${SEND} ${FLUSH}`, 'all-writes', 'afterFlush[ dispatch flush ]'],
     ['an unresolved call between a publish and its flush', `${PERSIST} ${SEND} $rows[0](); ${FLUSH}`, 'gap', '[ dispatch ] flush'],
-    ['a notice in a finally before a flush', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
+    ['a notice in a finally before a flush', `${PERSIST} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', 'inTransaction:false[ dispatch ] flush'],
     ['a notice in a catch before a flush', `${PERSIST} try { $this->fail(); } catch (\\DomainException) { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] flush'],
-    ['a notice of a caught throw before a flush', `${PERSIST} try { if ($rows) { ${SEND} $this->fail(); } } catch (\\DomainException) {} ${FLUSH}`, 'gap', '[ dispatch ] flush'],
-    ['a publish and its flush in one catch', `try { $this->fail(); } catch (\\DomainException) { ${PERSIST} ${SEND} ${FLUSH} }`, 'all-writes', 'afterFlush:[OrderPaid][ dispatch flush ]'],
-    ['a publish, a notice and a flush', `${PERSIST} ${OTHER} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] [ dispatch ] flush'],
+    ['a notice of a caught throw before a flush', `${PERSIST} try { if ($rows) { ${SEND} $this->fail(); } } catch (\\DomainException) {} ${FLUSH}`, 'gap', 'inTransaction:false[ dispatch ] flush'],
+    ['a publish and its flush in one catch', `try { $this->fail(); } catch (\\DomainException) { ${PERSIST} ${SEND} ${FLUSH} }`, 'all-writes', 'afterFlush[ dispatch flush ]'],
+    ['a publish, a notice and a flush', `${PERSIST} ${OTHER} try { $order->id; } finally { ${SEND} } ${FLUSH}`, 'gap', '[ dispatch ] inTransaction:false[ dispatch ] flush'],
     ['a publish between two flushes', `${FLUSH} ${PERSIST} ${SEND} ${FLUSH}`, 'gap', '[ flush dispatch ] flush'],
     ['a catch that undoes the work', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { ${INSERT} throw $e; }`, 'all-writes', 'withdraw[ flush dispatch ] insert'],
     ['a catch that logs', `try { ${FLUSH} ${SEND} } catch (\\Exception $e) { $this->logger->error('a'); throw $e; }`, 'all-writes', '[ flush dispatch ]'],
@@ -292,11 +298,23 @@ skipRerun();
     expect(outcomeOf(await shop.rewrite('Subject.run', 'dual-publish', { answers }))).toBe(outcome);
   });
 
+  it("writes quiet() for a runtime without scope(), unless the bus's transaction would then commit the write", async () => {
+    const rewrite = async (files: Rule['files']) => {
+      const shop = subject(`${FLUSH} ${SEND}`, files);
+      const file = 'src/Outbox/Runtime/Outbox.php';
+      const before = shop.files().get(file) ?? '';
+      shop.write([{ file, before, after: before.replace('function scope(', 'function other(') }]);
+      return outcomeOf(await shop.rewrite('Subject.run', 'dual-publish')) || shop.read('Subject');
+    };
+    expect(await rewrite({})).toContain('->quiet(recover: true)->');
+    expect(await rewrite(FLUSHING_BUS)).toBe('no-outbox');
+  });
+
   it('needs a runtime that has the quiet scope', async () => {
     const shop = subject(`${FLUSH} ${SEND}`);
     const file = 'src/Outbox/Runtime/Outbox.php';
     const before = shop.files().get(file) ?? '';
-    shop.write([{ file, before, after: before.replace('function quiet(', 'function other(') }]);
+    shop.write([{ file, before, after: before.replace(/function (scope|quiet)\(/g, 'function no$1(') }]);
 
     expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toMatchObject([
       { code: 'no-outbox', message: expect.stringContaining("Run 'outboxify update --write'") },
@@ -334,7 +352,7 @@ describe('the rewrites to redo', () => {
     expect(text).not.toContain('Redo these');
     expect(JSON.parse(await run('status', '--format', 'json'))).toMatchObject({ redo: [{ dropsNotice: true }] });
     await run('rewrite', 'Subject.run', '--undo', '--write');
-    expect(shop.read('Subject')).not.toContain('quiet(');
+    expect(shop.read('Subject')).not.toContain('scope(');
   });
 
   const port = (reaction: string): Rule['files'] => ({
@@ -356,7 +374,8 @@ describe('the rewrites to redo', () => {
     const answers = { 'duplicates:App\\Message\\StockChanged': 'yes' };
     expect((await shop.rewrite('Subject.run', 'dual-publish', { answers })).reasons).toEqual([]);
     const before = shop.read('Subject');
-    const released = before.replace(new RegExp(`${option}: true(?:, )?`), '');
+    const released = before.replace('->scope(', '->quiet(').replace(/withdraw: true(?:, )?/, '');
+    expect(before.includes('withdraw: true')).toBe(option === 'withdraw');
     expect(released).not.toMatch(/recover|withdraw/);
     shop.write([{ file: 'src/Service/Subject.php', before, after: released }]);
     const env = { DATABASE_URL: 'postgres://127.0.0.1:1/shop' };

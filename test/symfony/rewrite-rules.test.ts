@@ -112,7 +112,7 @@ describe('dual-publish', () => {
   it.each([
     ['postPersist', ''],
     ['postFlush', ''],
-    ['onFlush', 'hook'],
+    ['onFlush', ''],
   ])('a %s listener: %s', (event, outcome) =>
     check({ name: event, body: FLUSH, files: listener(event, SEND), outcome }, `Listener.${event}`, 'dual-publish'),
   );
@@ -230,7 +230,7 @@ describe('a queued mail', () => {
   it('leaves a quiet scope to the message before it', async () => {
     const shop = open({ name: '', ...MAIL, body: `${FLUSH} ${SEND} ${SEND_MAIL}`, outcome: '' }, 'dual-publish');
     expect((await shop.rewrite('Subject.run', 'dual-publish')).reasons).toEqual([]);
-    expect(shop.read('Subject')).toContain('quiet(recover: true)->dualPublish([OrderPaid::class]');
+    expect(shop.read('Subject')).toContain('scope()->dualPublish([OrderPaid::class]');
   });
 
   it('is listed by status and plan, beside the stage and the gates of its handler', async () => {

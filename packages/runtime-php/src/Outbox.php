@@ -81,15 +81,43 @@ class Outbox implements OutboxInterface
     }
 
     /**
-     * Returns a scope that rolls nothing back, and sends each message where it is dispatched.
+     * Returns a scope that rolls nothing back, and sends each message where it is dispatched. During an outage it leaves
+     * the message to recovery. After any other failure of the send, it deletes the row and throws.
      *
-     * @param bool           $together      stores all messages with the write, and sends them when the scope ends
-     * @param class-string[] $afterFlush    messages that are dispatched before the flush of their data, and wait for it
-     * @param bool           $inTransaction a caller may have a transaction open, for whose commit the messages wait
-     * @param bool           $withdraw      deletes the row of a message whose send fails, as a catch may undo the work
-     * @param bool           $hold          false commits each write at once, for work that others observe
-     * @param string         $protection    'all-writes', 'last-write' or 'gap'. The first two are checked at run time
-     * @param bool           $recover       leaves a message to recovery during an outage; other failures delete it
+     * @param string              $protection    'all-writes', 'last-write' or 'gap'. The first two are checked
+     * @param bool                $together      stores all messages with the write, and sends them when the scope ends
+     * @param class-string[]|bool $afterFlush    the messages, or all, that precede their flush and wait for it
+     * @param bool|null           $inTransaction whether messages wait for a caller's transaction. By default they do
+     *                                           if it began during a dispatch, as that of `doctrine_transaction` does
+     * @param bool                $withdraw      throws during an outage too, as a catch may undo the work
+     * @param bool                $hold          false commits each write at once, for work that others observe
+     * @param string|null         $flush         in a hook: 'next' if the write is a flush after the scope, and 'last'
+     *                                           if it is the one that #[BeforeCommit] holds
+     */
+    public function scope(
+        string $protection = 'all-writes',
+        bool $together = false,
+        array|bool $afterFlush = false,
+        ?bool $inTransaction = null,
+        bool $withdraw = false,
+        bool $hold = true,
+        ?string $flush = null,
+    ): QuietScope {
+        if (!\in_array($flush, [null, 'next', 'last'], true)) {
+            throw new \InvalidArgumentException("The scope's option 'flush' is '$flush'. Use 'next' or 'last'.");
+        }
+        $scope = $this->quiet($together, [], false, $withdraw, $hold, $protection, !$withdraw);
+        [$scope->afterFlush, $scope->flush] = [$afterFlush, $flush];
+        // A message that waits cannot give the code its error.
+        $scope->inTransaction = $inTransaction ?? ($withdraw ? false : null);
+
+        return $scope;
+    }
+
+    /**
+     * The earlier form of scope(). Without $recover or $withdraw, a failed send both throws and is recovered.
+     *
+     * @param class-string[] $afterFlush
      */
     public function quiet(
         bool $together = false,
@@ -101,7 +129,7 @@ class Outbox implements OutboxInterface
         bool $recover = false,
     ): QuietScope {
         $run = function (QuietScope $quiet, array $messageClasses, bool $alsoSends, callable $work): mixed {
-            $scope = $this->scope($messageClasses, $alsoSends, false);
+            $scope = $this->createScope($messageClasses, $alsoSends, false);
             $scope->quiet = $quiet;
             $scope->joinsDeferred = [] === $messageClasses;
             $scope->delete = fn(array $ids): bool => $this->withdraw($ids);
@@ -136,7 +164,7 @@ class Outbox implements OutboxInterface
         bool $readCommitted = false,
         bool $keep = false,
     ): mixed {
-        return $this->run($this->scope($messageClasses, true, $logSendErrors), $work, $readCommitted, $keep);
+        return $this->run($this->createScope($messageClasses, true, $logSendErrors), $work, $readCommitted, $keep);
     }
 
     public function storeOnly(
@@ -146,7 +174,7 @@ class Outbox implements OutboxInterface
         bool $readCommitted = false,
         bool $keep = false,
     ): mixed {
-        return $this->run($this->scope($messageClasses, false, $logSendErrors), $work, $readCommitted, $keep);
+        return $this->run($this->createScope($messageClasses, false, $logSendErrors), $work, $readCommitted, $keep);
     }
 
     public function publishThrough(string $port, string $method, array $messages): void
@@ -204,7 +232,7 @@ class Outbox implements OutboxInterface
         bool $readCommitted = false,
         bool $keep = false,
     ): mixed {
-        $scope = $this->scope([], false, $logSendErrors);
+        $scope = $this->createScope([], false, $logSendErrors);
         $scope->joinsDeferred = true;
 
         return $this->run($scope, $work, $readCommitted, $keep);
@@ -306,6 +334,7 @@ class Outbox implements OutboxInterface
                     $keep => $this->scopes->runAndKeep($scope, $work, $readCommitted),
                     default => $this->scopes->run($scope, $work, false, $readCommitted),
                 },
+                $scope->quiet?->flush,
             );
         } finally {
             $this->isOff = $wasOff;
@@ -313,7 +342,7 @@ class Outbox implements OutboxInterface
     }
 
     /** @param class-string[] $messageClasses */
-    private function scope(array $messageClasses, bool $alsoSends, bool $logSendErrors): Scope
+    private function createScope(array $messageClasses, bool $alsoSends, bool $logSendErrors): Scope
     {
         $this->written?->beginScope();
 

@@ -10,8 +10,9 @@ use Symfony\Component\Messenger\Stamp\StampInterface;
 /**
  * What application code calls to store messages. The container provides Outbox; tests can use Testing\InMemoryOutbox.
  *
- * Outbox describes quiet() and afterCommit(). They are not declared, so that an implementation without them loads.
+ * Outbox describes the methods below. They are not declared, so that an implementation without them loads.
  *
+ * @method Scope\QuietScope scope(mixed ...$options)
  * @method Scope\QuietScope quiet(mixed ...$options)
  * @method void afterCommit(callable $call)
  */

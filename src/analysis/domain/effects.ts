@@ -64,6 +64,8 @@ export interface WriteEffect extends At {
   readonly isStaged?: boolean;
   /** An ORM calls the function around it, and gives that the transaction which it is in. */
   readonly isHooked?: boolean;
+  /** See `Write`. */
+  readonly listenersBefore?: readonly string[] | undefined;
   /** It runs one of several statements, of which others only read, or is called on something of which nothing is known. */
   readonly isPerhaps?: boolean;
   /** Only the names of the package and of the call say so. */
@@ -86,6 +88,8 @@ export interface WriteEffect extends At {
 
 export interface PublishEffect extends At {
   readonly kind: 'publish';
+  /** Its bus has `doctrine_transaction`, which flushes after the send. */
+  readonly flushes?: boolean;
   /** The named function that publishes. */
   readonly publisher: FunctionRef;
   readonly bus: string;
@@ -155,6 +159,8 @@ export interface StoreEffect extends At {
 
 /** What a scope of the generated PHP code stores of the messages that are sent inside it. All others wait for its commit. */
 export interface Capture {
+  /** Its messages commit with the flush that a framework makes outside the hook. */
+  readonly joinsHook?: boolean;
   /** Null: the scope around it decides. */
   readonly stage: 'dual-publish' | 'outbox-only' | null;
   /** `all`: whatever is published inside, on any client. `call`: the same, but only in a scope that lists `ClientCall`. */

@@ -27,6 +27,8 @@ export interface Occurrence<E> {
   splitDepth?: number;
   /** Of a store: the publish that a scope stores. */
   readonly publish?: Occurrence<PublishEffect>;
+  /** Of a message for the same database: it commits with the flush that a framework makes outside the hook. */
+  readonly joinsHook?: boolean;
   /** Of a publish that a scope holds back until this transaction is committed. `isStored`: the scope also stores it there. */
   readonly waitsFor?: { readonly transaction: Transaction; readonly commit: Commit; readonly isStored: boolean };
 }

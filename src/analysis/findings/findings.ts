@@ -405,6 +405,7 @@ function uniqueWrites(pairs: readonly Pair[], depth: number): Write[] {
       receiver: effect.receiver,
       transaction: site,
       order,
+      ...(effect.listenersBefore && { listenersBefore: effect.listenersBefore }),
     });
   }
   return [...byPlace].map(([key, write]) => {

@@ -21,6 +21,8 @@ export interface State {
   readonly open: ReadonlySet<Transaction>;
   /** Transactions that were opened and have ended. */
   readonly ended: ReadonlySet<Transaction>;
+  /** The last change to an entity that no flush has followed. */
+  readonly unflushed?: Pick<Occurrence<WriteEffect>, 'effect' | 'stack'> | undefined;
 }
 
 export const NOTHING_YET: State = {
@@ -123,6 +125,7 @@ export function merge(ends: readonly (State | null)[]): State | null {
   if (states.every((state) => state === first)) return first;
   const rest = [...new Set(states)].slice(1);
   return {
+    unflushed: states.find(({ unflushed }) => unflushed !== undefined)?.unflushed,
     writes: first.writes.merge(
       rest.map(({ writes }) => writes),
       (status, known) => RANK[status.kind] > RANK[known.kind],

@@ -194,7 +194,9 @@ class Walker {
       case 'guard':
         return state;
       case 'staged':
-        return context.flushes && node.write !== undefined ? this.write(node.write, state, context) : state;
+        if (node.write === undefined) return state;
+        if (context.flushes) return this.write(node.write, state, context);
+        return { ...state, unflushed: { effect: node.write, stack: context.stack } };
       case 'open':
         return begin(state, node.transaction, isWithinItself(node.transaction, context));
       case 'commit': {
@@ -353,6 +355,7 @@ class Walker {
       if (isStoredIn(publish, transaction)) this.stored.add(publish);
       if (mark !== null && this.marked.get(publish) !== 'known') this.marked.set(publish, mark);
       if (isOfRelay) this.noteRelay(publish, mark);
+      else if (publish.joinsHook === true && effect.isHooked === true) this.stored.add(publish);
       else if (publish.waitsFor?.transaction === transaction)
         this.join({
           write: occurrence,
@@ -371,7 +374,8 @@ class Walker {
         : effect.awaited
           ? { kind: 'committed' as const, by: null }
           : { kind: 'started' as const, until: null, by: null };
-    return { ...state, writes: state.writes.with(occurrence, status) };
+    const unflushed = effect.operation === 'flush' || effect.isStaged === true ? undefined : state.unflushed;
+    return { ...state, unflushed, writes: state.writes.with(occurrence, status) };
   }
 
   /** Without a mark in an outbox, it is a loop that changes the rows that it publishes. */
@@ -407,6 +411,7 @@ class Walker {
       effect,
       waitsFor,
       quiet: captured?.quiet,
+      joinsHook: effect.joins !== undefined && context.captures.some(({ joinsHook }) => joinsHook),
       stack: context.stack,
       transaction: effect.joins === undefined ? null : transactionOf(effect.joins, state, context),
       rows: context.rows.length === 0 ? undefined : context.rows,
@@ -428,6 +433,7 @@ class Walker {
           ? null
           : findRelayMark(this.around, write, occurrence);
       if (mark !== null) this.noteRelay(occurrence, mark);
+      else if (occurrence.joinsHook && write.effect.isHooked === true) this.stored.add(occurrence);
       else if (status.kind === 'pending' && status.transaction === waitsFor?.transaction)
         this.join({
           write,
@@ -446,7 +452,19 @@ class Walker {
         });
     }
     for (const doubt of state.doubts.keys) if (doubt.effect.may === 'write') this.doubted.set(occurrence, doubt);
-    return this.delivered(effect, { ...state, publishes: state.publishes.with(occurrence, null) }, context);
+    return this.delivered(effect, this.flushAfterSend(occurrence, state, context), context);
+  }
+
+  /** Adds a publish to the state, and writes what the middleware of its bus then flushes. */
+  private flushAfterSend(publish: Occurrence<PublishEffect>, state: State, context: Context): State {
+    const { unflushed } = state;
+    const publishes = state.publishes.with(publish, null);
+    if (publish.effect.flushes !== true || unflushed === undefined) return { ...state, publishes };
+    const atChange = { ...context, stack: unflushed.stack };
+    if (publish.effect.joins === undefined) return this.write(unflushed.effect, { ...state, publishes }, atChange);
+    // A message for the same database commits with that flush.
+    if (state.writes.keys.length === 0) this.stored.add(publish);
+    return { ...this.write(unflushed.effect, state, atChange), publishes };
   }
 
   /** What the subscribers of an in-process bus publish, they publish behind the writes of whoever announced it; what they write is their own. */

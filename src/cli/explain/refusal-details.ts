@@ -20,7 +20,7 @@ export const refusalDetails: Readonly<Record<string, readonly string[]>> = {
   'by-name': ['The rewrite is refused if it is not clear which argument of the call is the message.'],
   'client-unknown': ['One route cannot name a client that differs by request or by subclass.'],
   hook: [
-    "Without a joined pool, this covers a hook that publishes, a hook or validator that queries, and a Prisma extension that opens its own transaction. In PHP, it covers a listener that dispatches outside the flush's transaction, as in `onFlush`, `prePersist` or a hook that a bundle such as Sonata Admin or API Platform calls before or after its own flush.",
+    'Without a joined pool, this covers a hook that publishes, a hook or validator that queries, and a Prisma extension that opens its own transaction. In PHP, it covers a hook whose message cannot join the flush that a bundle makes outside it, as when another listener or an outside call lies between the two.',
   ],
   'not-async': [
     'A function need not be async if it returns a promise chain, starts one that ends in a `catch`, or, with a joined pool, takes an error-first callback. The last kind has to write through `pool.query(sql, callback)` of pg or mysql2, or through `util.callbackify` in the same file. It has to begin each callback with `if (error) return callback(error)`, and call its own callback once on every path.',

@@ -364,7 +364,9 @@ const NOTHING_SKIPPED = 'no duplicate is skipped, and an error is logged';
 const NOTHING_STORED = 'no send is protected, and an error is logged';
 
 function isQuiet(prepared: Prepared): boolean {
-  return addsOption(prepared, 'quiet') || prepared.changes.some(({ after }) => after?.includes('->quiet(') === true);
+  return (
+    addsOption(prepared, 'quiet') || prepared.changes.some(({ after }) => /box->(?:scope|quiet)\(/.test(after ?? ''))
+  );
 }
 
 function tableLine(

@@ -8,7 +8,7 @@ import { note } from '../../core/note.js';
 import type { CodemodResult } from '../../core/outcome.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from '../engine/codemod.js';
 import { chooseInbox, INBOX_CLAIM } from '../engine/inbox-kind.js';
-import { findHookObstacle } from '../engine/php-hooks.js';
+import { explainHook, findHookObstacle, findOutsideFlush } from '../engine/php-hooks.js';
 import { PHP_ONE_TRANSACTION, PHP_ROLL_BACK } from '../engine/questions/errors.js';
 import { guardOwnOutbox } from '../engine/own-outbox.js';
 import { findRefusal, guarded, refuse } from '../engine/refusal.js';
@@ -91,6 +91,7 @@ function chooseScope(findings: HandlerFindings, to: RewriteStage, context: Codem
     result: guarded(() => {
       findings.forEach(guardMail);
       if (to === 'dual-publish') findings.forEach(guardFinding);
+      if (to === 'dual-publish' && plan !== planQuietly) findings.forEach(guardOutsideFlush);
       return plan(planFor(findings[0].handler, context), findings);
     }),
   });
@@ -165,6 +166,12 @@ function guardMail({ publish }: Finding): void {
     'no-codemod',
     `Symfony's ${publish.bus} builds and dispatches the message at ${publish.file}:${publish.line} itself, and a rewrite stores only what your code dispatches. ${byHand}`,
   );
+}
+
+function guardOutsideFlush(finding: Finding): void {
+  const flush = findOutsideFlush(finding);
+  const cause = 'only the default form, on DBAL 3.3 or later, can store a message with that flush';
+  if (flush !== undefined) refuse('hook', explainHook(finding, flush, cause));
 }
 
 function guardFinding(finding: Finding): void {

@@ -25,10 +25,14 @@ type Part = readonly [string, ...string[]];
 
 const CLIENTS = /\b(?:AMQPExchange\b|(?:PhpAmqpLib|OldSound|Enqueue|Interop)\\)|box->publishWith\(/;
 
+/** A hook of Doctrine that runs outside the flush's transaction, or a bundle that flushes. */
+const HOOKS =
+  /\b(?:(?:post|pre|on)Flush|pre(?:Persist|Remove))|\b(?:ApiPlatform|EasyCorp|Sonata|Sylius|FOS|Vich)\\|\b(?:sonata|sylius\w*|easy_admin|fos_user|vich_uploader)\./i;
+
 /** Classes that only some rewrites or tests call, and the code that shows that a project may need them. */
 const CALLED: Readonly<Record<TableRole, readonly { readonly names: Part; readonly sign: RegExp }[]>> = {
   outbox: [
-    { names: ['BeforeCommit.php', 'Doctrine/FlushTransaction.php'], sign: /\bfunction\s+postFlush\s*\(/ },
+    { names: ['BeforeCommit.php', 'Doctrine/FlushTransaction.php', 'Doctrine/BundleHooks.php'], sign: HOOKS },
     { names: ['ClientCall.php', 'ClientMethods.php'], sign: CLIENTS },
     { names: ['Routing/ConfirmedCalls.php'], sign: CLIENTS },
     { names: ['Testing/InMemoryOutbox.php'], sign: /\bInMemoryOutbox\b/ },

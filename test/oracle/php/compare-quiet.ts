@@ -120,9 +120,17 @@ function breaksProtection(runs: Runs, { items, rows }: Snapshot): boolean {
   const { protection, old, rewritten } = runs;
   return old.sent.some((message, at) => {
     const { step, about, seen, isInTransaction } = message;
+    const isSentAfterHandler = runs.caller === 'worker' && isPostponed(runs, step);
+    const followsWrite = about !== null && seen.includes(about);
+    // Even with a gap, a kill must not announce a write that the old handler committed before its send.
+    if (followsWrite && rows.includes(step) && !items.includes(about)) return true;
     if (protection === 'gap' || !stepsOf(rewritten.relayed).includes(step)) return false;
     const isAhead = isInTransaction || (about !== null && !seen.includes(about));
-    if (isAhead) return isCommitted(message, old) && rows.includes(step) !== items.includes(about ?? '');
+    // Its send has seen the handler's later writes too, which it is not about.
+    if (isSentAfterHandler && protection === 'last-write')
+      return followsWrite && !rows.includes(step) && seen.every((label) => items.includes(label));
+    if (isAhead || isSentAfterHandler)
+      return isCommitted(message, old) && rows.includes(step) !== items.includes(about ?? '');
     if (rows.includes(step)) return !seen.every((label) => items.includes(label));
     // The other rows have messages of their own: those that followed them, or that waited for them.
     const announced = old.sent.slice(0, at).flatMap((earlier) => {
@@ -215,6 +223,11 @@ export interface BrokenRuns extends Runs {
   readonly oldWithBreaks: readonly Outcome[];
 }
 
+/** A row that makes up for an error runs both triggers, and repeats nothing. */
+function countOwnRuns({ triggerEffects, items }: Outcome): number {
+  return triggerEffects.runs - 2 * items.filter((label) => label.startsWith('undo')).length;
+}
+
 /** The two handlers have other statements, so the rewritten one may end as the old one does for any of its breaks. */
 export const breakRules = {
   'loss-without-error': (runs: BrokenRuns) => {
@@ -231,5 +244,5 @@ export const breakRules = {
     return deliveredBy(rewritten).some((each) => lacksWrite(each, rewritten) && !isAsBefore(each));
   },
   'statement-repeated': ({ rewritten, undisturbed, oldWithBreaks }: BrokenRuns) =>
-    [undisturbed, ...oldWithBreaks].every((old) => old.triggerEffects.runs < rewritten.triggerEffects.runs),
+    [undisturbed, ...oldWithBreaks].every((old) => countOwnRuns(old) < countOwnRuns(rewritten)),
 };

@@ -51,6 +51,7 @@ export type Statement =
       readonly path: PublishPath;
       readonly stamp: Stamp;
       readonly style: Style;
+      readonly isFromFactory?: boolean;
     }
   /** Saves an entity that has recorded two events, and publishes them. */
   | { readonly kind: 'aggregate'; readonly id: string; readonly path: 'direct' | 'port' }
@@ -84,12 +85,14 @@ export type Statement =
       readonly body: Block;
     };
 
-/** Who calls the handler: a controller; one that then flushes, has a transaction or makes up for an error; or a bus with `doctrine_transaction`. */
-export type Caller = 'plain' | 'flushing' | 'wrapped' | 'compensating' | 'middleware';
+/** Who calls the handler: a controller; one that then flushes, has a transaction or makes up for an error; a bus with `doctrine_transaction`; or a worker's bus without it. */
+export type Caller = 'plain' | 'flushing' | 'wrapped' | 'compensating' | 'middleware' | 'worker';
 
 export interface Program {
   readonly seed: number;
   readonly callers: readonly Caller[];
+  /** The property through which it dispatches. */
+  readonly bus?: 'bus' | 'flushingBus' | 'workerBus';
   readonly body: Block;
 }
 

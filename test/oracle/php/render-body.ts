@@ -312,7 +312,7 @@ function renderPublish(statement: Of<'publish'>, scope: Scope): Lines {
     ...(last?.entity == null ? [] : [`${last.entity}->getId()`]),
   ];
   const className = Number(id.slice(1)) % 3 === 0 ? 'Changed' : 'Placed';
-  const message = `new ${className}(${args.join(', ')})`;
+  const message = `${statement.isFromFactory === true ? `${className}::create` : `new ${className}`}(${args.join(', ')})`;
   const stamps = STAMPS[statement.stamp];
   if (path === 'port') return [`$this->publisher->publish(${message});`];
   if (path === 'swallowing-port') return [`$this->publisher->tryToPublish(${message});`];

@@ -19,6 +19,7 @@ const IMPORTS = [
     'Attribute\\AsMessageHandler',
     'Envelope',
     'MessageBusInterface',
+    'Stamp\\ConsumedByWorkerStamp',
     'Stamp\\DelayStamp',
     'Stamp\\DispatchAfterCurrentBusStamp',
     'Stamp\\HandledStamp',
@@ -35,6 +36,8 @@ const DEPENDENCIES = {
   items: 'ItemRepository',
   bus: 'MessageBusInterface',
   commandBus: 'MessageBusInterface',
+  flushingBus: 'MessageBusInterface',
+  workerBus: 'MessageBusInterface',
   publisher: 'Publisher',
   dispatcher: 'EventDispatcherInterface',
   http: 'HttpClientInterface',
@@ -56,6 +59,9 @@ const ACTIONS: Readonly<Record<Caller, readonly string[]>> = {
   wrapped: ['return $this->entityManager->wrapInTransaction(fn (): array => $this->handler->handle($flags));'],
   compensating: ['try {', '    return $this->handler->handle($flags);', ...compensation("'request'"), '}'],
   middleware: ['return $this->commandBus->dispatch(new Command($flags))->last(HandledStamp::class)->getResult();'],
+  worker: [
+    'return $this->workerBus->dispatch(new Job($flags), [new ConsumedByWorkerStamp()])->last(HandledStamp::class)->getResult();',
+  ],
 };
 
 /** Returns a program's classes. With `scope`, the whole handler runs in that method of the outbox. */
@@ -77,12 +83,14 @@ export function render(program: Program, scope?: 'dualPublish' | 'storeOnly'): F
   const classes = {
     Handler: handler,
     Controller: service('final class Controller', actions),
-    ...(program.callers.includes('middleware') ? command : {}),
+    ...(program.callers.includes('middleware') ? handled('Command', 'command.bus') : {}),
+    ...(program.callers.includes('worker') ? handled('Job', 'worker.bus') : {}),
     ...(handler.includes('$this->publisher') ? port : {}),
     ...(handler.includes('$this->dispatcher') ? listener : {}),
   };
+  const onBus = (code: string): string => code.replace(/(?<=\$this->|\$)bus\b/g, program.bus ?? 'bus');
   return Object.fromEntries(
-    Object.entries(classes).map(([name, code]) => [`${folderOf(program)}/${name}.php`, toFile(program, code)]),
+    Object.entries(classes).map(([name, code]) => [`${folderOf(program)}/${name}.php`, toFile(program, onBus(code))]),
   );
 }
 
@@ -100,12 +108,12 @@ export function service(head: string, methods: readonly string[]): string {
   return `${head}\n{\n    public function __construct(\n${parameters.join('')}    ) {\n    }\n\n${code}\n}`;
 }
 
-const command = {
-  Command: `final class Command\n{\n${method('public function __construct(public array $flags)', [])}\n}`,
-  CommandHandler: service("#[AsMessageHandler(bus: 'command.bus')]\nfinal class CommandHandler", [
-    method('public function __invoke(Command $command): array', ['return $this->handler->handle($command->flags);']),
+const handled = (name: string, bus: string) => ({
+  [name]: `final class ${name}\n{\n${method('public function __construct(public array $flags)', [])}\n}`,
+  [`${name}Handler`]: service(`#[AsMessageHandler(bus: '${bus}')]\nfinal class ${name}Handler`, [
+    method(`public function __invoke(${name} $command): array`, ['return $this->handler->handle($command->flags);']),
   ]),
-};
+});
 
 const port = {
   Publisher:

@@ -5,6 +5,7 @@ declare(strict_types=1);
 namespace App\Outbox\Runtime\Doctrine;
 
 use App\Outbox\BeforeCommit;
+use App\Outbox\Runtime\Scope\OutsideFlush;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
 use App\Outbox\Runtime\Scope\ScopeSwitch;
@@ -17,7 +18,8 @@ use Symfony\Component\DependencyInjection\Attribute\Autoconfigure;
 
 /**
  * Holds the commit of a flush back until the listeners with #[BeforeCommit] have run. It calls them itself, ahead of
- * all others, so that no error of a listener can leave the transaction open. Without such a listener it does nothing.
+ * all others, so that no error of a listener can leave the transaction open.
+ * It also lets the messages of a bundle's hooks join the flush. Without either, it does nothing.
  */
 #[
     Autoconfigure(
@@ -42,6 +44,8 @@ final class FlushTransaction
         private EntityManagerInterface $entityManager,
         private Transactions $transactions,
         private Scopes $scopes,
+        private OutsideFlush $outsideFlush,
+        private BundleHooks $bundleHooks,
         private ?ScopeSwitch $switch = null,
     ) {
         $this->listeners = new \WeakMap();
@@ -54,10 +58,19 @@ final class FlushTransaction
         }
         $this->scopes->tracer->beginFlush();
         $events = Transactions::managerOf($event)->getEventManager();
-        if ($this->switch?->isOff() || [] === ($this->listeners[$events] ??= self::takeListeners($events))) {
+        if ($this->switch?->isOff()) {
             return;
         }
-        if (0 === $this->transactions->level() && Transactions::hasScheduledWrites(Transactions::managerOf($event))) {
+        $this->listeners[$events] ??= self::takeListeners($events);
+        $this->outsideFlush->hasWritten = Transactions::hasScheduledWrites(Transactions::managerOf($event));
+        if ($this->transactions->level() > 0 || !$this->outsideFlush->hasWritten) {
+            return;
+        }
+        // A hook whose scope is off would not commit the flush.
+        if (null === $this->scopes->held && [] === ($this->switch?->offFor ?? [])) {
+            $this->outsideFlush->holdFor($this->countMarkedHooks());
+        }
+        if ([] !== $this->listeners[$events] || $this->outsideFlush->hasWaiting()) {
             $this->lackedSavepoints = $this->transactions->enableSavepoints();
             $this->entityManager->getConnection()->beginTransaction();
             $this->isFlushing = true;
@@ -77,16 +90,23 @@ final class FlushTransaction
         };
         // A flush inside a flush runs at a deeper level.
         if (!$this->isFlushing || 1 !== $this->transactions->level()) {
+            $this->outsideFlush->finish();
             $notify();
 
             return;
         }
         $this->isFlushing = false;
+        $hasMessages = $this->outsideFlush->hasWaiting();
+        $this->storeWaiting(Transactions::managerOf($event));
         $this->scopes->runBeforeCommit(
             Scope::withoutMessages($this->transactions),
             $notify,
             fn() => $this->commit(Transactions::managerOf($event)),
         );
+        // A flush that is held for a hook commits, and sends them, in that hook's scope.
+        if ($hasMessages && null === $this->scopes->held) {
+            $this->scopes->sendCommitted();
+        }
     }
 
     /**
@@ -95,14 +115,42 @@ final class FlushTransaction
      */
     public function onClear(OnClearEventArgs $event): void
     {
-        if (
-            $this->isFlushing &&
-            $this->isOnOwnConnection($event) &&
-            \in_array('close', array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 6), 'function'), true)
-        ) {
+        $callers = array_column(debug_backtrace(\DEBUG_BACKTRACE_IGNORE_ARGS, 6), 'function');
+        if (!$this->isOnOwnConnection($event) || !\in_array('close', $callers, true)) {
+            return;
+        }
+        if ($this->isFlushing) {
             $this->isFlushing = false;
             $this->end();
         }
+        $this->outsideFlush->dropWaiting();
+        $this->outsideFlush->commit();
+    }
+
+    /** Before the rewrite, a dispatch that failed would have prevented the flush. */
+    private function storeWaiting(EntityManagerInterface $manager): void
+    {
+        try {
+            $this->outsideFlush->storeWaiting();
+        } catch (\Throwable $error) {
+            $this->end();
+            $manager->close();
+
+            throw $error;
+        }
+    }
+
+    /** Counts the hooks with #[BeforeCommit] that a bundle calls after this flush, and before any other code. */
+    private function countMarkedHooks(): int
+    {
+        $hooks = $this->bundleHooks->listNext();
+        foreach ($hooks as $index => [$listener, $method]) {
+            if (!method_exists($listener, $method) || !self::hasAttribute($listener, $method)) {
+                return $index;
+            }
+        }
+
+        return \count($hooks);
     }
 
     private function commit(EntityManagerInterface $manager): void
@@ -148,15 +196,17 @@ final class FlushTransaction
     private static function isMarked(object $listener): bool
     {
         foreach ([$listener::class, ...array_values(class_parents($listener))] as $class) {
-            if (
-                method_exists($class, Events::postFlush) &&
-                [] !== (new \ReflectionMethod($class, Events::postFlush))->getAttributes(BeforeCommit::class)
-            ) {
+            if (method_exists($class, Events::postFlush) && self::hasAttribute($class, Events::postFlush)) {
                 return true;
             }
         }
 
         return false;
+    }
+
+    private static function hasAttribute(object|string $listener, string $method): bool
+    {
+        return [] !== (new \ReflectionMethod($listener, $method))->getAttributes(BeforeCommit::class);
     }
 
     private function isOnOwnConnection(object $event): bool

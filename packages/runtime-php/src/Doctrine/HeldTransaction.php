@@ -40,6 +40,12 @@ final class HeldTransaction
     private bool $holdsWrites = true;
     private bool $isJoining = false;
 
+    /** Whether a bus runs its middleware for a message that is to join the held write. */
+    private bool $isDispatching = false;
+
+    /** Whether the application's open transaction has only read so far. */
+    private bool $isEmpty = false;
+
     /** Whether the application's open transaction has written. */
     private bool $hasWritten = false;
 
@@ -102,6 +108,34 @@ final class HeldTransaction
         }
     }
 
+    /** Runs a dispatch. With $joins, a transaction that its middleware begins nests in the held one. */
+    public function dispatch(bool $joins, \Closure $dispatch): mixed
+    {
+        [$before, $this->isDispatching] = [$this->isDispatching, $joins];
+        $this->lastWrite->isFinal = $joins && $this->isHolding;
+        try {
+            return $dispatch();
+        } finally {
+            [$this->isDispatching, $this->lastWrite->isFinal] = [$before, false];
+        }
+    }
+
+    public function isHolding(): bool
+    {
+        return $this->isHolding;
+    }
+
+    /** False while a transaction nests in the held one. */
+    public function canCommit(): bool
+    {
+        return !$this->isNested;
+    }
+
+    public function hasEmptyTransaction(): bool
+    {
+        return null !== $this->driver && $this->isInTransaction && $this->isEmpty;
+    }
+
     /** Runs statements of the outbox that are no part of the application's work. */
     public function aside(\Closure $work): mixed
     {
@@ -148,6 +182,9 @@ final class HeldTransaction
     public function end(): void
     {
         try {
+            if ($this->isNested) {
+                $this->onRollBack(static fn() => null);
+            }
             $this->commit();
         } catch (\Throwable) {
         }
@@ -190,6 +227,7 @@ final class HeldTransaction
         }
         $isOwnWrite = StatementKind::WRITE === $kind && !$this->isJoining;
         if ($this->isInTransaction) {
+            $this->isEmpty = $this->isEmpty && StatementKind::READ === $kind;
             if ($isOwnWrite) {
                 [$this->insertId, $this->hasWritten] = [null, true];
                 $this->forgetCommit();
@@ -218,8 +256,9 @@ final class HeldTransaction
 
     public function onBegin(\Closure $begin): void
     {
-        if ($this->isHolding && $this->isJoining) {
-            $this->driver->exec('SAVEPOINT outbox_nested');
+        if ($this->isHolding && ($this->isJoining || $this->isDispatching)) {
+            $this->rememberInsertId();
+            $this->runOrLose('SAVEPOINT outbox_nested');
             $this->isNested = true;
         } else {
             if ($this->isHolding) {
@@ -228,15 +267,16 @@ final class HeldTransaction
             $begin();
             [$this->hasWritten, $this->isSealed] = [false, false];
         }
-        $this->isInTransaction = true;
+        [$this->isInTransaction, $this->isEmpty] = [true, true];
     }
 
     public function onCommit(\Closure $commit): void
     {
         [$wasOpen, $this->isInTransaction] = [$this->isInTransaction, false];
         if ($this->isNested) {
-            $this->driver->exec('RELEASE SAVEPOINT outbox_nested');
-            $this->isNested = false;
+            $this->totalWrites += (int) $this->hasWritten;
+            [$this->isNested, $this->hasWritten] = [false, false];
+            $this->runOrLose('RELEASE SAVEPOINT outbox_nested');
 
             return;
         }
@@ -244,19 +284,16 @@ final class HeldTransaction
         $end = $holds ? fn() => $this->holdTransaction($commit) : $commit;
         [$hasWritten, $this->hasWritten] = [$this->hasWritten, false];
         $hasWritten ? $this->countWrite($end, $holds) : $end();
+        $this->lastWrite->endTransaction(true);
     }
 
     public function onRollBack(\Closure $rollBack): void
     {
         [$wasNested, $this->isNested, $this->isInTransaction] = [$this->isNested, false, false];
-        if ($wasNested) {
-            $this->rollBackTo('outbox_nested');
-
-            return;
-        }
         $this->failedWrites += (int) $this->hasWritten;
         $this->hasWritten = false;
-        $rollBack();
+        $this->lastWrite->endTransaction(false);
+        $wasNested ? $this->rollBackTo('outbox_nested') : $rollBack();
     }
 
     /** Only plain reads and the outbox's own rows join the held write. */
@@ -404,6 +441,17 @@ final class HeldTransaction
             $this->driver->exec("ROLLBACK TO SAVEPOINT $savepoint");
         } catch (\Throwable $error) {
             $this->lose($cause ?? $error);
+        }
+    }
+
+    private function runOrLose(string $sql): void
+    {
+        try {
+            $this->driver->exec($sql);
+        } catch (\Throwable $error) {
+            $this->lose($error);
+
+            throw $error;
         }
     }
 

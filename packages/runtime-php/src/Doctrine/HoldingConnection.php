@@ -25,16 +25,22 @@ final class HoldingConnection
     private const DAY_IN_SECONDS = 86_400;
 
     /**
-     * Calls $work with a HeldTransaction, which holds nothing before DBAL 3.3.
+     * Returns a HeldTransaction, which holds nothing before DBAL 3.3, and the function that ends it.
      *
-     * @param \Closure(HeldTransaction): mixed $work
+     * @param bool $expectsWrite false leaves a connection alone that is closed, or on a replica
+     *
+     * @return array{HeldTransaction, \Closure}
      */
-    public static function during(EntityManagerInterface $entityManager, Sql $sql, \Closure $work): mixed
+    public static function open(EntityManagerInterface $entityManager, Sql $sql, bool $expectsWrite = true): array
     {
         $connection = $entityManager->getConnection();
-        $driver = self::findDriver($connection);
+        $isReady =
+            $connection instanceof PrimaryReadReplicaConnection
+                ? $connection->isConnectedToPrimary()
+                : $connection->isConnected();
+        $driver = $expectsWrite || $isReady ? self::findDriver($connection) : null;
         if (null === $driver) {
-            return $work(HeldTransaction::create(null));
+            return [HeldTransaction::create(null), static fn() => null];
         }
         $held = HeldTransaction::create(
             $driver,
@@ -49,14 +55,14 @@ final class HoldingConnection
         $wrapper = \WeakReference::create(
             self::replace($connection, $driver, self::wrap($driver, $held, $preparesAtOnce)),
         );
-        try {
-            return $work($held);
-        } finally {
+        $end = static function () use ($held, $wrapper, $connection, $driver): void {
             $held->end();
             if (null !== $wrapper->get()) {
                 self::replace($connection, $wrapper->get(), $driver);
             }
-        }
+        };
+
+        return [$held, $end];
     }
 
     private static function findDriver(Connection $connection): ?DriverConnection

@@ -22,10 +22,19 @@ final class LastWrite
 
     public bool $recordsSites = false;
 
+    /** While a message is on its way through the bus, a middleware's write does not take this one's place. */
+    public bool $isFinal = false;
+
+    /** @var list<\Closure> the reports of messages in the open transaction, which are due if that writes nothing */
+    public array $reports = [];
+
     private bool $isHeld = false;
 
     public function noteHeld(): void
     {
+        if ($this->isFinal) {
+            return;
+        }
         ++$this->number;
         [$this->isHeld, $this->reason] = [true, null];
     }
@@ -41,6 +50,16 @@ final class LastWrite
     /** A later write takes its place, whether or not that succeeds. */
     public function forgetCommit(): void
     {
-        $this->reason = null;
+        if (!$this->isFinal) {
+            [$this->reason, $this->reports] = [null, []];
+        }
+    }
+
+    public function endTransaction(bool $hasCommitted): void
+    {
+        [$reports, $this->reports] = [$this->reports, []];
+        foreach ($hasCommitted ? $reports : [] as $report) {
+            $report();
+        }
     }
 }

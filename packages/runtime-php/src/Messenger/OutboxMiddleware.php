@@ -52,15 +52,21 @@ final class OutboxMiddleware implements MiddlewareInterface
         }
         if ($this->wouldLeaveScope($envelope)) {
             if ($this->depth > 0 && null !== $this->inner && $this->quietSenders?->isActive()) {
-                $this->quietSenders->postponed[$envelope->getMessage()] = fn(\Closure $send) => $this->postpone($send);
+                // A message for `doctrine://` has to stay in the transaction of that flush.
+                $isListed = null !== $this->scopes->findListing($envelope->getMessage());
+                $flush = $isListed ? ($stack = PostponedFlush::create($stack)) : null;
+                $this->quietSenders->postponed[$envelope->getMessage()] = fn(\Closure $send) => $this->postpone(
+                    static fn() => [$send(), $flush?->run($envelope)],
+                );
             }
             $envelope = $envelope->withoutAll(DispatchAfterCurrentBusStamp::class);
         }
+        $handle = fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack);
         ++$this->depth;
         try {
             return $this->receivedIds->during(
                 $envelope,
-                fn(): Envelope => ($this->inner ?? $stack->next())->handle($envelope, $stack),
+                fn(): Envelope => $this->quietSenders?->during($envelope, $this->transports, $handle) ?? $handle(),
             );
         } finally {
             $this->quietSenders?->postponed->offsetUnset($envelope->getMessage());

@@ -6,10 +6,12 @@ namespace App\Outbox\Runtime\Messenger;
 
 use App\Outbox\EventIdStamp;
 use App\Outbox\Runtime\Scope\LegacySends;
+use App\Outbox\Runtime\Scope\OutsideFlush;
 use App\Outbox\Runtime\Scope\QuietPublish;
 use App\Outbox\Runtime\Scope\QuietScopes;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
+use Doctrine\ORM\EntityManagerInterface;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
@@ -19,13 +21,36 @@ final class QuietSenders
     /** @var \WeakMap<object, \Closure> by message, how Messenger postpones its send */
     public \WeakMap $postponed;
 
+    /** Whether the innermost dispatch only sends, and began in a quiet scope without a transaction. */
+    private bool $isPlainSend = false;
+
     public function __construct(
         private QuietScopes $quietScopes,
         private Scopes $scopes,
         private LegacySends $legacySends,
         private DeduplicationLocks $locks,
+        private OutsideFlush $outsideFlush,
+        private EntityManagerInterface $entityManager,
     ) {
         $this->postponed = new \WeakMap();
+    }
+
+    /** Runs the middleware of a dispatch. */
+    public function during(Envelope $envelope, Transports $transports, \Closure $dispatch): Envelope
+    {
+        $isIdle = !$this->entityManager->getConnection()->isTransactionActive();
+        if ($isIdle) {
+            $this->outsideFlush->commit();
+        }
+        $isPlainSend = $isIdle && $this->isActive() && $transports->isAsynchronous($envelope);
+        $joins = $isPlainSend && $this->isStored($envelope, $transports->routed($envelope));
+        $before = [$this->isPlainSend, $this->quietScopes->isInDispatch];
+        [$this->isPlainSend, $this->quietScopes->isInDispatch] = [$isPlainSend, $before[1] || $isIdle];
+        try {
+            return null === $this->scopes->held ? $dispatch() : $this->scopes->held->dispatch($joins, $dispatch);
+        } finally {
+            [$this->isPlainSend, $this->quietScopes->isInDispatch] = $before;
+        }
     }
 
     /**
@@ -35,10 +60,13 @@ final class QuietSenders
      */
     public function send(Envelope $envelope, array $brokers, string $transport): Envelope
     {
+        if (null !== $this->scopes->held) {
+            $this->scopes->held->lastWrite->isFinal = false;
+        }
         $listing = $this->scopes->findListing($envelope->getMessage());
         if (null !== $listing) {
             return $transport === (string) array_key_last($brokers)
-                ? $this->publish($listing, $envelope, $brokers)
+                ? $this->outsideBusTransaction(fn(): Envelope => $this->publish($listing, $envelope, $brokers))
                 : $envelope;
         }
         [$scope, $sender, $tracer] = [$this->quietScopes->current(), $brokers[$transport], $this->scopes->tracer];
@@ -46,8 +74,9 @@ final class QuietSenders
         if (!$scope->transactions->cover($sender)) {
             $tracer->linkRow($traced, $envelope);
             $send = fn(): Envelope => $this->legacySends->send($envelope, $sender, $transport);
+            $commitAndSend = fn() => $this->quietScopes->commitAndSend(static fn() => $tracer->send([$traced], $send));
 
-            return $this->quietScopes->commitAndSend(static fn() => $tracer->send([$traced], $send)) ?? $envelope;
+            return $this->outsideBusTransaction($commitAndSend) ?? $envelope;
         }
         $insert = static function (object $message) use (&$envelope, $tracer, $traced, $sender): void {
             $envelope = $tracer->sendInTransaction($traced, self::withMessage($envelope, $message), $sender);
@@ -60,6 +89,37 @@ final class QuietSenders
     public function isActive(): bool
     {
         return null !== $this->quietScopes->current();
+    }
+
+    /** @param SenderInterface[] $senders */
+    private function isStored(Envelope $envelope, array $senders): bool
+    {
+        $transactions = $this->quietScopes->current()->transactions;
+        $isOwnTable = static fn(object $sender): bool => $sender instanceof CapturingSender &&
+            $transactions->cover($sender->transport);
+
+        return null !== $this->scopes->findListing($envelope->getMessage()) ||
+            $senders === array_filter($senders, $isOwnTable);
+    }
+
+    /**
+     * A middleware such as `doctrine_transaction` begins a transaction for a send too. While that is empty, it can end
+     * before the send and begin again after it. The message is then sent in its place, whatever the middleware's flush
+     * does afterwards.
+     */
+    private function outsideBusTransaction(\Closure $send): ?Envelope
+    {
+        $connection = $this->entityManager->getConnection();
+        $isOfBus = $this->isPlainSend && 1 === $connection->getTransactionNestingLevel();
+        if (!$isOfBus || true !== $this->scopes->held?->hasEmptyTransaction()) {
+            return $send();
+        }
+        $connection->rollBack();
+        try {
+            return $send();
+        } finally {
+            $connection->beginTransaction();
+        }
     }
 
     /** @param array<array-key, SenderInterface> $brokers */

@@ -21,6 +21,7 @@ final class ProtectionCheck
         'scope-end' => 'a scope inside it had ended',
         'not-held' => "its option 'hold', or a listener of the flush, let the write commit by itself",
         'transaction' => 'it then began another transaction',
+        'before-hook' => "other code ran between a bundle's flush and the hook, so the flush was not held",
         'statement' => 'one of its statements cannot share its transaction',
     ];
 
@@ -39,9 +40,20 @@ final class ProtectionCheck
             return $store();
         }
         $fields = ['afterEarlyCommit' => $write->reason, 'commitSite' => $write->site, 'sites' => $sites];
-        $result = $this->scopes->tracer->withFields($fields, $store);
-        $name = $scope->messageClasses[0] ?? get_debug_type($message);
-        $this->report($name, get_debug_type($message), $fields['afterEarlyCommit'], (string) end($sites));
+        [$result, $traced] = $this->scopes->tracer->collectStored($store);
+        $report = function () use ($scope, $message, $fields, $traced, $sites): void {
+            foreach ($traced as $each) {
+                $each->fields += $fields;
+            }
+            $name = $scope->messageClasses[0] ?? get_debug_type($message);
+            $this->report($name, get_debug_type($message), $fields['afterEarlyCommit'], (string) end($sites));
+        };
+        // In a transaction, the write may still follow.
+        if ($scope->transactions->level() > 0) {
+            $write->reports[] = $report;
+        } else {
+            $report();
+        }
 
         return $result;
     }

@@ -47,6 +47,9 @@ final class QuietPublish
 
     public function waitsForFlushIn(Scope $scope): bool
     {
+        if (\is_bool($scope->quiet->afterFlush)) {
+            return $scope->quiet->afterFlush && $scope === $this->scope;
+        }
         foreach ($scope->quiet->afterFlush as $class) {
             if ([] !== array_filter($this->messages, static fn(object $message): bool => $message instanceof $class)) {
                 return true;

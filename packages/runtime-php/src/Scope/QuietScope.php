@@ -8,21 +8,22 @@ use Symfony\Component\DependencyInjection\Attribute\Exclude;
 
 /**
  * A scope that rolls nothing back. Each listed message is stored with the latest write, which then commits, and is sent
- * where it is dispatched. Outbox::quiet() returns one, and describes its options.
+ * where it is dispatched. Outbox::scope() returns one, and describes its options.
  */
 #[Exclude]
 final class QuietScope
 {
-    /** @param class-string[] $afterFlush */
+    /** @param class-string[]|bool $afterFlush */
     private function __construct(
         private \Closure $run,
         public bool $together,
-        public array $afterFlush,
-        public bool $inTransaction,
+        public array|bool $afterFlush,
+        public ?bool $inTransaction,
         public bool $withdraw,
         public bool $hold,
         public bool $recover = false,
         public bool $isProtected = true,
+        public ?string $flush = null,
     ) {}
 
     /** @internal */

@@ -16,6 +16,9 @@ use Psr\Log\LoggerInterface;
 /** @internal runs quiet scopes: a publish is stored, the held write commits, and then the message is sent */
 final class QuietScopes
 {
+    /** Whether a dispatch is running that began outside a transaction, so that its end follows each commit. */
+    public bool $isInDispatch = false;
+
     /** @var list<array{QuietPublish, \Closure}> stored, and to be sent after the next commit */
     private array $due = [];
 
@@ -29,6 +32,7 @@ final class QuietScopes
         private UnflushedMessages $unflushed,
         private EntityManagerInterface $entityManager,
         private Sql $sql,
+        private OutsideFlush $outsideFlush,
         private ?LoggerInterface $logger = null,
     ) {}
 
@@ -47,22 +51,18 @@ final class QuietScopes
             return $this->runHolding($scope, $work, $this->scopes->held);
         }
         $this->scopes->sendCommitted();
-
-        return HoldingConnection::during($this->entityManager, $this->sql, function (HeldTransaction $held) use (
-            $scope,
-            $work,
-        ): mixed {
-            $held->lastWrite->recordsSites = $this->scopes->tracer->isOn();
-            try {
-                return $this->runHolding($scope, $work, $this->scopes->held = $held);
-            } finally {
-                $this->scopes->held = null;
-                if (null !== $held->loss) {
-                    // It takes the lost changes for saved.
-                    $this->entityManager->close();
-                }
+        // A hook also runs in requests that write nothing.
+        [$held, $end] = HoldingConnection::open($this->entityManager, $this->sql, 'last' !== $scope->quiet->flush);
+        try {
+            return $this->runHolding($scope, $work, $this->scopes->held = $held);
+        } finally {
+            $this->scopes->held = null;
+            if (null !== $held->loss) {
+                // It takes the lost changes for saved.
+                $this->entityManager->close();
             }
-        });
+            $end();
+        }
     }
 
     public function publish(QuietPublish $publish): void
@@ -71,7 +71,22 @@ final class QuietScopes
             $publish->allowRecovery();
         }
         $flushing = array_filter($this->scopes->quiet, [$publish, 'waitsForFlushIn']);
-        if ([] !== $flushing && 0 === end($flushing)->level && null === $publish->postpone) {
+        $waitsForFlush = [] !== $flushing && 0 === end($flushing)->level;
+        $isIdle = 0 === $this->transactions->level();
+        $followsWrite = $this->scopes->held?->lastWrite->number > end($this->scopes->quiet)->writesBefore;
+        $mayPrecedeWrite = $waitsForFlush || !$followsWrite || !$publish->scope->quiet->isProtected;
+        if (null !== $publish->postpone && $isIdle && $mayPrecedeWrite) {
+            $this->postponeUnstored($publish, $waitsForFlush ? end($flushing) : null);
+
+            return;
+        }
+        if ('next' === $publish->scope->quiet->flush && $isIdle && null === $publish->postpone) {
+            $later = $publish->defer(fn(array $messages) => $this->publishWithOutsideFlush($publish, $messages));
+            $this->outsideFlush->awaitNext(static fn() => $later->send([]), $publish->undo);
+
+            return;
+        }
+        if ($waitsForFlush && null === $publish->postpone) {
             // In a loop, the batch before this one is complete.
             $this->commitAndSend();
             // The message announces the flush that follows.
@@ -105,6 +120,9 @@ final class QuietScopes
     /** Commits what is held and sends what waits for that. Then it runs $call, which is not part of the work. */
     public function commitAndSend(?\Closure $call = null, string $reason = 'earlier-message'): mixed
     {
+        if (false === $this->scopes->held?->canCommit()) {
+            return $call?->__invoke();
+        }
         [$open, $this->scopes->quiet] = [$this->scopes->quiet, []];
         [$due, $this->due] = [$this->due, []];
         $send = function () use (&$due, $call): mixed {
@@ -162,6 +180,12 @@ final class QuietScopes
         $scope->level = $this->transactions->level();
         $scope->followsFailedFlush = 0 === $scope->level && !$this->entityManager->isOpen();
         $scope->writesBefore = $held->lastWrite->number;
+        $scope->expectsTransaction = $scope->quiet->inTransaction ?? $this->isInDispatch;
+        $held->lastWrite->recordsSites = $this->scopes->tracer->isOn();
+        $isAfterFlush = 'last' === $scope->quiet->flush && [] === $this->scopes->quiet;
+        if ($isAfterFlush) {
+            $this->outsideFlush->beginHook($scope, $held);
+        }
         array_unshift($this->scopes->quiet, $scope);
         try {
             $result = $held->run($scope->quiet->hold, $work, 'not-held', isWork: true);
@@ -172,8 +196,17 @@ final class QuietScopes
         } finally {
             array_shift($this->scopes->quiet);
         }
-        // A send that fails now would have kept the work from getting as far as its own error.
-        $this->commitAndSend(reason: 'scope-end');
+        if ($isAfterFlush && $this->outsideFlush->endHook() && null === $error && [] === $this->due) {
+            return $result;
+        }
+        try {
+            // A send that fails now would have kept the work from getting as far as its own error.
+            $this->commitAndSend(reason: 'scope-end');
+        } finally {
+            if ($isAfterFlush) {
+                $this->outsideFlush->commit();
+            }
+        }
         $leavesTransactionOpen = 0 === $scope->level && $this->transactions->level() > 0;
         // After an error, a caller may be about to roll back.
         if ($leavesTransactionOpen && null === $error && [] === $this->scopes->quiet) {
@@ -202,6 +235,14 @@ final class QuietScopes
         }
     }
 
+    /** @param object[] $messages as they were at their dispatch */
+    private function publishWithOutsideFlush(QuietPublish $publish, array $messages): void
+    {
+        $publish->messages = $messages;
+        $this->store($publish);
+        $this->sendAfterCommit($publish);
+    }
+
     private function store(QuietPublish $publish): void
     {
         $held = $this->scopes->held;
@@ -209,9 +250,7 @@ final class QuietScopes
             $insert = fn(): ?string => $this->transactions->undoOnError(
                 static fn(): ?string => ($publish->store)($message, $key),
             );
-            // In a transaction, the write may still follow.
-            $isApart = null !== $held?->lastWrite->reason && 0 === $this->transactions->level();
-            if ($isApart && null !== $publish->scope->storeApart) {
+            if (null !== $held?->lastWrite->reason && null !== $publish->scope->storeApart) {
                 $insert = static fn(): ?string => ($publish->scope->storeApart)($message, $held->lastWrite, $insert);
             }
             try {
@@ -240,7 +279,7 @@ final class QuietScopes
     /** Only a row can tell later whether the transaction has committed. One that nobody expected may never do so. */
     private function waitsForCommit(QuietPublish $publish): bool
     {
-        $isExpected = 0 === $publish->scope->level || $publish->scope->quiet->inTransaction;
+        $isExpected = 0 === $publish->scope->level || $publish->scope->expectsTransaction;
 
         return $isExpected &&
             $this->transactions->level() > 0 &&
@@ -276,13 +315,44 @@ final class QuietScopes
         return $isLeftToRelay && $this->transactions->level() > 0 && 'test' !== ScopeSwitch::readVariable('APP_ENV');
     }
 
-    private function postpone(QuietPublish $publish): void
+    /**
+     * A row that committed now could announce a write that never follows. So it is stored with the flush that the
+     * message waits for, or else just before its send.
+     */
+    private function postponeUnstored(QuietPublish $publish, ?Scope $flushing): void
+    {
+        $isDone = false;
+        $store = function () use ($publish, &$isDone): void {
+            if (!$isDone && isset($this->postponed[spl_object_id($publish)])) {
+                $isDone = true;
+                $this->store($publish);
+            }
+        };
+        $drop = function () use ($publish): void {
+            unset($this->postponed[spl_object_id($publish)]);
+            $publish->undo?->__invoke();
+        };
+        $held = $this->scopes->held;
+        if (null !== $flushing) {
+            $hasWrite = fn(): bool => $held->isHolding() || $this->transactions->level() > 0;
+            $this->unflushed->add($flushing, $held, static fn() => $hasWrite() ? $store() : null, $drop);
+        } elseif ('next' === $publish->scope->quiet->flush) {
+            $this->outsideFlush->awaitNext($store, $drop);
+        }
+        $this->postpone($publish, $store);
+    }
+
+    private function postpone(QuietPublish $publish, ?\Closure $store = null): void
     {
         $this->postponed[spl_object_id($publish)] = $publish;
-        $mayRollBack = $this->transactions->level() > 0;
-        ($publish->postpone)(function () use ($publish, $mayRollBack): void {
+        $mayRollBack = null !== $store || $this->transactions->level() > 0;
+        ($publish->postpone)(function () use ($publish, $mayRollBack, $store): void {
+            if (!isset($this->postponed[spl_object_id($publish)])) {
+                return;
+            }
+            $store?->__invoke();
             unset($this->postponed[spl_object_id($publish)]);
-            $waits = $publish->scope->quiet->inTransaction && $this->waitsForCommit($publish);
+            $waits = $publish->scope->expectsTransaction && $this->waitsForCommit($publish);
             if (null === $publish->send || $waits) {
                 $this->sendAfterCommit($publish);
 

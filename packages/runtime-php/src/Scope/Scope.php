@@ -26,6 +26,9 @@ final class Scope
     /** Of a quiet scope: whether it began outside a transaction, with a closed entity manager. */
     public bool $followsFailedFlush = false;
 
+    /** Of a quiet scope: whether its messages wait for a transaction that was open when it began. */
+    public bool $expectsTransaction = false;
+
     /** Fails the scope, even if the work catches it. */
     public ?\Throwable $storeError = null;
 

@@ -45,7 +45,12 @@ final class InMemoryOutbox implements OutboxInterface
         return $envelope;
     }
 
-    /** Takes the options of Outbox::quiet(), which change nothing here. */
+    /** Takes the options of Outbox::scope(), which change nothing here. */
+    public function scope(mixed ...$options): self
+    {
+        return $this;
+    }
+
     public function quiet(mixed ...$options): self
     {
         return $this;

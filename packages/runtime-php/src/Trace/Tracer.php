@@ -32,8 +32,11 @@ final class Tracer
 
     private bool $isFlushing = false;
 
-    /** Further fields of the messages that are being stored. */
-    private array $fields = [];
+    /** @var list<TracedMessage>|null */
+    private ?array $collected = null;
+
+    /** @var list<TraceRecord> of hooks whose write is the next flush */
+    private array $beforeFlush = [];
 
     /** @var list<TraceRecord> ended without a write, in a caller's transaction, whose writes count as theirs */
     private array $joined = [];
@@ -71,7 +74,7 @@ final class Tracer
     }
 
     /** @param class-string[] $events */
-    public function record(array $events, bool $isOff, callable $scope): mixed
+    public function record(array $events, bool $isOff, callable $scope, ?string $flush = null): mixed
     {
         if (null === $this->folder) {
             return $scope();
@@ -79,7 +82,7 @@ final class Tracer
         $this->watchConnection();
         $this->open[] = $record = TraceRecord::create($events, $isOff);
         // The writes that a listener announces precede its scope.
-        $record->statements = CallStack::isInPostFlush() ? $this->flushed : [];
+        $record->statements = 'last' === $flush || CallStack::isInPostFlush() ? $this->flushed : [];
         try {
             return $scope();
         } catch (\Throwable $error) {
@@ -98,7 +101,9 @@ final class Tracer
             $record->isConnected = true === $this->entityManager?->getConnection()?->isConnected();
             $record->hasEnded = true;
             $this->folder->write($record->toArray());
-            if (!$record->hasWritten() && $this->isInCallersTransaction()) {
+            if ('next' === $flush && !$this->isInTransaction()) {
+                $this->beforeFlush[] = $record;
+            } elseif (!$record->hasWritten() && $this->isInCallersTransaction()) {
                 $this->joined[] = $record;
             }
         }
@@ -131,6 +136,10 @@ final class Tracer
     public function endFlush(): void
     {
         $this->isFlushing = false;
+        while (null !== ($record = array_shift($this->beforeFlush))) {
+            array_push($record->statements, ...$this->flushed);
+            $this->folder->write($record->toArray());
+        }
     }
 
     /** A listed message that reaches no broker counts as mocked: a test has routed it to `sync://`, or nowhere. */
@@ -166,14 +175,14 @@ final class Tracer
         $this->rowChecks[$stamp] = $check;
     }
 
-    /** Adds $fields to the messages that $store stores. */
-    public function withFields(array $fields, \Closure $store): mixed
+    /** @return array{mixed, list<TracedMessage>} the result of $store, and the messages that it has stored */
+    public function collectStored(\Closure $store): array
     {
-        $this->fields = $fields;
+        $this->collected = [];
         try {
-            return $store();
+            return [$store(), $this->collected];
         } finally {
-            $this->fields = [];
+            $this->collected = null;
         }
     }
 
@@ -183,8 +192,7 @@ final class Tracer
         $stamp = null === $message ? null : $envelope->last(EventIdStamp::class);
         if (null !== $stamp && isset($this->rowChecks[$stamp])) {
             $message->checkRow = $this->rowChecks[$stamp];
-            $message->fields += $this->fields;
-            $this->uncommitted[] = $message;
+            $this->noteStored($message);
         }
     }
 
@@ -195,8 +203,7 @@ final class Tracer
         if (null !== $message) {
             $id = $sent->last(TransportMessageIdStamp::class)?->getId();
             $message->checkRow = static fn(): string => null === $transport->find($id) ? 'missing' : 'deliverable';
-            $message->fields += $this->fields;
-            $this->uncommitted[] = $message;
+            $this->noteStored($message);
         }
 
         return $sent;
@@ -220,6 +227,14 @@ final class Tracer
         $this->readRows($messages, true);
 
         return $isDropped ? null : $this->untraced($send);
+    }
+
+    private function noteStored(TracedMessage $message): void
+    {
+        $this->uncommitted[] = $message;
+        if (null !== $this->collected) {
+            $this->collected[] = $message;
+        }
     }
 
     private function isDropped(TracedMessage $message): bool

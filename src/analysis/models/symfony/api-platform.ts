@@ -15,6 +15,8 @@ const VIEW_PRIORITIES: Readonly<Record<string, number>> = {
 };
 /** The priority of API Platform's listener that flushes. Higher priorities run first. */
 const WRITE_LISTENER = 32;
+/** The priority of the listener that serializes, and so calls the project's normalizers. */
+export const SERIALIZE_LISTENER = 16;
 /** The priority of the listener that sets the response. A listener with a lower priority runs only for other controllers. */
 const RESPOND_LISTENER = 8;
 
@@ -22,6 +24,10 @@ const API_PRIORITY = /^\\?ApiPlatform\\.*EventPriorities::(\w+)$/;
 const VIEW = /^kernel\.view$|\\KernelEvents::VIEW$|\\ViewEvent$/;
 const RESPONSE =
   /^kernel\.(?:response|terminate)$|\\KernelEvents::(?:RESPONSE|TERMINATE)$|\\(?:Response|Terminate)Event$/;
+
+export function isViewEvent(subject: string): boolean {
+  return VIEW.test(subject);
+}
 
 /** Returns a listener's priority as text: a number, a constant, or a constant with an offset such as `…::POST_WRITE -1`. */
 export function priorityText(state: InterpreterState, file: string, e: Expression | undefined): string | null {

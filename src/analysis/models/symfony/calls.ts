@@ -1,3 +1,4 @@
+import { opensQuietScope } from '../../../ir/php.js';
 import { DEFAULT_STAMPS_PROVIDER } from '../../../ir/php.js';
 import { dotted } from '../../../ir/visit.js';
 import { UNKNOWN, type ExternalValue, type Value } from '../../domain/values.js';
@@ -33,7 +34,9 @@ export const HANDLE_TRAIT = 'Symfony\\Component\\Messenger\\HandleTrait';
 export function callMethod(state: InterpreterState, frame: Frame, receiver: ExternalValue, call: Call): Value | null {
   const { generated, gapOfClass } = projectOf(state);
   if (generated.has(receiver.module))
-    return call.method === 'quiet' ? openQuietScope(state, frame, receiver, call) : callGenerated(state, frame, call);
+    return opensQuietScope(call.method)
+      ? openQuietScope(state, frame, receiver, call)
+      : callGenerated(state, frame, call);
   const special = state.specialExternal(receiver.module, `${receiver.module}.${call.method ?? ''}`);
   if (special !== undefined) return callWrapper(state, frame, special, call);
   // The class's file could not be read completely, so the call may write or publish.

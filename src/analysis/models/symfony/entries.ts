@@ -20,6 +20,7 @@ import { alwaysFlushes, findFlushAround, type FlushAround } from './bundles.js';
 import { settingsOf } from './application.js';
 import { toDispatch, toTransaction, toWrite } from './effects.js';
 import { entityNameOf } from './entities.js';
+import { findListenersBefore, isBeforeCommit } from './held-flushes.js';
 import { eventListenersOf, listedSubjects, messageHandlersOf, type Listener } from './listeners.js';
 import { isTransactional, messengerState } from './messenger.js';
 import { isQueued } from './subscribers.js';
@@ -76,7 +77,8 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
   const bundleFlush = bundleFlushOf(state, key, { ref, method: fact.name ?? '' });
   if (bundleFlush !== undefined && (bundleFlush.order === 'after' || !alwaysFlushes(nodes))) {
     const isPerhaps = bundleFlush.isPerhaps === true;
-    const flush = { ...writeAs(bundleFlush.operation), ...(isPerhaps && { isPerhaps }) };
+    const listenersBefore = findListenersBefore(state, value, listenersByFunction(state).get(key) ?? []);
+    const flush = { ...writeAs(bundleFlush.operation), listenersBefore, ...(isPerhaps && { isPerhaps }) };
     return {
       entry: 'subscriber',
       nodes: bundleFlush.order === 'before' ? [body, flush] : [flush, body],
@@ -98,10 +100,10 @@ export function entryOf(state: InterpreterState, value: FunctionValue, nodes: re
     inside: [toTransaction(state, site, { body: [write, body] })],
     after: [write, body],
   };
-  const isBeforeCommit = event === 'postFlush' && fact.decorators.some(({ name }) => name.endsWith('\\BeforeCommit'));
+  const isHeld = event === 'postFlush' && isBeforeCommit(fact);
   return {
     entry: 'subscriber',
-    nodes: around[isBeforeCommit ? 'inside' : (LIFECYCLE.get(event) ?? 'after')],
+    nodes: around[isHeld ? 'inside' : (LIFECYCLE.get(event) ?? 'after')],
     isAlways: true,
   };
 }

@@ -17,26 +17,29 @@ import { siteOf, toTransaction } from './effects.js';
 import { openEnvelopes, wrap } from './envelopes.js';
 import { messageClassesOf } from './routing.js';
 
-/** The crash protection that each `quiet()` call declares. Keyed by start position, which a chained `->dualPublish(…)` shares. */
-const protectionsOf = modelState(() => new Map<string, Protection>());
+/** What each `scope()` call declares. Keyed by start position, which a chained `->dualPublish(…)` shares. */
+const optionsOf = modelState(() => new Map<string, { readonly protection: Protection; readonly joinsHook: boolean }>());
 
 function startOf(frame: Frame, call: Call): string {
   const { file, start } = siteOf(frame, call).span;
   return `${file}:${start}`;
 }
 
-/** Evaluates `$outbox->quiet()`: records the declared protection, and returns the outbox, since the result has the same scope methods. */
+/** Evaluates `$outbox->scope()`: records the declared protection, and returns the outbox, since the result has the same scope methods. */
 export function openQuietScope(state: InterpreterState, frame: Frame, outbox: Value, call: Call): Value {
   const declared = (['gap', 'last-write'] as const).find((name) =>
     call.args.some((each) => each.kind === 'string' && each.value === name),
   );
-  protectionsOf(state).set(startOf(frame, call), declared ?? 'all-writes');
+  const joinsHook = call.fact.argumentNames?.includes('$flush') === true;
+  optionsOf(state).set(startOf(frame, call), { protection: declared ?? 'all-writes', joinsHook });
   return outbox;
 }
 
 /** Evaluates a call on the generated `Outbox` or `Inbox`. Null for an unknown method. `stage: null`: an outer scope sets the stage. */
 export function callGenerated(state: InterpreterState, frame: Frame, call: Call): Value | null {
   const [first = UNKNOWN, second = UNKNOWN, third = UNKNOWN] = call.args;
+  const options = optionsOf(state).get(startOf(frame, call));
+  const joinsHook = options?.joinsHook === true;
   switch (call.method) {
     case 'store':
       return store(state, frame, call);
@@ -44,7 +47,7 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
     case 'storeOnly': {
       const classes = phpArrayElements([first]).flatMap((each) => (each.kind === 'string' ? each.value : []));
       const stage = call.method === 'storeOnly' ? 'outbox-only' : 'dual-publish';
-      const capture: Capture = { stage, classes, protection: protectionsOf(state).get(startOf(frame, call)) };
+      const capture: Capture = { stage, classes, protection: options?.protection, joinsHook };
       return runScope(state, frame, { work: second, capture, before: [] }, call);
     }
     case 'handleOnce': {
@@ -58,7 +61,7 @@ export function callGenerated(state: InterpreterState, frame: Frame, call: Call)
       return runScope(
         state,
         frame,
-        { work: first, capture: { stage: null, classes: [], joinsDeferred: true }, before: [] },
+        { work: first, capture: { stage: null, classes: [], joinsDeferred: true, joinsHook }, before: [] },
         call,
       );
     case 'commitSoFar': {

@@ -52,7 +52,7 @@ function findListeners(
 }
 
 /** Returns the numeric priority. The text may be a constant with an offset, as in `…::POST_WRITE -1`; a constant of an unknown package counts as 0. */
-function priorityOf({ attributes }: Listener): number {
+export function priorityOf({ attributes }: Listener): number {
   const terms = (attributes['priority'] ?? '').split(' ');
   return terms.reduce((sum, term) => sum + (findApiPriority(term) ?? (Number(term) || 0)), 0);
 }

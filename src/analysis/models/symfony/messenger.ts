@@ -208,6 +208,7 @@ function send(
     messageClasses: classes.map(({ name, ancestors }) => ({ name, ancestors: [...ancestors.keys()] })),
     route: { ...NO_ROUTE, client: bus },
     event: envelope.event,
+    flushes: call.method === 'dispatch' && isTransactional(dispatch.settings, bus),
     joins: transport === 'same-database' ? { kind: 'connection' } : undefined,
   });
 }

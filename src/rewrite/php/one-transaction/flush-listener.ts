@@ -10,10 +10,10 @@ import { fieldOf } from '../../../frontends/php/syntax.js';
 import { delayQuestion } from '../../engine/questions/calls.js';
 import { toDeadlockQuestion } from '../../engine/questions/concurrency.js';
 import { SENT_AFTER_CALLERS_TRANSACTION } from '../shared/capture/scope.js';
+import { markBeforeCommit } from '../shared/edits/before-commit.js';
 import { ask, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
 import { requireGenerated } from '../shared/rules/runtime.js';
 import type { Imports } from '../shared/source/imports.js';
-import { indentAt, insert, startsLine } from '../shared/source/layout.js';
 import { bodyOf, contains, describe, nameOf, type Located } from '../shared/source/nodes.js';
 import { toRegion } from '../shared/source/region.js';
 import { isLockingRead } from '../shared/trace/row-changes.js';
@@ -104,6 +104,5 @@ export function markListener(plan: Plan, { file, node }: Located, imports: Impor
       `'${plan.subject.name}' (${file.path}) listens to 'postFlush'. Give the method that name, and run this again.`,
     );
   else requireGenerated(plan, 'Doctrine/FlushTransaction.php');
-  const gap = startsLine(file.text, node.start) ? `\n${indentAt(file.text, node.start)}` : ' ';
-  return insert(file, node.start, `#[${imports.nameFor(plan.code.generatedClass('BeforeCommit'))}]${gap}`);
+  return markBeforeCommit(plan.code, { file, node }, imports);
 }

@@ -103,7 +103,8 @@ export function repeats({ publish, earlier }: Pairing): boolean {
 
 /** Whether one run of a statement can write and then reach a barrier, so that a commit before it does not help. */
 function isHeldWithin(statement: PhpNode, write: TraceStep, barrier: TraceStep): boolean {
-  if (!contains(statement, rootOf(write).node)) return false;
+  // A bundle's flush precedes the first statement of its hook.
+  if (write.index < 0 || !contains(statement, rootOf(write).node)) return false;
   const isRepeatedWithin = loopsAround(write).some((loop) => contains(statement, rootOf(loop).node));
   return write.index < barrier.index || isRepeatedWithin;
 }

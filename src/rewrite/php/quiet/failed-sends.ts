@@ -1,5 +1,5 @@
 /**
- * Chooses what a failed send leads to, as an option of `quiet()`. With `recover`, the request succeeds and recovery
+ * Chooses what a failed send leads to, as an option of the scope. With `recover`, the request succeeds and recovery
  * sends the event later. With `withdraw`, the code gets the error and the stored row is deleted. That is needed where
  * the code uses the send's result, or reacts to its error: `catch (\Throwable) { $this->cancel($order); }`.
  */
@@ -12,7 +12,7 @@ import { describe, type Located } from '../shared/source/nodes.js';
 import type { PhpCode } from '../shared/trace/code.js';
 
 export interface SendOutcome {
-  /** The option of `quiet()`. */
+  /** The scope's option. `recover` is the default of `scope()`. */
   readonly option: 'recover' | 'withdraw';
   /** Of `withdraw`, why the code has to get the error. */
   readonly cause?: string;

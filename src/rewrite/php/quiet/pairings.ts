@@ -2,8 +2,9 @@
  * Finds for each publish the writes that it announces, and the statements that its quiet scope goes around. The scope
  * holds its last write uncommitted until the message is stored.
  */
-import type { Finding } from '../../../core/finding.js';
+import type { Finding, Write } from '../../../core/finding.js';
 import type { PhpNode } from '../../../frontends/php/syntax.js';
+import { hasStamp } from '../shared/rules/deferred-handlers.js';
 import { alwaysFollows } from '../shared/rules/flushes.js';
 import { isToOwnDatabase } from '../shared/rules/own-database.js';
 import type { ScopePlan } from '../shared/rules/plan-state.js';
@@ -22,6 +23,7 @@ import { calleesOf } from '../shared/trace/callees.js';
 import { anchorOf, publishAnchors, withOwnTransactions } from '../shared/trace/regions.js';
 import {
   catchAround,
+  feedsPublish,
   finallyAround,
   isSameUnit,
   levelsOf,
@@ -142,7 +144,13 @@ function positionOf(plan: ScopePlan, pairing: Omit<Pairing, 'position'>): Positi
   const usual = isInside ? 'inside' : 'behind';
   const [next] = later;
   if (next === undefined) return usual;
-  const followsWrite = findings.some(({ writes }) => writes.some(({ order }) => order === 'committed'));
+  // The stamp would postpone the flush of the message's own bus too, until the scope has ended.
+  if (next.node === publish.node && hasStamp(publish)) return 'between';
+  // Messenger sends a postponed message after the handler, so the scan finds even a later write committed by then.
+  const committed = findings.flatMap(({ writes }) => writes).filter(({ order }) => order === 'committed');
+  const isLater = ({ path, span }: Write): boolean => (path[0]?.span ?? span).start >= rootOf(publish).node.end;
+  const isPostponed = levelsOf(publish).some(hasStamp) && committed.some(isLater);
+  const followsWrite = committed.some((write) => !isPostponed || !isLater(write));
   const mayWriteFirst = (step: TraceStep): boolean =>
     step.index < next.index && leadsTo(publish, step) && isUnresolved(plan, step);
   // A notice is sent in its place, and would overtake an earlier message that waits.
@@ -158,21 +166,9 @@ function positionOf(plan: ScopePlan, pairing: Omit<Pairing, 'position'>): Positi
   // A change that is still unflushed at the publish may be what the message is about.
   const isPersisted = steps.some(
     (step) =>
-      step.kind === 'change' &&
-      step.index > lastFlush &&
-      leadsTo(step, publish) &&
-      (step.frame.caller === null || !feedsPublish(step, publish)),
+      step.kind === 'change' && step.index > lastFlush && leadsTo(step, publish) && !feedsPublish(step, publish),
   );
   return isPersisted && later.some(({ kind }) => kind === 'flush') ? 'between' : usual;
-}
-
-/**
- * Whether a change only fetches the messages, as in `foreach ($order->releaseEvents() as $e) $bus->dispatch($e);`. Such
- * an entity changes only in memory.
- */
-function feedsPublish(change: TraceStep, publish: TraceStep): boolean {
-  const [root, call] = [rootOf(change).node, rootOf(publish).node];
-  return contains(call, root) || (root.parent?.type === 'foreach_statement' && contains(root.parent, call));
 }
 
 /** Returns the statement of a function before which a commit would precede a step. */

@@ -1,6 +1,6 @@
 /**
  * The default rewrite to dual-publish in PHP. Unless the process dies, the handler does what it did before. A quiet
- * scope, `$this->outbox->quiet()->dualPublish([Placed::class], function () { … })`, holds the last write uncommitted
+ * scope, `$this->outbox->scope()->dualPublish([Placed::class], function () { … })`, holds the last write uncommitted
  * until the message is stored beside it. It stores the messages of the listed classes. A barrier between the last write
  * and the publish leaves a gap.
  */
@@ -37,14 +37,14 @@ import {
 import { Injector } from '../shared/edits/injection.js';
 import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction } from '../shared/rules/callers.js';
 import { checkConnection } from '../shared/rules/connection.js';
-import { checkDeferredHandlers } from '../shared/rules/deferred-handlers.js';
+import { checkDeferredHandlers, hasStamp } from '../shared/rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../shared/rules/late-flushes.js';
 import { needsOnlyTransaction, QUIET_OWN_DATABASE } from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
-import { requireQuietScope } from '../shared/rules/runtime.js';
+import { hasScopeDefaults, requireQuietScope } from '../shared/rules/runtime.js';
 import { checkClosures, checkLaterChange, checkResult } from '../shared/rules/sends.js';
 import { checkGeneratedCode } from '../shared/rules/service.js';
-import { checkMovable, planCaptures, wrapRegion, type Wrapper } from '../shared/source/closure.js';
+import { checkMovable, planCaptures, wrapRegion } from '../shared/source/closure.js';
 import { Imports } from '../shared/source/imports.js';
 import { bodyOf, contains, describe, spanOf, type Located } from '../shared/source/nodes.js';
 import { classAround } from '../shared/source/project.js';
@@ -52,16 +52,19 @@ import { referenceTakers } from '../shared/source/references.js';
 import { toRegion } from '../shared/source/region.js';
 import { messageClass } from '../shared/trace/message-class.js';
 import { anchorOf, hasOuterTransaction, isInInbox } from '../shared/trace/regions.js';
+import { isOnFlushingBus } from '../shared/trace/routing.js';
 import { levelsOf, publishesAmong, rootOf, type TraceStep } from '../shared/trace/steps.js';
 import { surveyFrom } from '../shared/trace/traces.js';
 import { findBarriers } from './barriers.js';
 import { isIn, planCommits, type Commits } from './commits.js';
-import { chooseOutcome, type SendOutcome } from './failed-sends.js';
-import { checkFailureNotice } from './failure-notices.js';
+import { chooseOutcome } from './failed-sends.js';
+import { checkFailureNotice, explainLoss } from './failure-notices.js';
 import { askAboutGap, describeLimit, listDeclarable, refuseUseless } from './gaps.js';
+import { checkHookProtection, describeHook, findHook, prepareHook, withHeldFlush } from './hooks.js';
 import { findProtections, findWeakest, listLastWrites, type MessageProtection } from './protection.js';
 import { planPublishFirst } from './publish-first.js';
 import { findQuietRegions, findPairings, sendsInPlace, withClearPositions, type Pairing } from './pairings.js';
+import { renderScopeCall, type ScopeOptions } from './scope-call.js';
 
 /**
  * Puts quiet scopes around the last writes and the publishes of a handler. It traces the handler, chooses the regions
@@ -81,17 +84,22 @@ export function planQuietly(
   if (whole === null) return refuseAsScattered(plan, findings);
   const calls = findStoredCalls(whole);
   // The plan of the whole handler, in which each stored call of a publisher counts as one publish.
-  const survey = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
+  const traced = { ...whole, steps: withoutPortSteps(whole.steps, calls) };
+  const hook = findHook(traced, handler);
+  const survey = hook?.side === 'last' ? withHeldFlush(traced, hook) : traced;
 
   // Choose the statements that each scope wraps.
-  const found = findPairings(survey, handler);
+  const found = findPairings(survey, handler).map((each): Pairing =>
+    hook?.side === 'next' ? { ...each, position: 'ahead' } : each,
+  );
   const publishes = found.map(({ publish }) => publish);
   const barriers = findBarriers(survey, publishes);
-  const regions = findQuietRegions(survey, handler, { pairings: found, barriers });
+  const regions =
+    hook?.side === 'last' ? [survey.region] : findQuietRegions(survey, handler, { pairings: found, barriers });
   if (regions === null) return refuseAsScattered(plan, findings);
   const pairings = withClearPositions(survey, { pairings: found, barriers }, regions);
-  checkFlushingCallers(plan, handler);
-  if (!survey.isAlwaysInTransaction) checkFlushAfterScope(plan, handler);
+  if (hook === undefined) checkFlushingCallers(plan, handler);
+  if (hook === undefined && !survey.isAlwaysInTransaction) checkFlushAfterScope(plan, handler);
 
   const injector = new Injector(plan, handler);
   const imports = new Imports(handler.file, handler.node.start);
@@ -103,6 +111,7 @@ export function planQuietly(
   const commits = planned.map((each) => each.commits);
   const protections = withUntracedWrites(survey, handler, findProtections(survey, commits, barriers));
   const { protection, places } = findWeakest(protections);
+  if (hook !== undefined) checkHookProtection(hook, { protection, places });
   const asksAboutGap = protection === 'gap' && method === 'dualPublish';
   const gapId = idOf(plan, 'gap');
   const answer = verdict.answerTo(gapId);
@@ -116,6 +125,7 @@ export function planQuietly(
   if (answer === PUBLISH_FIRST && move !== null && typeof move !== 'string') return toMoveResult(gapId, move);
 
   // Check each scope, and write its edits.
+  const hasDefaults = hasScopeDefaults(plan);
   const scopes = planned.map(({ region, captures, commits: own }) => {
     const scope = checkQuietScope(survey, handler, own, { ...calls, method, steps: whole.steps });
     const points = own.statements.map((statement) => ({ statement, side: 'before' as const }));
@@ -123,7 +133,11 @@ export function planQuietly(
     const stated = inScope.length === 0 ? protection : findWeakest(inScope).protection;
     const edits = [
       ...wrapRegion(region, captures, [
-        renderWrapper({ ...scope, protection: stated }, method, injector.use('Outbox'), imports),
+        renderScopeCall(
+          { ...scope, protection: stated, flush: hook?.side, method, hasDefaults },
+          injector.use('Outbox'),
+          imports,
+        ),
       ]),
       ...insertCommits(region, points, injector),
       ...scope.portCalls.flatMap((call) => rewritePortCall(call, injector.use('Outbox'), imports)),
@@ -133,6 +147,7 @@ export function planQuietly(
   const home = { name: classAround(handler)?.name, injector, imports };
   const edits: readonly Edit[] = [
     ...injector.edits(imports),
+    ...(hook === undefined ? [] : prepareHook(survey, handler, hook, imports)),
     ...scopes.flatMap((scope) => scope.edits),
     ...rewriteClientCalls(plan, calls.clientCalls, home),
   ];
@@ -143,7 +158,8 @@ export function planQuietly(
   if (question !== null) adviseAnswers(verdict, question);
   if (verdict.reasons.length === 0) checkGeneratedCode(plan, 'outbox');
   const feature = scopes.some(({ outcome }) => outcome !== undefined) ? 'oneOutcome' : 'quietScope';
-  if (verdict.reasons.length === 0) requireQuietScope(plan, feature);
+  const isCurrent = hasDefaults || needsCurrentRuntime(survey, pairings);
+  if (verdict.reasons.length === 0) requireQuietScope(plan, isCurrent ? 'phpScope' : feature);
   let result: CodemodResult;
   if (isBlocked(plan)) result = blocked(plan, renderSnippet(findings));
   else
@@ -151,10 +167,26 @@ export function planQuietly(
       ...(asksAboutGap ? describeLimit(scopes, protections) : []),
       ...describeBetterProtected(protections, protection),
       ...new Set(scopes.flatMap(({ outcome }) => outcome?.note ?? [])),
-      ...describeChange(survey, pairings),
+      ...(hook === undefined ? [] : describeHook(survey, hook)),
+      ...describeChange(survey, hook?.side === 'next' ? [] : pairings),
     ]);
-  const place = protection === 'gap' ? places[0] && describe(places[0]) : listAlternatives(places.map(describe));
+  const place =
+    protection === 'gap'
+      ? places[0] && describe(places[0])
+      : listAlternatives(
+          places.map((step) => (step.index < 0 && hook !== undefined ? hook.flush.operation : describe(step))),
+        );
   return withProtection(result, protection, place, listByFinding(findings, protections));
+}
+
+/** An earlier runtime commits the write when a bus begins a transaction, and stores a postponed message before its flush. */
+function needsCurrentRuntime({ code, isAlwaysInTransaction }: ScopePlan, pairings: readonly Pairing[]): boolean {
+  if (isAlwaysInTransaction) return false;
+  return pairings.some(({ publish, findings, position }) =>
+    position === 'behind'
+      ? findings.some((each) => isOnFlushingBus(code, each))
+      : position !== 'inside' && hasStamp(publish),
+  );
 }
 
 /** Returns the protection of each finding by its id: the weakest among its publishes. */
@@ -226,19 +258,7 @@ function withUntracedWrites(
   );
 }
 
-interface QuietScope extends StoredCalls {
-  readonly messages: readonly string[];
-  /** Whether the messages are stored together, and sent when the scope ends. */
-  readonly isTogether: boolean;
-  /** The classes of the messages that precede their write, and wait for it. */
-  readonly afterFlush: readonly string[];
-  /** Whether a transaction may be open when the scope begins. */
-  readonly isInTransaction: boolean;
-  /** Undefined if the scope sends nothing that it stores. */
-  readonly outcome: SendOutcome | undefined;
-  /** False if no commit can go before some barrier, so that the scope holds no write. */
-  readonly holds: boolean;
-}
+type QuietScope = ScopeOptions & StoredCalls;
 
 interface HandlerCalls extends StoredCalls {
   readonly method: ScopeMethod;
@@ -294,38 +314,31 @@ function checkQuietScope(survey: ScopePlan, handler: Located, commits: Commits, 
   const afterFlush = pairings
     .filter(({ position }) => position === 'ahead')
     .flatMap((pairing) => pairing.findings.flatMap(({ publish }) => publish.messageClasses ?? messages));
+  const isInOwn = pairings.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening)));
+  const isInOther = isInOwn || (hasOuter && hasTransactionBesideBus({ ...plan, steps: survey.steps }, handler));
+  // The rollback of a transaction that the analysis has missed would drop a message that reports a failure.
+  const mayReportFailure = !hasOuter && taken.some((step) => explainLoss(survey.steps, step, true) !== null);
   return {
     ...own,
     messages,
+    isAllAhead:
+      pairings.every(({ position }) => position === 'ahead') && publishesAmong(plan.steps).length === pairings.length,
+    followsBus: messages.length === 0 || (!isInOther && !mayReportFailure),
     isTogether: commits.isTogether,
     afterFlush: [...new Set(afterFlush)],
-    isInTransaction:
-      hasOuter || pairings.some(({ publish }) => publish.transactions.some((opening) => !isIn(region, opening))),
+    isInTransaction: hasOuter || isInOwn,
     outcome: calls.method === 'dualPublish' && messages.length > 0 ? chooseOutcome(code, ways) : undefined,
     holds: commits.obstacle === undefined,
   };
 }
 
-/**
- * Returns the text around the scope's closure, such as `$this->outbox->quiet(recover: true)->dualPublish([A::class], `.
- */
-function renderWrapper(
-  scope: QuietScope & { readonly protection: Protection },
-  method: ScopeMethod,
-  outbox: string,
-  imports: Imports,
-): Wrapper {
-  const listOf = (names: readonly string[]): string =>
-    `[${names.map((name) => `${imports.nameFor(name)}::class`).join(', ')}]`;
-  const options: string[] = [];
-  if (scope.isTogether) options.push('together: true');
-  if (scope.afterFlush.length > 0) options.push(`afterFlush: ${listOf(scope.afterFlush)}`);
-  if (scope.isInTransaction) options.push('inTransaction: true');
-  if (scope.outcome !== undefined) options.push(`${scope.outcome.option}: true`);
-  if (!scope.holds) options.push('hold: false');
-  if (scope.protection !== 'all-writes') options.push(`protection: '${scope.protection}'`);
-  const call = scope.messages.length === 0 ? 'transactional(' : `${method}(${listOf(scope.messages)}, `;
-  return { open: `${outbox}->quiet(${options.join(', ')})->${call}`, close: ')' };
+/** Whether a caller or a flush, and not only a bus's middleware, may have a transaction open. */
+function hasTransactionBesideBus(plan: ScopePlan, handler: Located): boolean {
+  return (
+    plan.findings.some(({ writes }) => writes.some(({ receiver }) => receiver === null)) ||
+    findOuterTransactions(plan).some(({ style }) => style !== 'ambient') ||
+    hasCallerWithTransaction(plan.code, handler, false)
+  );
 }
 
 /** Returns the notes that tell the user what behaves differently after the rewrite. */

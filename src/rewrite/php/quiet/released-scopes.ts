@@ -12,8 +12,7 @@ import { blocked, isBlocked } from '../shared/capture/scope.js';
 import type { Plan } from '../shared/rules/plan-state.js';
 import { requireQuietScope, sendsStoredMessages } from '../shared/rules/runtime.js';
 import { insert } from '../shared/source/layout.js';
-import { argumentsOf, contains, type Located } from '../shared/source/nodes.js';
-import { isQuietScope } from '../shared/trace/actions.js';
+import { argumentsOf, contains, nameOf, type Located } from '../shared/source/nodes.js';
 import { PhpCode } from '../shared/trace/code.js';
 import { findOutboxCalls } from '../shared/trace/regions.js';
 import { chooseOutcome } from './failed-sends.js';
@@ -28,7 +27,7 @@ export function findPhpScopesWithoutOutcome(findings: HandlerFindings, context: 
   if (handler === null) return [];
   return findOutboxCalls(handler, /^dualPublish$/)
     .map((node) => ({ file: handler.file, node }))
-    .filter(isQuietScope)
+    .filter(({ file, node }) => nameOf(file, fieldOf(node, 'object') ?? node) === 'quiet')
     .filter(({ file, node }) => !/\b(?:recover|withdraw)\s*:/.test(sourceOf(file, fieldOf(node, 'object'))));
 }
 

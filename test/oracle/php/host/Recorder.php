@@ -7,6 +7,7 @@ namespace Oracle;
 use App\Outbox\EventIdStamp;
 use Doctrine\DBAL\Connection;
 use Doctrine\DBAL\DriverManager;
+use Symfony\Bridge\Doctrine\Messenger\DoctrineTransactionMiddleware;
 use Symfony\Component\Messenger\Envelope;
 use Symfony\Component\Messenger\Exception\TransportException;
 use Symfony\Component\Messenger\Stamp\BusNameStamp;
@@ -123,7 +124,7 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
                 'delayMinutes' => (int) round(($envelope->last(DelayStamp::class)?->getDelay() ?? 0) / 60000),
             ],
             'id' => $envelope->last(EventIdStamp::class)?->getEventId(),
-            'isInTransaction' => $this->connection->isTransactionActive(),
+            'isInTransaction' => $this->connection->getTransactionNestingLevel() > self::countOwnTransactions($message),
             'isRolledBack' => false,
             'meetsFailedWrite' => false,
             'followsFailure' => $this->isAborted,
@@ -132,6 +133,15 @@ final class Recorder implements TransportFactoryInterface, TransportInterface
         ];
 
         return $isRefused ? throw new TransportException('The broker is down.') : $envelope;
+    }
+
+    /** The transaction that its own bus begins for a message is no reason to send it later, or not at all. */
+    private static function countOwnTransactions(object $message): int
+    {
+        $isOwn = static fn (array $frame): bool => DoctrineTransactionMiddleware::class === ($frame['class'] ?? '')
+            && $frame['args'][1]->getMessage() === $message;
+
+        return count(array_filter(debug_backtrace(), $isOwn));
     }
 
     public function httpClient(): HttpClientInterface

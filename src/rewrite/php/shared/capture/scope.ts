@@ -190,7 +190,7 @@ export function insertCommits(
 }
 
 const PORT_SNIPPET = `// A scope does not see a call of a broker's client. Move that into a service, and give it a PortRoute and its message a Route.
-$this->outbox->quiet(recover: true)->dualPublish([YourMessage::class], function (): void {
+$this->outbox->scope()->dualPublish([YourMessage::class], function (): void {
     // The writes, with their flush.
     $this->outbox->publishThrough(YourPublisher::class, 'publish', [new YourMessage()]);
 });`;
@@ -210,7 +210,7 @@ export function renderSnippet(findings: HandlerFindings): string {
     [...new Set(all.map(({ file, line }) => `${file}:${line}`))].slice(0, 4).join(', ');
   return [
     '// Inject the generated OutboxInterface, and add a class to its Routes folder for each message.',
-    `$this->outbox->quiet(recover: true)->dualPublish([${list}], function (): void {`,
+    `$this->outbox->scope()->dualPublish([${list}], function (): void {`,
     `    // The writes, with their flush: ${places(findings.flatMap(({ writes }) => writes))}`,
     `    // The dispatch: ${places(findings.map(({ publish }) => publish))}`,
     '});',

@@ -94,23 +94,29 @@ function findPlainFlush(
   return null;
 }
 
-/** Whether a known caller, or a bus on the way from it, runs a function in a transaction. */
-export function hasCallerWithTransaction(code: PhpCode, fn: Located, seen = new Set<PhpNode>()): boolean {
+/** Whether a known caller, or with `countsBuses` a bus on the way from it, runs a function in a transaction. */
+export function hasCallerWithTransaction(
+  code: PhpCode,
+  fn: Located,
+  countsBuses = true,
+  seen = new Set<PhpNode>(),
+): boolean {
   if (seen.has(fn.node)) return false;
   seen.add(fn.node);
   return callsOf(code, fn).some((call) => {
     const site = code.project.locate(call.span);
     if (site === null) return false;
     const isQuiet = ancestorsOf(site.node).some((node) => isQuietScope({ file: site.file, node }));
-    if (isInTransaction(site, call) && !isQuiet) return true;
+    if ((countsBuses ? isInTransaction(site, call) : isInOwnTransaction(site)) && !isQuiet) return true;
     const caller = methodAround(site);
-    return caller !== undefined && hasCallerWithTransaction(code, caller, seen);
+    return caller !== undefined && hasCallerWithTransaction(code, caller, countsBuses, seen);
   });
 }
 
-function isInTransaction({ file, node }: Located, { deliveries, effects }: ResolvedCall): boolean {
-  return (
-    (deliveries !== undefined && effects.transaction) ||
-    ancestorsOf(node).some((each) => isCall(each) && RUNS_TRANSACTION.test(nameOf(file, each)))
-  );
+function isInTransaction(site: Located, { deliveries, effects }: ResolvedCall): boolean {
+  return (deliveries !== undefined && effects.transaction) || isInOwnTransaction(site);
+}
+
+function isInOwnTransaction({ file, node }: Located): boolean {
+  return ancestorsOf(node).some((each) => isCall(each) && RUNS_TRANSACTION.test(nameOf(file, each)));
 }

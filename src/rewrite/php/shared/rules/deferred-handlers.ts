@@ -28,7 +28,7 @@ export function checkDeferredHandlers({ code, region, findings, verdict }: Scope
 }
 
 /** Whether a dispatch has the stamp, in its arguments or in a variable that it is given. */
-function hasStamp({ file, node }: Located): boolean {
+export function hasStamp({ file, node }: Located): boolean {
   const variables = argumentValues(node).filter(({ type }) => type === 'variable_name');
   return [node, ...variables.flatMap((each) => assignedValues({ file, node: each }))].some((each) =>
     sourceOf(file, each).includes('DispatchAfterCurrentBusStamp'),

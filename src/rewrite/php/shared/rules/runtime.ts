@@ -33,6 +33,12 @@ function findImplementationWithout(
   });
 }
 
+/** Whether the outbox has `scope()`, which needs fewer options than `quiet()`. */
+export function hasScopeDefaults(plan: Plan): boolean {
+  const { workspace, service } = plan.code.context;
+  return findImplementationWithout(plan, 'scope') === undefined && supports(workspace, service, 'phpScope');
+}
+
 export function hasAfterCommit(plan: Plan): boolean {
   const { workspace, service } = plan.code.context;
   return findImplementationWithout(plan, 'afterCommit') === undefined && supports(workspace, service, 'phpAfterCommit');
@@ -55,9 +61,10 @@ export function sendsStoredMessages({ workspace, service }: CodemodContext): boo
  * Refuses generated code whose quiet scope is missing, or lacks a feature. PHP throws over an option that it does not
  * know.
  */
-export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcome'): void {
+export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcome' | 'phpScope'): void {
   const { workspace, service } = plan.code.context;
-  const lacking = findImplementationWithout(plan, 'quiet');
+  const method = feature === 'phpScope' ? 'scope' : 'quiet';
+  const lacking = findImplementationWithout(plan, method);
   if (!supports(workspace, service, feature) || (lacking !== undefined && plan.code.isGenerated(lacking)))
     plan.verdict.refuse(
       'no-outbox',
@@ -66,7 +73,7 @@ export function requireQuietScope(plan: Plan, feature: 'quietScope' | 'oneOutcom
   else if (lacking !== undefined)
     plan.verdict.refuse(
       'no-outbox',
-      `'${lacking}' implements 'OutboxInterface' without the method 'quiet', which this rewrite calls. Add it, and run this again.`,
+      `'${lacking}' implements 'OutboxInterface' without the method '${method}', which this rewrite calls. Add it, and run this again.`,
     );
 }
 

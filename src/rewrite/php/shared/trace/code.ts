@@ -1,6 +1,6 @@
 /** The tracer's and the rules' view of one service: its parsed PHP, its Symfony settings and its resolved calls. */
 import type { Analysis } from '../../../../analysis/analysis.js';
-import { isMail, isStorable, otherPublishes, type ResolvedCall } from '../../../../core/finding.js';
+import { isMail, isStorable, otherPublishes, type Finding, type ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
 import { getOrMake, oncePerObject, oncePerText } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
@@ -28,6 +28,7 @@ const sharedBy = oncePerObject((analysis: Analysis) => {
       (file) => new Map(byFile.get(file)?.map((call) => [`${call.span.start}:${call.span.end}`, call])),
     ),
     publishes: new Set([...publishes, ...unpaired].map(({ span }) => spanKey(span))),
+    findings: groupBy(findings, ({ publish }) => spanKey(publish.span)),
     messages: new Set(publishes.flatMap(({ messageClasses = [] }) => messageClasses)),
     services: new Map<string, { readonly project: PhpProject; readonly settings: SymfonySettings }>(),
   };
@@ -63,6 +64,11 @@ export class PhpCode {
   /** Whether a call may hand a message to a broker. */
   isPublish(call: Located): boolean {
     return sharedBy(this.context.analysis).publishes.has(spanKey(spanOf(call)));
+  }
+
+  /** Returns the findings whose publish is this call. */
+  findingsAt(call: Located): readonly Finding[] {
+    return sharedBy(this.context.analysis).findings.get(spanKey(spanOf(call))) ?? [];
   }
 
   /** Whether some finding publishes messages of this class. */

@@ -1,4 +1,5 @@
 /** Reads Messenger's configuration: the transports that a message goes to, and the middleware of a bus. */
+import type { Finding } from '../../../../core/finding.js';
 import { DEFAULT_STAMPS_PROVIDER } from '../../../../ir/php.js';
 import type { MessengerTransport } from '../../../../ir/symfony-settings.js';
 import type { PhpCode } from './code.js';
@@ -26,7 +27,16 @@ export function isAlsoSynchronous(code: PhpCode, message: string): boolean {
 }
 
 export function hasTransactionMiddleware({ settings }: PhpCode, bus: string): boolean {
-  return settings.messenger.buses.get(bus)?.some((name) => name.endsWith('doctrine_transaction')) ?? false;
+  return (
+    settings.messenger.buses
+      .get(bus)
+      ?.some((name) => /(?:doctrine_transaction|\\DoctrineTransactionMiddleware)$/.test(name)) ?? false
+  );
+}
+
+/** Whether the bus of a publish begins a transaction for it, and flushes after the send. */
+export function isOnFlushingBus(code: PhpCode, { publish }: Finding): boolean {
+  return publish.bus === 'messenger' && hasTransactionMiddleware(code, publish.route.client ?? '');
 }
 
 /** Whether a bus runs middleware that the relay, which sends straight to the transport, would go past. */

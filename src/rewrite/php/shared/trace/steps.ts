@@ -217,3 +217,13 @@ export function finallyAround(step: Level): Level | undefined {
 export function catchAround(step: Level): Level | undefined {
   return clausesAround(step).find(({ node }) => node.type === 'catch_clause');
 }
+
+/**
+ * Whether a change only fetches the messages, as in `foreach ($order->releaseEvents() as $e) $bus->dispatch($e);`. Such
+ * an entity changes only in memory.
+ */
+export function feedsPublish(change: TraceStep, publish: Level): boolean {
+  const [root, call] = [rootOf(change).node, rootOf(publish).node];
+  if (change.frame.caller === null) return false;
+  return contains(call, root) || (root.parent?.type === 'foreach_statement' && contains(root.parent, call));
+}

@@ -14,8 +14,8 @@ import type { PhpCode } from './code.js';
 import { assignedProperty, mayBeManaged } from './entity-changes.js';
 import { flagsOf, isSwitchedOff } from './flags.js';
 import { messageClass } from './message-class.js';
-import { mayLeave } from './routing.js';
-import { levelsOf, rootOf, type TraceFrame, type Level, type TraceStep, type StepKind } from './steps.js';
+import { isOnFlushingBus, mayLeave } from './routing.js';
+import { feedsPublish, levelsOf, rootOf, type TraceFrame, type Level, type TraceStep, type StepKind } from './steps.js';
 
 /** A trace enters at most this many functions, counting each once for each situation. */
 const MAXIMUM_FRAMES = 20_000;
@@ -193,7 +193,20 @@ class Tracer {
     if (!this.code.isPublish(level)) return;
     // A bus of the project also carries messages that are handled at once.
     const type = isMessenger ? messageClass(this.code, level, 0) : null;
-    if (type === null || mayLeave(this.code, type)) this.add('publish', site);
+    if (type !== null && !mayLeave(this.code, type)) return;
+    this.add('publish', site);
+    if (this.flushesAfterSend(level)) this.flush(site);
+  }
+
+  /** Whether `doctrine_transaction` has a change to write. A message for `doctrine://` commits with that anyway. */
+  private flushesAfterSend(dispatch: Level): boolean {
+    const findings = this.code
+      .findingsAt(dispatch)
+      .filter((each) => isOnFlushingBus(this.code, each) && each.publish.transport !== 'same-database');
+    if (findings.length === 0) return false;
+    if (this.unflushed !== undefined && !feedsPublish(this.unflushed, dispatch)) return true;
+    // The scan may have seen a change that the tracer has not.
+    return this.writes === 0 && findings.some(({ writes }) => writes.some(({ order }) => order === 'after'));
   }
 
   private enterAll(callees: readonly Located[], site: Site, opened: readonly Level[]): void {

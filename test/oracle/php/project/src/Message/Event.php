@@ -12,4 +12,9 @@ abstract class Event
     public function __construct(public readonly string $step, public readonly ?string $about, public readonly ?int $itemId = null)
     {
     }
+
+    public static function create(string $step, ?string $about, ?int $itemId = null): static
+    {
+        return new static($step, $about, $itemId);
+    }
 }
