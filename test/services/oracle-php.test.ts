@@ -126,7 +126,11 @@ describe.skipIf(!php.available || !postgres.available)('the PHP oracle', () => {
   });
 
   it('finds none with triggers, timeouts, broken connections, unresolved calls and open transactions', async () => {
-    const programs = [twoStatements, ...WITH_HAZARDS.map(generate).map(withHazards)];
+    const programs = [
+      twoStatements,
+      { ...twoMessages, bus: 'flushingBus' } as const,
+      ...WITH_HAZARDS.map(generate).map(withHazards),
+    ];
     const { rewrites, failures } = await runBatch({ ...setting, by: 'tool', hasOutages: true, programs });
     expect(failures).toEqual([]);
     expect(rewrites.filter(({ refusal }) => refusal === null).length).toBeGreaterThanOrEqual(2);

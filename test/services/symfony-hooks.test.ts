@@ -1,6 +1,7 @@
 // Rewrites the hooks of bundles, and looks at what a kill after each statement would leave.
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import { globSync } from 'tinyglobby';
 import { beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { outboxify } from '../cli/in-process.js';
 import { repetitions, withoutRerun } from '../repetitions.js';
@@ -16,7 +17,7 @@ const easyAdmin = (event) => ({ head: `#[${LISTENER}(${EVENTS}\\${event}::class)
 
 /** Each announces the purchase whose id is its position, counted from 1. */
 const hooks = [
-  { name: 'Before', save: '$easyAdmin', ...easyAdmin('BeforeEntityPersistedEvent') },
+  { name: 'Before', save: '$easyAdmin', ...easyAdmin('BeforeEntityPersistedEvent'), bus: 'commandBus' },
   { name: 'After', save: '$easyAdmin', ...easyAdmin('AfterEntityPersistedEvent') },
   { name: 'ApiFirst', save: '$api', ...api },
   { name: 'ApiSecond', save: '$api', ...api, message: 'Reminder' },
@@ -36,15 +37,15 @@ const hooks = [
     entity: '$event->getObject()',
     message: 'Reminder',
   },
-].map((hook, at) => ({ base: '', method: '__invoke', message: 'OrderPlaced', id: at + 1, ...hook }));
+].map((hook, at) => ({ bus: 'bus', base: '', method: '__invoke', message: 'OrderPlaced', id: at + 1, ...hook }));
 
-const render = ({ name, head, base, method, entity, message, id }) => String.raw`<?php
+const render = ({ name, head, base, method, entity, bus, message, id }) => String.raw`<?php
 namespace Acme\Shop;
 
 ${head}
 class ${name}${base}
 {
-    public function __construct(private \Symfony\Component\Messenger\MessageBusInterface $bus)
+    public function __construct(private \Symfony\Component\Messenger\MessageBusInterface $${bus})
     {
     }
 
@@ -53,7 +54,7 @@ class ${name}${base}
         if (${id} !== ${entity}->id) {
             return;
         }
-        $this->bus->dispatch(new ${`Message\\${message}`}(${id}));
+        $this->${bus}->dispatch(new ${`Message\\${message}`}(${id}));
     }
 }
 `;
@@ -137,6 +138,13 @@ describe.each([...withoutRerun('postgresql'), ...repetitions('mariadb')] as cons
       expect([await shop.rows(), shop.sent()]).toEqual([[], []]);
       await run(`$events->dispatch(new ${EVENTS}\\BeforeEntityPersistedEvent(new Purchase(1)));`);
       expect(shop.sent()).toMatchObject([{ orderId: 1 }]);
+    });
+
+    it.each(hooks.slice(0, 2))('proves $name', async ({ name, id }) => {
+      await run(`$other->executeStatement('DELETE FROM purchase'); $easyAdmin(${id});`);
+      const [scenario] = globSync(shop.file('scenario-*.php'), { absolute: true });
+      const command = ['env', `WORK_DIR=${shop.file('.')}`, php.url, 'bin/console', 'scenario', scenario];
+      expect(await shop.outboxify('prove', `${name}.__invoke`, '--', ...command)).toMatch(/(?<!not )proved/i);
     });
 
     it('only sends while scopes are off', async () => {

@@ -51,6 +51,25 @@ describe.each([...repetitions('postgresql'), ...withoutRerun('mariadb')] as cons
         expect(result).toEqual([['', 0], '1 2 3', 1]);
       });
 
+      it("keeps a message waiting across its bus's empty flush", async () => {
+        await run(`
+        $insert(1);
+        $work = fn () => [$this->commandBus->dispatch(new OrderPlaced(1)), $this->save(1)];
+        $this->attempt(fn () => $this->outbox->scope(afterFlush: true)->dualPublish([OrderPlaced::class], $work));`);
+        expect(await state()).toEqual({ purchases: [1], rows: 0, sent: [] });
+      });
+
+      it('takes a postponed message back from doctrine:// if its handler fails', async () => {
+        const result = await run(`
+        $work = fn (int $id) => $this->outbox->scope()->transactional(fn () => [$insert($id), $this->send(new Reminder($id), new DispatchAfterCurrentBusStamp())]);
+        $this->send(new Call(fn () => $work(1)));
+        $this->attempt(fn () => $this->send(new Call(fn () => [$work(2), throw new DomainException()])));
+        $queued = $other->executeStatement('DELETE FROM messenger_messages WHERE delivered_at IS NULL');
+        $other->executeStatement('DELETE FROM messenger_messages');
+        return [$seen(), $queued];`);
+        expect(result).toEqual(['1 2', 1]);
+      });
+
       it('reports a message in a later transaction, unless that writes', async () => {
         await run(`
         $quiet(fn () => [$insert(1), $db->transactional(fn () => $this->send(new OrderPlaced(1)))]);

@@ -381,7 +381,7 @@ class Outbox implements OutboxInterface
             fn(array $ids): array => $this->scopes->runAside(static fn() => $notes?->renew($ids) ?? []),
         );
         $this->scopes->noteStored($stamp, fn(array $ids): array => $this->repository->findExisting($ids));
-        if (null !== $this->rowCheck && $this->scopes->tracer->isTracing($envelope->getMessage())) {
+        if (null !== $this->rowCheck && $this->scopes->tracer->isOn()) {
             $check = $this->rowCheck->prepare($stamp->getEventId(), $envelope->getMessage(), $destination);
             $this->scopes->tracer->noteRow($stamp, $check);
         }

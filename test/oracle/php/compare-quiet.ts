@@ -188,10 +188,12 @@ export const quietRules = {
     return expected.length > 0 && [...sent, ...relayed].some(({ step }) => !known.includes(step));
   },
   'sent-twice': ({ rewritten }: Runs) => new Set(stepsOf(rewritten.sent)).size < rewritten.sent.length,
-  'other-content': ({ old, rewritten }: Runs) =>
-    deliveredBy(rewritten).some((each) =>
-      old.sent.some(({ step, content }) => step === each.step && !isDeepStrictEqual(content, each.content)),
-    ),
+  'other-content': (runs: Runs) => {
+    const { sent } = expectedOf(runs)[0] ?? runs.old;
+    return deliveredBy(runs.rewritten).some((each) =>
+      sent.some(({ step, content }) => step === each.step && !isDeepStrictEqual(content, each.content)),
+    );
+  },
   'message-without-write': ({ old, rewritten, undisturbed, protection }: Runs) =>
     deliveredBy(rewritten).some(
       (each) =>

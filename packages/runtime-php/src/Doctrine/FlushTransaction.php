@@ -90,7 +90,10 @@ final class FlushTransaction
         };
         // A flush inside a flush runs at a deeper level.
         if (!$this->isFlushing || 1 !== $this->transactions->level()) {
-            $this->outsideFlush->finish();
+            // An empty flush in a transaction may be that of `doctrine_transaction`, with the bundle's still to come.
+            if ($this->outsideFlush->hasWritten || 0 === $this->transactions->level()) {
+                $this->outsideFlush->finish();
+            }
             $notify();
 
             return;

@@ -12,7 +12,9 @@ use App\Outbox\Runtime\Scope\QuietScopes;
 use App\Outbox\Runtime\Scope\Scope;
 use App\Outbox\Runtime\Scope\Scopes;
 use Doctrine\ORM\EntityManagerInterface;
+use Psr\Log\LoggerInterface;
 use Symfony\Component\Messenger\Envelope;
+use Symfony\Component\Messenger\Stamp\TransportMessageIdStamp;
 use Symfony\Component\Messenger\Transport\Sender\SenderInterface;
 
 /** @internal stands in for Messenger's transports in a quiet scope */
@@ -31,6 +33,7 @@ final class QuietSenders
         private DeduplicationLocks $locks,
         private OutsideFlush $outsideFlush,
         private EntityManagerInterface $entityManager,
+        private ?LoggerInterface $logger = null,
     ) {
         $this->postponed = new \WeakMap();
     }
@@ -81,7 +84,15 @@ final class QuietSenders
         $insert = static function (object $message) use (&$envelope, $tracer, $traced, $sender): void {
             $envelope = $tracer->sendInTransaction($traced, self::withMessage($envelope, $message), $sender);
         };
-        $this->quietScopes->publish(QuietPublish::create($scope, [$envelope->getMessage()], $insert, null));
+        $publish = QuietPublish::create($scope, [$envelope->getMessage()], $insert, null);
+        // In a caller's transaction, the rollback takes the message back.
+        if (0 === $scope->level && isset($this->postponed[$envelope->getMessage()])) {
+            $publish->postpone = $this->postponed[$envelope->getMessage()];
+            $publish->undo = function () use (&$envelope, $sender): void {
+                $this->takeBack($envelope, $sender);
+            };
+        }
+        $this->quietScopes->publish($publish);
 
         return $envelope;
     }
@@ -89,6 +100,23 @@ final class QuietSenders
     public function isActive(): bool
     {
         return null !== $this->quietScopes->current();
+    }
+
+    /** Deletes a message from `doctrine://`. A failure must not hide the error of the handler. */
+    private function takeBack(Envelope $envelope, object $transport): void
+    {
+        $id = $envelope->last(TransportMessageIdStamp::class)?->getId();
+        try {
+            $queued = null === $id ? null : $transport->find($id);
+            if (null !== $queued) {
+                $transport->reject($queued);
+            }
+        } catch (\Throwable $error) {
+            $this->logger?->error('Could not delete the queued message {id} of a failed handler: {error}', [
+                'id' => $id,
+                'error' => SendError::describe($error),
+            ]);
+        }
     }
 
     /** @param SenderInterface[] $senders */

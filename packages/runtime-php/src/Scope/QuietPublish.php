@@ -47,10 +47,12 @@ final class QuietPublish
 
     public function waitsForFlushIn(Scope $scope): bool
     {
-        if (\is_bool($scope->quiet->afterFlush)) {
-            return $scope->quiet->afterFlush && $scope === $this->scope;
+        $isAll = true === $scope->quiet->afterFlush;
+        // No scope lists a message for `doctrine://`.
+        if ($isAll && null === $this->directSend) {
+            return true;
         }
-        foreach ($scope->quiet->afterFlush as $class) {
+        foreach ($isAll ? $scope->messageClasses : ($scope->quiet->afterFlush ?: []) as $class) {
             if ([] !== array_filter($this->messages, static fn(object $message): bool => $message instanceof $class)) {
                 return true;
             }

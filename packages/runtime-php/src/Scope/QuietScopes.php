@@ -74,13 +74,13 @@ final class QuietScopes
         $waitsForFlush = [] !== $flushing && 0 === end($flushing)->level;
         $isIdle = 0 === $this->transactions->level();
         $followsWrite = $this->scopes->held?->lastWrite->number > end($this->scopes->quiet)->writesBefore;
-        $mayPrecedeWrite = $waitsForFlush || !$followsWrite || !$publish->scope->quiet->isProtected;
-        if (null !== $publish->postpone && $isIdle && $mayPrecedeWrite) {
+        $mayPrecedeWrite = $waitsForFlush || ($isIdle && !($followsWrite && $publish->scope->quiet->isProtected));
+        if (null !== $publish->postpone && $mayPrecedeWrite) {
             $this->postponeUnstored($publish, $waitsForFlush ? end($flushing) : null);
 
             return;
         }
-        if ('next' === $publish->scope->quiet->flush && $isIdle && null === $publish->postpone) {
+        if ('next' === $publish->scope->quiet->flush && 0 === $publish->scope->level && null === $publish->postpone) {
             $later = $publish->defer(fn(array $messages) => $this->publishWithOutsideFlush($publish, $messages));
             $this->outsideFlush->awaitNext(static fn() => $later->send([]), $publish->undo);
 

@@ -14,7 +14,7 @@ final class UnflushedMessages
     /**
      * @var list<array{
      *     scope: Scope, hasWritten: \Closure, hasFailed: \Closure, release: \Closure,
-     *     undo: ?\Closure, hadWritten?: bool
+     *     isEmptyFlush: \Closure, undo: ?\Closure, hadWritten?: bool
      * }>
      */
     private array $waiting = [];
@@ -30,6 +30,7 @@ final class UnflushedMessages
             'scope' => $scope,
             'hasWritten' => static fn(): bool => $held->totalWrites > $writes,
             'hasFailed' => static fn(): bool => $held->failedWrites > $failures,
+            'isEmptyFlush' => static fn(): bool => $held->hasEmptyTransaction(),
             'release' => $release,
             'undo' => $undo,
         ];
@@ -52,6 +53,10 @@ final class UnflushedMessages
 
     public function postFlush(): void
     {
+        // `doctrine_transaction` flushes after each dispatch, also if the message's data is yet to be persisted.
+        if ([] === $this->waiting || $this->waiting[0]['isEmptyFlush']()) {
+            return;
+        }
         [$flushed, $this->waiting] = [$this->waiting, []];
         foreach ($flushed as $each) {
             $each['release']();

@@ -11,9 +11,15 @@ import { leadsTo, mustFollow } from './order.js';
 
 /** Whether a publish that precedes a write may tell of a failure instead of that write. */
 export function isNoticeBefore(steps: readonly TraceStep[], publish: TraceStep, write: TraceStep): boolean {
-  const excludesWrite = (clause: Level | undefined): boolean => clause !== undefined && !isInside(write, clause);
+  // A bus with `doctrine_transaction` flushes at any dispatch, so that flush says nothing about the message.
+  const isOfBus = write.node === publish.node;
+  const excludesWrite = (clause: Level | undefined): boolean =>
+    clause !== undefined && (isOfBus || !isInside(write, clause));
   const throwsFirst = (step: TraceStep): boolean =>
-    step.kind === 'throw' && step.index < write.index && leadsTo(publish, step) && mustFollow(publish, step);
+    step.kind === 'throw' &&
+    (isOfBus || step.index < write.index) &&
+    leadsTo(publish, step) &&
+    mustFollow(publish, step);
   return (
     leadsTo(publish, write) &&
     (excludesWrite(catchAround(publish)) || excludesWrite(finallyAround(publish)) || steps.some(throwsFirst))

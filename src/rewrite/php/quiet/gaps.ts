@@ -74,7 +74,7 @@ export function askAboutGap(
   const [flush] = between?.later ?? [];
   let text = question.text;
   if (between !== undefined && flush !== undefined)
-    text = `${describe(between.publish)} is sent before ${describe(flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
+    text = `${describe(between.publish)} is sent before ${describeFlush(between.publish, flush)}, and may be about that write or about another. If that write fails, the message has left, as today. Leave it so?`;
   // A message for `doctrine://` gains nothing from a scope that holds none of its writes.
   const gainsNothing = scopes.some(({ region, pairings, obstacle }) =>
     pairings.some(
@@ -153,7 +153,10 @@ function explainGap(
 ): [gap: string, move: string] {
   const send = describe(rootOf(publish));
   if (position === 'between' && flush !== undefined)
-    return [`${send} is sent before ${describe(flush)}.`, 'Move the publish to directly after its write.'];
+    return [
+      `${send} is sent before ${describeFlush(publish, flush)}.`,
+      'Move the publish to directly after its write.',
+    ];
   const call = places.find((step) => step !== publish);
   if (call === undefined)
     return [`${send} runs in a loop after its write has committed.`, 'Move the write into that loop.'];
@@ -161,6 +164,10 @@ function explainGap(
     `The write has to commit before ${describeWithWay(call)}.`,
     `Move ${describe(rootOf(call))} before the write, or after ${send}.`,
   ];
+}
+
+function describeFlush(publish: TraceStep, flush: TraceStep): string {
+  return flush.node === publish.node ? "the flush of its bus's 'doctrine_transaction'" : describe(flush);
 }
 
 function describeWithWay(step: TraceStep): string {

@@ -34,7 +34,9 @@ export function findHook(plan: ScopePlan, handler: Located): Hook | undefined {
   const flush = finding && findOutsideFlush(finding);
   if (finding === undefined || flush === undefined) return undefined;
   const hook: Hook = { side: flush.order === 'after' ? 'next' : 'last', finding, flush };
-  const [own] = findPairings(plan, handler).flatMap(({ earlier, later }) => [...earlier, ...later]);
+  const pairings = findPairings(plan, handler);
+  const isOfBus = ({ node }: TraceStep): boolean => pairings.some(({ publish }) => publish.node === node);
+  const own = pairings.flatMap(({ earlier, later }) => [...earlier, ...later]).find((write) => !isOfBus(write));
   if (hook.side === 'next' && own !== undefined) refuseHook(hook, `the message may be about ${describe(own)} instead`);
   return hook;
 }

@@ -97,8 +97,10 @@ export function sendsInPlace(plan: ScopePlan, { publish, position }: Pairing): b
 /** Returns the writes after a publish, up to the first flush that always runs. */
 function findLaterWrites(writes: readonly TraceStep[], publish: TraceStep): readonly TraceStep[] {
   const all = writes.filter((write) => leadsTo(publish, write));
-  const last = all.findIndex((write) => write.kind === 'flush' && alwaysFollows(write, publish));
-  return last === -1 ? all : all.slice(0, last + 1);
+  // A stamp may postpone the flush of the message's own bus, so the next one counts too.
+  const isPostponed = (write: TraceStep): boolean => write.node === publish.node && hasStamp(publish);
+  const last = all.findIndex((write) => write.kind === 'flush' && !isPostponed(write) && alwaysFollows(write, publish));
+  return last === -1 ? all : all.slice(0, last + 1).filter((write) => !isPostponed(write));
 }
 
 /**

@@ -39,7 +39,12 @@ import { checkFlushingCallers, findOuterTransactions, hasCallerWithTransaction }
 import { checkConnection } from '../shared/rules/connection.js';
 import { checkDeferredHandlers, hasStamp } from '../shared/rules/deferred-handlers.js';
 import { checkFlushAfterScope } from '../shared/rules/late-flushes.js';
-import { needsOnlyTransaction, QUIET_OWN_DATABASE } from '../shared/rules/own-database.js';
+import {
+  hasDeferredDispatch,
+  needsOnlyTransaction,
+  QUEUED_EARLIER,
+  QUIET_OWN_DATABASE,
+} from '../shared/rules/own-database.js';
 import { describeSubject, idOf, type Plan, type ScopePlan } from '../shared/rules/plan-state.js';
 import { hasScopeDefaults, requireQuietScope } from '../shared/rules/runtime.js';
 import { checkClosures, checkLaterChange, checkResult } from '../shared/rules/sends.js';
@@ -344,7 +349,8 @@ function hasTransactionBesideBus(plan: ScopePlan, handler: Located): boolean {
 /** Returns the notes that tell the user what behaves differently after the rewrite. */
 function describeChange(plan: ScopePlan, pairings: readonly Pairing[]): readonly string[] {
   const { findings } = plan;
-  if (findings.every(needsOnlyTransaction)) return [QUIET_OWN_DATABASE];
+  if (findings.every(needsOnlyTransaction))
+    return [QUIET_OWN_DATABASE, ...(hasDeferredDispatch(plan) && !plan.isAlwaysInTransaction ? [QUEUED_EARLIER] : [])];
   const outer = findOuterTransactions(plan);
   // A write without a receiver is a hook, such as a listener's flush. Only the commit of a middleware (`ambient`) is
   // followed at once by the end of a dispatch, which sends the messages. After any other they wait.

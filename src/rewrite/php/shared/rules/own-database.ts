@@ -22,6 +22,9 @@ export const OWN_DATABASE = `Before this goes live, run 'bin/console messenger:s
 
 export const QUIET_OWN_DATABASE = `A message for 'doctrine://' goes into a table of the same database and now commits with the write, so it needs no relay and no further stage. ${KEEP_DSN}`;
 
+export const QUEUED_EARLIER =
+  "Despite its 'DispatchAfterCurrentBusStamp', a worker can take the message as soon as that write has committed. If the handler then fails, the message is deleted, unless a worker has handled it.";
+
 /** Whether a finding's message goes to such a transport, and its handler has not been rewritten yet. */
 export function needsOnlyTransaction({ publish, stage }: Finding): boolean {
   return publish.transport === 'same-database' && publish.bus === 'messenger' && stage === 'legacy';

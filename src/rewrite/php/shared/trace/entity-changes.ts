@@ -1,6 +1,6 @@
 /** Recognizes an assignment that changes a Doctrine entity, such as `$order->status = 'paid'`. */
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
-import { ofType, type Located } from '../source/nodes.js';
+import { enclosingFunction, findAll, ofType, type Located } from '../source/nodes.js';
 import { classAround } from '../source/project.js';
 import type { PhpCode } from './code.js';
 import { isEntity } from './entities.js';
@@ -26,12 +26,23 @@ export function mayBeManaged(code: PhpCode, object: Located): boolean {
 
 const answers = new WeakMap<PhpNode, boolean>();
 
+/** Whether an earlier call has got the variable, as `persist($order)` and `save($order = new Order())` do. */
+function wasPassedOn({ file, node }: Located): boolean {
+  const passesVariable = ({ type, end, children }: PhpNode): boolean => {
+    const value = children.at(-1);
+    if (type !== 'argument' || end > node.start || value === undefined) return false;
+    return sourceOf(file, isAssignment(value) ? fieldOf(value, 'left') : value) === sourceOf(file, node);
+  };
+  return findAll([enclosingFunction(node) ?? node], passesVariable).length > 0;
+}
+
 /** Whether an object's class is an entity or a parent of one. An unknown class counts too. */
 function isOfEntity(code: PhpCode, { file, node }: Located): boolean {
   const isThis = sourceOf(file, node) === '$this';
   const values = node.type === 'variable_name' && !isThis ? assignedValues({ file, node }) : [];
   // A new one is saved only after a `persist`, or through a change to another entity.
-  if (values.length > 0 && values.every(({ type }) => type === 'object_creation_expression')) return false;
+  const isNew = values.length > 0 && values.every(({ type }) => type === 'object_creation_expression');
+  if (isNew && !wasPassedOn({ file, node })) return false;
   const type = isThis ? classAround({ file, node })?.name : classOf(code.project, { file, node });
   if (type == null) return true;
   const owner = code.project.findClass(type);

@@ -3,6 +3,7 @@
  * action is a call, throw or assignment; its `guard` is the innermost `try`, `catch` or `finally`, and its `runners`
  * are the calls, such as `wrapInTransaction`, that run it in a transaction.
  */
+import type { Finding } from '../../../../core/finding.js';
 import { getOrMake } from '../../../../core/memo.js';
 import { fieldOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { refuse } from '../../../engine/refusal.js';
@@ -206,7 +207,7 @@ class Tracer {
     if (findings.length === 0) return false;
     if (this.unflushed !== undefined && !feedsPublish(this.unflushed, dispatch)) return true;
     // The scan may have seen a change that the tracer has not.
-    return this.writes === 0 && findings.some(({ writes }) => writes.some(({ order }) => order === 'after'));
+    return this.writes === 0 && findings.some(announcesEarlierChange);
   }
 
   private enterAll(callees: readonly Located[], site: Site, opened: readonly Level[]): void {
@@ -251,6 +252,14 @@ class Tracer {
     if (runs === undefined) all.push((runs = { situation, count: 0, left: [] }));
     return runs;
   }
+}
+
+/** Whether a change stands before the publish, and is written only after it. */
+function announcesEarlierChange({ publish, writes }: Finding): boolean {
+  const { start } = (publish.path[0] ?? publish).span;
+  return writes.some(
+    (each) => each.order === 'after' && each.receiver !== null && (each.path[0] ?? each).span.start < start,
+  );
 }
 
 function runnersOf({ level: { frame, file }, runners }: Site): readonly Level[] {
