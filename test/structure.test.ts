@@ -29,7 +29,8 @@ const analysisLayers = [
 
 /** What all kinds of scope share in each language. Each folder imports only from those before it. */
 const sharedLayers = {
-  typescript: 'stacks trace rules recovery edits capture project-tests transaction-rules subscriber-rules',
+  typescript:
+    'stacks code values calls pools queries region trace rules recovery edits capture project-tests transaction-rules subscriber-rules',
   php: 'source trace rules project-tests edits capture transaction-rules',
 };
 

@@ -2,9 +2,9 @@ import { ts } from '../../core/typescript.js';
 import type { EditSet } from '../../editing/edits.js';
 import { refuseEdit } from '../../editing/refusal.js';
 import { indentAt, quoted } from '../../editing/style.js';
-import { keyOf } from '../../rewrite/typescript/shared/trace/origins.js';
-import { describe, fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
-import type { Token } from '../../rewrite/typescript/shared/trace/pool-makers.js';
+import { describe, fileOf } from '../../rewrite/typescript/shared/code/steps.js';
+import type { Token } from '../../rewrite/typescript/shared/pools/pool-makers.js';
+import { keyOf } from '../../rewrite/typescript/shared/values/origins.js';
 import type { Site } from './sites.js';
 
 const COMMENT = "// OUTBOX_POOL lets queries join the outbox's transaction.";

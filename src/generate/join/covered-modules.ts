@@ -1,9 +1,9 @@
 // Nest's ORM modules provide their pool globally, so one provider anywhere in an application joins it.
 import { ts } from '../../core/typescript.js';
 import { unwrap } from '../../editing/ast.js';
-import type { Code } from '../../rewrite/typescript/shared/trace/code.js';
-import { keyOf } from '../../rewrite/typescript/shared/trace/origins.js';
-import { fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
+import type { Code } from '../../rewrite/typescript/shared/code/code.js';
+import { fileOf } from '../../rewrite/typescript/shared/code/steps.js';
+import { keyOf } from '../../rewrite/typescript/shared/values/origins.js';
 import type { Site } from './sites.js';
 
 /** The argument of `@Module` or of `Test.createTestingModule`. */

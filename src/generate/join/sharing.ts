@@ -1,13 +1,13 @@
+import type { Code } from '../../rewrite/typescript/shared/code/code.js';
+import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/shared/code/peers.js';
+import { sourcesOf } from '../../rewrite/typescript/shared/code/sources.js';
+import { describe, fileOf } from '../../rewrite/typescript/shared/code/steps.js';
+import { isJoinedAt } from '../../rewrite/typescript/shared/pools/pool-choice.js';
+import { importOf } from '../../rewrite/typescript/shared/values/client-source.js';
 import { canImportOutbox, findLibrary } from '../../workspace/libraries.js';
-import { importOf } from '../../rewrite/typescript/shared/trace/client-source.js';
-import type { Code } from '../../rewrite/typescript/shared/trace/code.js';
-import { isJoinedAt } from '../../rewrite/typescript/shared/trace/pool-choice.js';
-import { sourcesOf } from '../../rewrite/typescript/shared/trace/sources.js';
-import { describe, fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
 import { joinPath } from '../../workspace/paths.js';
 import { sharedPoolOf } from '../../workspace/shared-pools.js';
 import { findSites, type Site } from './sites.js';
-import { findImportingServices, importsService, peersOf } from '../../rewrite/typescript/shared/trace/peers.js';
 
 interface Sharing {
   /** Null if the service has its pool to itself. */

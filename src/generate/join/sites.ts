@@ -1,10 +1,11 @@
 import { posix } from 'node:path';
 import { ts } from '../../core/typescript.js';
 import { enclosingFunction, findIn } from '../../editing/ast.js';
-import type { Code } from '../../rewrite/typescript/shared/trace/code.js';
-import { calleeFunctions, endsOf } from '../../rewrite/typescript/shared/trace/origins.js';
-import { choosePool } from '../../rewrite/typescript/shared/trace/pool-choice.js';
-import type { PoolInstance } from '../../rewrite/typescript/shared/trace/pool-instances.js';
+import type { Code } from '../../rewrite/typescript/shared/code/code.js';
+import { findInSources } from '../../rewrite/typescript/shared/code/sources.js';
+import { describe, fileOf } from '../../rewrite/typescript/shared/code/steps.js';
+import { choosePool } from '../../rewrite/typescript/shared/pools/pool-choice.js';
+import type { PoolInstance } from '../../rewrite/typescript/shared/pools/pool-instances.js';
 import {
   isNamedConnection,
   nameOf,
@@ -12,12 +13,11 @@ import {
   tokenOf,
   type Maker,
   type Token,
-} from '../../rewrite/typescript/shared/trace/pool-makers.js';
-import { findInSources } from '../../rewrite/typescript/shared/trace/sources.js';
-import { describe, fileOf } from '../../rewrite/typescript/shared/trace/trace.js';
+} from '../../rewrite/typescript/shared/pools/pool-makers.js';
+import { calleeFunctions, endsOf } from '../../rewrite/typescript/shared/values/origins.js';
 import { outboxLanguage } from '../../scaffold/common/language.js';
-import { isInFolder } from '../../workspace/paths.js';
 import { forOldTypeorm, hasOldTypeorm } from '../../scaffold/node/old-typeorm.js';
+import { isInFolder } from '../../workspace/paths.js';
 
 /** Where a service makes its pool. */
 export type Site =

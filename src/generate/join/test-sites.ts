@@ -1,9 +1,9 @@
 import { ts } from '../../core/typescript.js';
 import { walk } from '../../editing/ast.js';
 import { isTestFile } from '../../editing/project.js';
-import type { Code } from '../../rewrite/typescript/shared/trace/code.js';
-import { keyOf } from '../../rewrite/typescript/shared/trace/origins.js';
-import { findOtherKindOf } from '../../rewrite/typescript/shared/trace/pool-kinds.js';
+import type { Code } from '../../rewrite/typescript/shared/code/code.js';
+import { findOtherKindOf } from '../../rewrite/typescript/shared/pools/pool-kinds.js';
+import { keyOf } from '../../rewrite/typescript/shared/values/origins.js';
 import { isInFolder } from '../../workspace/paths.js';
 import { serviceOf } from '../../workspace/services.js';
 import { cannotImportOutbox, toSite, type Site } from './sites.js';

@@ -7,16 +7,18 @@ import { formatChanges, formatNewChanges } from '../../editing/format.js';
 import { withoutLintHeader } from '../../editing/lint-header.js';
 import { isSource, projectOf } from '../../editing/project.js';
 import { isAsRecorded, withLf } from '../../editing/same-code.js';
-import { generatedSpecifier } from '../../rewrite/typescript/shared/trace/generated-imports.js';
+import { generatedSpecifier } from '../../rewrite/typescript/shared/code/generated-imports.js';
+import { hasTemplate } from '../../scaffold/common/files.js';
 import { codeStyleOf } from '../../scaffold/node/code-style.js';
 import { hasScope } from '../../scaffold/node/delivery.js';
 import { entryFile, planEntry, withRouteSection, type Exported } from '../../scaffold/node/entry.js';
-import { hasTemplate } from '../../scaffold/common/files.js';
 import { joinExports } from '../../scaffold/node/join.js';
 import { specifierInLayout, withoutExtension } from '../../scaffold/node/layout.js';
 import { renderRoutesFile } from '../../scaffold/node/place.js';
 import { sharersOf } from '../../scaffold/node/runtime-kind.js';
+import { findDatabaseName } from '../../scaffold/node/settings.js';
 import { hasTableCode, tableExports } from '../../scaffold/node/table-code.js';
+import { chain, withChanges } from '../../workspace/changes.js';
 import type { GeneratedCode } from '../../workspace/generated.js';
 import {
   isRuntimeFile,
@@ -34,7 +36,8 @@ import { assumeSharedPool, sharedPoolOf } from '../../workspace/shared-pools.js'
 import type { Change } from '../../workspace/sink.js';
 import { filesIn, type Workspace } from '../../workspace/workspace.js';
 import type { Project } from '../project.js';
-import { chain, withChanges } from '../../workspace/changes.js';
+import { planUpdate, type UpdatePlan } from '../update/plan.js';
+import { editUndoRecords } from '../update/undo-records.js';
 import {
   exportsName,
   exportsValue,
@@ -43,10 +46,7 @@ import {
   type ModuleUse,
   type Redirection,
 } from './move-imports.js';
-import { findDatabaseName } from '../../scaffold/node/settings.js';
 import { withoutRouteTypes } from './move-routes.js';
-import { planUpdate, type UpdatePlan } from '../update/plan.js';
-import { editUndoRecords } from '../update/undo-records.js';
 
 interface Move {
   /** As it is before the move. */

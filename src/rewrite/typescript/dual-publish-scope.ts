@@ -19,9 +19,9 @@ import { planOneTransaction } from './one-transaction/one-transaction-scope.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
 import { planQuietly } from './quiet/quiet-scope.js';
 import { isEarlier } from './quiet/regions.js';
-import { Code } from './shared/trace/code.js';
-import { checkPublishCount } from './shared/trace/limits.js';
-import { anchorsOf } from './shared/trace/region.js';
+import { Code } from './shared/code/code.js';
+import { checkPublishCount } from './shared/code/limits.js';
+import { anchorsOf } from './shared/region/region.js';
 
 export const dualPublishScope = {
   id: 'dual-publish-scope',

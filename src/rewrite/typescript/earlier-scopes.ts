@@ -18,13 +18,13 @@ import { serviceOf } from '../../workspace/services.js';
 import type { CodemodContext } from '../engine/codemod.js';
 import { Verdict } from '../engine/verdict.js';
 import { destinationsOf } from './shared/capture/event-types.js';
+import { Code } from './shared/code/code.js';
+import { findScopeDecorator } from './shared/code/scope-syntax.js';
+import { describe, fileOf, isPublish, type PublishStep } from './shared/code/steps.js';
 import { ScopeEdits } from './shared/edits/scope-edits.js';
 import { writeOffers, type Offer } from './shared/recovery/offer.js';
 import { planRecovery, type RouteToRecover } from './shared/recovery/plan-recovery.js';
 import { clientName } from './shared/recovery/ways.js';
-import { Code } from './shared/trace/code.js';
-import { findScopeDecorator } from './shared/trace/scope-syntax.js';
-import { describe, fileOf, isPublish, type PublishStep } from './shared/trace/trace.js';
 import { findScopes, traceScope, workOf } from './undo/other-scopes.js';
 
 type Route = RouteToRecover['route'] & { readonly file: string; readonly destinations: readonly string[] };

@@ -19,9 +19,9 @@ import { inboxScope } from './inbox/inbox-scope.js';
 import { guardSharedQueue, isBroadcast } from './inbox/own-queue.js';
 import { isPlainWork } from './inbox/plain-work.js';
 import { planUnread } from './inbox/unread.js';
+import { Code } from './shared/code/code.js';
+import { withExplicitCode } from './shared/code/generated-imports.js';
 import { inboxCodemods, hasInboxCodemod } from './shared/stacks/supported.js';
-import { Code } from './shared/trace/code.js';
-import { withExplicitCode } from './shared/trace/generated-imports.js';
 
 export function planNodeInbox(subscriber: Subscriber, context: CodemodContext): Planned {
   if (subscriber.unread !== undefined)

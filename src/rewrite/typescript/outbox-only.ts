@@ -12,10 +12,10 @@ import type { CodemodContext, HandlerCodemod, HandlerFindings } from '../engine/
 import { guarded, refuse } from '../engine/refusal.js';
 import { removePublishes } from './explicit/outbox-only/remove-publishes.js';
 import { checkStandIns } from './quiet/stand-ins.js';
+import { Code } from './shared/code/code.js';
 import { findStages, toOutboxOnly } from './shared/edits/stages.js';
 import { helpWithTests } from './shared/project-tests/publish-tests.js';
 import { findExpectation } from './shared/rules/expected-messages.js';
-import { Code } from './shared/trace/code.js';
 
 export const outboxOnly = {
   id: 'outbox-only',

@@ -17,11 +17,11 @@ import { onlyPublishes } from './explicit/message/other-work.js';
 import { chooseForm, prefersCaptured, type Attempt } from './forms.js';
 import { outboxOnly } from './outbox-only.js';
 import { findReleasedScopes, planReleasedScopes } from './quiet/released-scopes.js';
+import { Code } from './shared/code/code.js';
 import { renderSnippet } from './shared/edits/snippet.js';
 import { findStages } from './shared/edits/stages.js';
 import { guardBus } from './shared/rules/unfit-handlers.js';
 import { hasExplicitCodemod } from './shared/stacks/supported.js';
-import { Code } from './shared/trace/code.js';
 import { runsInScope } from './undo/other-scopes.js';
 
 /** Refusals of the explicit form that hold for the captured one, too. */

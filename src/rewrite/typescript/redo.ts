@@ -9,9 +9,9 @@ import { ts } from '../../core/typescript.js';
 import { callsIn, enclosingFunction, lineOf, type FunctionNode } from '../../editing/ast.js';
 import { contextFor, type RewriteInput } from '../engine/context.js';
 import { findCatchWithEffects } from './quiet/compensation.js';
-import { Code } from './shared/trace/code.js';
-import { findScopeDecorator, isQuietScope } from './shared/trace/scope-syntax.js';
-import { describe, fileOf } from './shared/trace/trace.js';
+import { Code } from './shared/code/code.js';
+import { findScopeDecorator, isQuietScope } from './shared/code/scope-syntax.js';
+import { describe, fileOf } from './shared/code/steps.js';
 import { findScopes, reachedFrom, workOf } from './undo/other-scopes.js';
 
 /** Calls that have to follow the send, such as closing a client or answering a request. Moving them is always right. */

@@ -12,12 +12,8 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import type { RefusalCode } from '../../engine/reasons.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
-import type { PlanState, RegionEdits } from '../shared/rules/plan-state.js';
-import { checkRetries } from '../shared/subscriber-rules/retries.js';
-import { checkSwallowedWork } from '../shared/subscriber-rules/swallowed-work.js';
-import { Code } from '../shared/trace/code.js';
-import { isLogging } from '../shared/trace/external-calls.js';
-import { flowOf } from '../shared/trace/flow.js';
+import { isLogging } from '../shared/calls/external-calls.js';
+import { Code } from '../shared/code/code.js';
 import {
   describe,
   isInFailurePath,
@@ -28,9 +24,13 @@ import {
   rangeOf,
   type QueryStep,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import type { PlanState, RegionEdits } from '../shared/rules/plan-state.js';
+import { checkRetries } from '../shared/subscriber-rules/retries.js';
+import { checkSwallowedWork } from '../shared/subscriber-rules/swallowed-work.js';
+import { flowOf } from '../shared/trace/flow.js';
 import { Tracer } from '../shared/trace/tracer.js';
-import { useOf } from '../shared/trace/uses.js';
 import { placeExternalCalls } from '../shared/transaction-rules/external-places.js';
 import { checkThrows } from '../shared/transaction-rules/failure-rules.js';
 import { enlistQueries } from '../shared/transaction-rules/query-rules.js';

@@ -15,10 +15,11 @@ import {
 } from '../../../editing/ast.js';
 import { refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
+import { isLogging } from '../shared/calls/external-calls.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { describe } from '../shared/code/steps.js';
 import { checkMovable } from '../shared/edits/wrap.js';
-import { findExits } from '../shared/trace/exits.js';
-import { isLogging, methodOf } from '../shared/trace/external-calls.js';
-import { describe } from '../shared/trace/trace.js';
+import { findExits } from '../shared/values/exits.js';
 import { enforce } from './judge.js';
 
 export function isLogStatement(statement: ts.Statement | undefined): boolean {

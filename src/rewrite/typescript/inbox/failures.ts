@@ -13,11 +13,7 @@ import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { freeName, takenNames } from '../../../editing/scope.js';
 import { indentAt } from '../../../editing/style.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
-import { canCommitSoFar, type PlanState } from '../shared/rules/plan-state.js';
-import { checkSwallowedWork, isWork } from '../shared/subscriber-rules/swallowed-work.js';
-import type { Code } from '../shared/trace/code.js';
+import type { Code } from '../shared/code/code.js';
 import {
   describe,
   fileOf,
@@ -27,7 +23,11 @@ import {
   levelsOf,
   rangeOf,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
+import { canCommitSoFar, type PlanState } from '../shared/rules/plan-state.js';
+import { checkSwallowedWork, isWork } from '../shared/subscriber-rules/swallowed-work.js';
 import { checkCommitError } from '../shared/transaction-rules/commit-errors.js';
 import { keepChoice } from '../shared/transaction-rules/failure-rules.js';
 import { isAnswer } from './acknowledgement.js';

@@ -20,24 +20,24 @@ import { isHarmless } from '../../engine/questions/protection.js';
 import { subscriptionsQuestion } from '../../engine/questions/subscribers.js';
 import { guarded, refuse } from '../../engine/refusal.js';
 import { Verdict } from '../../engine/verdict.js';
+import { findMessageType } from '../shared/calls/message-type.js';
 import { planEvents } from '../shared/capture/routes.js';
+import { Code } from '../shared/code/code.js';
+import { describe, fileOf, isWrite, levelsOf, rangeOf, type TraceStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable, noteLateError, makeAsync, wrapExpression, wrapRegion } from '../shared/edits/wrap.js';
+import type { Region } from '../shared/region/region.js';
 import { payloadNotes } from '../shared/rules/payload.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { checkOutbox } from '../shared/rules/service-rules.js';
-import { withoutHarmlessSteps } from '../shared/transaction-rules/harmless-steps.js';
 import { ASK_FOR_ATTRIBUTES, lacksAttributes } from '../shared/subscriber-rules/inbox-headers.js';
 import { checkRetries } from '../shared/subscriber-rules/retries.js';
 import { isWork } from '../shared/subscriber-rules/swallowed-work.js';
 import { findVaryingPart } from '../shared/subscriber-rules/varying-names.js';
-import { Code } from '../shared/trace/code.js';
-import { findMessageType } from '../shared/trace/message-type.js';
-import type { Region } from '../shared/trace/region.js';
-import { describe, fileOf, isWrite, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { capturePublishes } from '../shared/transaction-rules/deferred-publishes.js';
 import { placeExternalCalls } from '../shared/transaction-rules/external-places.js';
+import { withoutHarmlessSteps } from '../shared/transaction-rules/harmless-steps.js';
 import {
   followsCommit,
   renderOptions,

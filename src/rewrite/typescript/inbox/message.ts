@@ -25,14 +25,14 @@ import { indentAt } from '../../../editing/style.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
 import type { Verdict } from '../../engine/verdict.js';
+import type { Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { isInSources } from '../shared/code/sources.js';
+import { describe, fileOf } from '../shared/code/steps.js';
 import type { ScopeEdits } from '../shared/edits/scope-edits.js';
 import { hasNestHeaders } from '../shared/rules/id-place.js';
 import { isFromMessage } from '../shared/subscriber-rules/inbox-headers.js';
 import { findStrippedClass, parameterDecorator } from '../shared/subscriber-rules/stripped-id.js';
-import type { Code } from '../shared/trace/code.js';
-import { methodOf } from '../shared/trace/external-calls.js';
-import { isInSources } from '../shared/trace/sources.js';
-import { describe, fileOf } from '../shared/trace/trace.js';
 import { findSource, isRepeatedFor, nameOfSource, NOT_MESSAGE } from './wrapper.js';
 
 /** Where a subscriber handles one message, and what it knows that message by. */

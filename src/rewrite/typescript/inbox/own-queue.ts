@@ -8,11 +8,11 @@ import { callsIn, decoratorsOf, findIn, walk, type FunctionNode } from '../../..
 import { assignedTo } from '../../../editing/outline.js';
 import { findVariable } from '../../../editing/scope.js';
 import { refuse } from '../../engine/refusal.js';
-import type { Code } from '../shared/trace/code.js';
-import { follow } from '../shared/trace/constants.js';
-import { methodOf } from '../shared/trace/external-calls.js';
-import { isInSources } from '../shared/trace/sources.js';
-import { describe } from '../shared/trace/trace.js';
+import type { Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { isInSources } from '../shared/code/sources.js';
+import { describe } from '../shared/code/steps.js';
+import { follow } from '../shared/values/constants.js';
 
 /** Expressions whose value differs from process to process. */
 const OF_PROCESS =

@@ -9,10 +9,7 @@ import { ts } from '../../../core/typescript.js';
 import { isInside } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { progressQuestion } from '../../engine/questions/subscribers.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { handlerQuestionId } from '../shared/rules/plan-state.js';
-import type { Code } from '../shared/trace/code.js';
-import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../shared/trace/row-changes.js';
+import type { Code } from '../shared/code/code.js';
 import {
   ancestorsOf,
   describe,
@@ -24,7 +21,10 @@ import {
   type TraceFrame,
   type Level,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../shared/queries/row-changes.js';
+import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { followsCommit } from '../shared/transaction-rules/scope-options.js';
 
 const PROGRESS = /progress|percent|processed|done|completed|cursor|offset|checkpoint|heartbeat|last_?seen/i;

@@ -5,9 +5,10 @@
 import { ts } from '../../../core/typescript.js';
 import { callsIn, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import { oncePerView, type Code } from '../shared/trace/code.js';
-import { isInProcess, isLogging, methodOf } from '../shared/trace/external-calls.js';
-import { useOf } from '../shared/trace/uses.js';
+import { isInProcess, isLogging } from '../shared/calls/external-calls.js';
+import { oncePerView, type Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { useOf } from '../shared/code/uses.js';
 
 const BUILT_IN = /^(?:JSON|Object|Array|Math|Number|String|Boolean|BigInt|Date|Buffer|console|parseInt|parseFloat)$/;
 /** Without arguments, these only read a value, a message or Nest's context. */

@@ -7,11 +7,6 @@
  */
 import { findEventName } from '../../../core/finding.js';
 import { ts } from '../../../core/typescript.js';
-import { seesOtherValues } from '../shared/rules/changed-values.js';
-import { readsChangingVariable, isDeferrable } from '../shared/rules/deferral.js';
-import { type PlanState, callQuestionId } from '../shared/rules/plan-state.js';
-import { isIndependentOfEvents, isReliedOn } from '../shared/trace/background.js';
-import { flowOf } from '../shared/trace/flow.js';
 import {
   type ExternalStep,
   describe,
@@ -23,8 +18,13 @@ import {
   isWrite,
   levelsOf,
   type QueryStep,
-} from '../shared/trace/trace.js';
-import { useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import { seesOtherValues } from '../shared/rules/changed-values.js';
+import { readsChangingVariable, isDeferrable } from '../shared/rules/deferral.js';
+import { type PlanState, callQuestionId } from '../shared/rules/plan-state.js';
+import { isIndependentOfEvents, isReliedOn } from '../shared/trace/background.js';
+import { flowOf } from '../shared/trace/flow.js';
 import { findGuards } from '../shared/transaction-rules/guarded-calls.js';
 import { WAIT, sharesNoTable, tablesOf } from '../shared/transaction-rules/unawaited-work.js';
 

@@ -15,12 +15,12 @@ import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { Verdict } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
 import { planEvents } from '../shared/capture/routes.js';
+import { Code } from '../shared/code/code.js';
+import { fileOf, isPublish } from '../shared/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion, type FinishedScope } from '../shared/edits/finish.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
-import { canCommitSoFar } from '../shared/rules/plan-state.js';
-import { findTransactionCallers } from '../shared/trace/callers.js';
-import { Code } from '../shared/trace/code.js';
+import { findTransactionCallers } from '../shared/region/callers.js';
 import {
   anchorsOf,
   covers,
@@ -29,9 +29,10 @@ import {
   openersOf,
   type Region,
   type StatementRegion,
-} from '../shared/trace/region.js';
-import { findExpressionRegion, toSyncRegion, traceRegion } from '../shared/trace/sync-region.js';
-import { fileOf, isPublish } from '../shared/trace/trace.js';
+} from '../shared/region/region.js';
+import { findExpressionRegion, toSyncRegion } from '../shared/region/sync-region.js';
+import { canCommitSoFar } from '../shared/rules/plan-state.js';
+import { traceRegion } from '../shared/trace/trace-region.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { capturePublishes } from '../shared/transaction-rules/deferred-publishes.js';
 import { placeExternalCalls } from '../shared/transaction-rules/external-places.js';

@@ -9,13 +9,13 @@
 import type { Finding } from '../../../core/finding.js';
 import { isInside, lineOf, type FunctionNode } from '../../../editing/ast.js';
 import type { Verdict } from '../../engine/verdict.js';
+import type { Code } from '../shared/code/code.js';
+import { fileOf, isQuery } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { anchorsOf, covers, findRegion } from '../shared/region/region.js';
+import { findRounds, type Rounds } from '../shared/region/rounds.js';
 import { canCommitSoFar } from '../shared/rules/plan-state.js';
-import type { Code } from '../shared/trace/code.js';
 import { flowOf } from '../shared/trace/flow.js';
-import { findRounds, type Rounds } from '../shared/trace/rounds.js';
-import { anchorsOf, covers, findRegion } from '../shared/trace/region.js';
-import { fileOf, isQuery } from '../shared/trace/trace.js';
 
 /** Returns the findings of each scope that a handler gets. */
 export function divideAtLoops(

@@ -12,25 +12,25 @@
 import { weakestOf } from '../../../core/protection.js';
 import { quoted } from '../../../editing/style.js';
 import { skippedCatchQuestion } from '../../engine/questions/errors.js';
+import { isPlainFunction } from '../shared/calls/package-publish.js';
 import { checkCapturable, checkFound, writeCaptures } from '../shared/capture/publish-rules.js';
 import { checkResult } from '../shared/capture/result-rules.js';
 import { planEvents, planRoutes } from '../shared/capture/routes.js';
 import { checkCallback } from '../shared/capture/send-callbacks.js';
 import { separateModes } from '../shared/capture/send-modes.js';
+import { describe, fileOf, isUnder, type ExternalStep, type TraceStep } from '../shared/code/steps.js';
 import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
 import { askAboutCompensation } from '../shared/rules/compensating-catches.js';
 import { defer, isDeferrable } from '../shared/rules/deferral.js';
 import { checkExpectations } from '../shared/rules/expected-messages.js';
 import { handlerQuestionId } from '../shared/rules/plan-state.js';
 import { flowOf } from '../shared/trace/flow.js';
-import { isPlainFunction } from '../shared/trace/package-publish.js';
-import { describe, fileOf, isUnder, type ExternalStep, type TraceStep } from '../shared/trace/trace.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isPrivate } from './commit-places.js';
 import type { Draft } from './draft.js';
 import { planFailedSends, type FailedSend } from './failed-sends.js';
-import type { Send } from './sends.js';
 import type { Part } from './regions.js';
+import type { Send } from './sends.js';
 import { spellScope, type Spelling } from './spelling.js';
 
 export interface QuietScope extends Spelling {

@@ -6,9 +6,10 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
+import { isLogging } from '../shared/calls/external-calls.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { ancestorsOf, levelsOf, type Level } from '../shared/code/steps.js';
 import { onlyLogs } from '../shared/rules/deferral.js';
-import { isLogging, methodOf } from '../shared/trace/external-calls.js';
-import { ancestorsOf, levelsOf, type Level } from '../shared/trace/trace.js';
 
 /** Code that gets an error: the `catch` of a `try`, or a callback of a promise. */
 export interface Catch extends Level {

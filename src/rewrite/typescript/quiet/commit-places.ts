@@ -21,12 +21,7 @@ import { isTestFile } from '../../../editing/project.js';
 import { findVariable } from '../../../editing/scope.js';
 import { supports } from '../../../scaffold/api-level.js';
 import { canImportOutbox } from '../../../workspace/libraries.js';
-import { changedBy } from '../shared/rules/changed-values.js';
-import type { PlanState } from '../shared/rules/plan-state.js';
-import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
-import { oncePerView } from '../shared/trace/code.js';
-import { flowOf } from '../shared/trace/flow.js';
-import { indexOf } from '../shared/trace/step-index.js';
+import { oncePerView } from '../shared/code/code.js';
 import {
   fileOf,
   isInFrame,
@@ -36,8 +31,13 @@ import {
   levelsOf,
   type Level,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import { changedBy } from '../shared/rules/changed-values.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { indexOf } from '../shared/trace/step-index.js';
 import { mayPrecede, precedes, runsWith } from './order.js';
 
 /**

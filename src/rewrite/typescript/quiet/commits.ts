@@ -11,14 +11,8 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn } from '../../../editing/ast.js';
-import { isUndoneWith } from '../shared/rules/own-transactions.js';
-import type { PlanState } from '../shared/rules/plan-state.js';
-import type { Code } from '../shared/trace/code.js';
-import { flowOf } from '../shared/trace/flow.js';
-import { isUnresolved } from '../shared/trace/inferred-queries.js';
-import { calleeFunctions } from '../shared/trace/origins.js';
-import { effectOfCall } from '../shared/trace/outside-effects.js';
-import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { effectOfCall } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
 import {
   isQuery,
   isUnder,
@@ -27,8 +21,14 @@ import {
   type Level,
   type QueryStep,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import { isUnresolved } from '../shared/queries/inferred-queries.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { flowOf } from '../shared/trace/flow.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { calleeFunctions } from '../shared/values/origins.js';
 import { findPlace } from './commit-places.js';
 import { isFirstUse } from './first-use.js';
 import { dominates, leadsTo, mayPrecede, precedes, runsWith } from './order.js';

@@ -19,13 +19,9 @@ import {
 } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
 import { Verdict } from '../../engine/verdict.js';
-import type { PlanState } from '../shared/rules/plan-state.js';
-import { readForeignCall } from '../shared/trace/actions.js';
-import type { Code } from '../shared/trace/code.js';
-import { methodOf } from '../shared/trace/external-calls.js';
-import { flowOf } from '../shared/trace/flow.js';
-import { calleeFunctions } from '../shared/trace/origins.js';
-import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../shared/trace/outside-effects.js';
+import { isCallOnLocalValue, isReadEffect, mainEffectOf } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
 import {
   ancestorsOf,
   fileOf,
@@ -36,9 +32,13 @@ import {
   type Level,
   type PublishStep,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import { alwaysFails, useOf } from '../shared/code/uses.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { readForeignCall } from '../shared/trace/actions.js';
+import { flowOf } from '../shared/trace/flow.js';
 import { Tracer } from '../shared/trace/tracer.js';
-import { alwaysFails, useOf } from '../shared/trace/uses.js';
+import { calleeFunctions } from '../shared/values/origins.js';
 import { catchesAt, isLogOnly, passesOn, type Catch } from './catches.js';
 import { isCount, isReport, onlyReports } from './reports.js';
 import type { Send } from './sends.js';

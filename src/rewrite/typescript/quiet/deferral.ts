@@ -11,14 +11,11 @@
  */
 import { oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
+import { isEmitStatement } from '../shared/calls/listeners.js';
 import { eventsOf } from '../shared/capture/event-types.js';
 import { findResultUses } from '../shared/capture/result-rules.js';
 import { callbackOf } from '../shared/capture/send-callbacks.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { findExpectation } from '../shared/rules/expected-messages.js';
-import { methodOf } from '../shared/trace/external-calls.js';
-import { isEmitStatement } from '../shared/trace/listeners.js';
-import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { methodOf } from '../shared/code/method-name.js';
 import {
   isInFailurePath,
   isInFrame,
@@ -29,8 +26,11 @@ import {
   type Level,
   type TraceFrame,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { alwaysFails } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { alwaysFails } from '../shared/code/uses.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { findExpectation } from '../shared/rules/expected-messages.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAround, isLogOnly, type Catch } from './catches.js';
 import { isInLoop, isRepeatedWith, leavesLoop, loopsAround, mayPrecede, precedes, runsWith } from './order.js';
 import { mayOvertake } from './races.js';

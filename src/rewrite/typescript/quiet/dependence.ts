@@ -10,12 +10,13 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside, unwrap, walk, type FunctionNode } from '../../../editing/ast.js';
 import { assignedNames, bindingNames, findVariable, isReference } from '../../../editing/scope.js';
+import { isLogging } from '../shared/calls/external-calls.js';
+import { effectOfCall } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { fileOf } from '../shared/code/steps.js';
 import { assignedBy, changedBy } from '../shared/rules/changed-values.js';
-import type { Code } from '../shared/trace/code.js';
-import { isLogging, methodOf } from '../shared/trace/external-calls.js';
-import { calleeFunctions } from '../shared/trace/origins.js';
-import { effectOfCall } from '../shared/trace/outside-effects.js';
-import { fileOf } from '../shared/trace/trace.js';
+import { calleeFunctions } from '../shared/values/origins.js';
 
 interface Path {
   /** Where it is written. */

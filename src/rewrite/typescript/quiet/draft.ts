@@ -13,12 +13,12 @@ import { isAsync, isInside, type FunctionNode } from '../../../editing/ast.js';
 import { Refusal } from '../../../editing/refusal.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
 import { Verdict } from '../../engine/verdict.js';
+import type { Code } from '../shared/code/code.js';
+import { checkHeldSteps, isTooLarge, resetComparisons } from '../shared/code/limits.js';
+import { rangeOf, type ExternalStep } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
 import { checkMovable } from '../shared/edits/wrap.js';
-import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
-import type { Code } from '../shared/trace/code.js';
-import { checkHeldSteps, isTooLarge, resetComparisons } from '../shared/trace/limits.js';
-import { findWaitingPromise } from '../shared/trace/query-callbacks.js';
+import { findWaitingPromise } from '../shared/queries/query-callbacks.js';
 import {
   anchorsOf,
   covers,
@@ -27,9 +27,10 @@ import {
   findRegionInTransaction,
   openersOf,
   type StatementRegion,
-} from '../shared/trace/region.js';
-import { findExpressionRegion, toSyncRegion, traceRegion, type ExpressionRegion } from '../shared/trace/sync-region.js';
-import { rangeOf, type ExternalStep } from '../shared/trace/trace.js';
+} from '../shared/region/region.js';
+import { findExpressionRegion, toSyncRegion, type ExpressionRegion } from '../shared/region/sync-region.js';
+import { withoutHarmlessCalls } from '../shared/rules/harmless-calls.js';
+import { traceRegion } from '../shared/trace/trace-region.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { planCommits, type Commits } from './commits.js';
 import { planSends } from './deferral.js';

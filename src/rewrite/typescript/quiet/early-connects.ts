@@ -1,8 +1,8 @@
 /** Finds a connect that stays between a write and its publish, because it cannot move behind the commit with the send. */
 import { note, type Note } from '../../../core/note.js';
+import { describe, type TraceStep } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { indexOf } from '../shared/trace/step-index.js';
-import { describe, type TraceStep } from '../shared/trace/trace.js';
 import { precedes } from './order.js';
 import type { Send } from './sends.js';
 

@@ -19,8 +19,6 @@ import { canImportOutbox } from '../../../workspace/libraries.js';
 import { OUTAGE_FAILS_NO_REQUEST } from '../../engine/questions/protection.js';
 import { findResultUses } from '../shared/capture/result-rules.js';
 import { fitsInCallback } from '../shared/capture/send-modes.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { stepsUnder } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
   describe,
@@ -29,8 +27,10 @@ import {
   levelsOf,
   type Level,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { isTail, useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { isTail, useOf } from '../shared/code/uses.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAt, isLogOnly, passesOn } from './catches.js';
 import { findCompensation, isDropped, isEffect, isSameSend } from './compensation.js';
 import { describeEarlyConnect } from './early-connects.js';

@@ -11,13 +11,13 @@ import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, unwrap, walk } from '../../../editing/ast.js';
 import { assignmentsOf } from '../../../editing/outline.js';
 import { findVariable } from '../../../editing/scope.js';
-import { oncePerView, type Code } from '../shared/trace/code.js';
-import { methodOf } from '../shared/trace/external-calls.js';
-import { listGuards, toPresence, type Guard } from '../shared/trace/guards.js';
-import { calleeFunctions } from '../shared/trace/origins.js';
-import { effectsOf, findPackage } from '../shared/trace/outside-effects.js';
+import { effectsOf, findPackage } from '../shared/calls/outside-effects.js';
+import { oncePerView, type Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
+import { isUnder, levelsOf, type ExternalStep, type PublishStep, type TraceStep } from '../shared/code/steps.js';
 import { indexOf } from '../shared/trace/step-index.js';
-import { isUnder, levelsOf, type ExternalStep, type PublishStep, type TraceStep } from '../shared/trace/trace.js';
+import { listGuards, toPresence, type Guard } from '../shared/values/guards.js';
+import { calleeFunctions } from '../shared/values/origins.js';
 
 /** How many calls deep the code of a set-up is read. */
 const MAX_DEPTH = 3;

@@ -10,9 +10,9 @@
  */
 import type { ts } from '../../../core/typescript.js';
 import type { DeclarableCall } from '../../engine/questions/protection.js';
+import { findChain, isInvocation } from '../shared/code/chains.js';
+import { describe, isQuery, levelsOf, type Level } from '../shared/code/steps.js';
 import { listDeclarableCalls } from '../shared/rules/harmless-calls.js';
-import { findChain, isInvocation } from '../shared/trace/queries.js';
-import { describe, isQuery, levelsOf, type Level } from '../shared/trace/trace.js';
 import type { Draft } from './draft.js';
 import { mayTimeOut } from './outside.js';
 

@@ -7,13 +7,8 @@
 import type { ts } from '../../../core/typescript.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import { findCacheChangesIn } from '../shared/rules/cache-changes.js';
-import { narrowHooks } from '../shared/rules/hook-owners.js';
-import { hookNames, findHooks, findCommitHooks, stepsOf, isCommitHook } from '../shared/rules/hooks.js';
-import type { PlanState } from '../shared/rules/plan-state.js';
-import type { Code } from '../shared/trace/code.js';
-import { isUnresolved } from '../shared/trace/inferred-queries.js';
-import { isCallOnLocalValue } from '../shared/trace/outside-effects.js';
+import { isCallOnLocalValue } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
 import {
   isQuery,
   sharesLoop,
@@ -22,7 +17,12 @@ import {
   levelsOf,
   isWrite,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import { isUnresolved } from '../shared/queries/inferred-queries.js';
+import { findCacheChangesIn } from '../shared/rules/cache-changes.js';
+import { narrowHooks } from '../shared/rules/hook-owners.js';
+import { hookNames, findHooks, findCommitHooks, stepsOf, isCommitHook } from '../shared/rules/hooks.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
 
 /**
  * Returns the externally visible effects of the writes' hooks that the legacy code ran after a commit. A hook before the

@@ -1,6 +1,6 @@
 /** Names the writes that commit together with an event, for the note of the protection `last-write`. */
 import { listAlternatives } from '../../engine/questions/protection.js';
-import { describe, isInFrame, levelsOf } from '../shared/trace/trace.js';
+import { describe, isInFrame, levelsOf } from '../shared/code/steps.js';
 import type { MessageCoverage } from './protection.js';
 import type { Part } from './regions.js';
 

@@ -9,12 +9,12 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isFunctionNode } from '../../../editing/ast.js';
+import { mainEffectOf } from '../shared/calls/outside-effects.js';
+import { ancestorsOf, levelsOf, type ExternalStep, type Level } from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
 import { seesOtherValues } from '../shared/rules/changed-values.js';
 import { isDeferrable, readsChangingVariable } from '../shared/rules/deferral.js';
 import type { PlanState } from '../shared/rules/plan-state.js';
-import { mainEffectOf } from '../shared/trace/outside-effects.js';
-import { ancestorsOf, levelsOf, type ExternalStep, type Level } from '../shared/trace/trace.js';
-import { useOf } from '../shared/trace/uses.js';
 import { catchesAround } from './catches.js';
 import { findCompensation } from './compensation.js';
 import { loopsAround, mayPrecede } from './order.js';

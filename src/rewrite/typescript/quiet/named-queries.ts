@@ -9,7 +9,7 @@
 import { ts } from '../../../core/typescript.js';
 import { isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../editing/scope.js';
-import { isQuery, nodeIn, type QueryStep, type TraceStep } from '../shared/trace/trace.js';
+import { isQuery, nodeIn, type QueryStep, type TraceStep } from '../shared/code/steps.js';
 
 /** Returns the steps with each such query moved into its transaction. */
 export function withNamedQueriesInPlace(steps: readonly TraceStep[]): readonly TraceStep[] {

@@ -8,9 +8,6 @@
 import { oncePerObject, oncePerPair } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, type FunctionNode } from '../../../editing/ast.js';
-import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
-import { findExits } from '../shared/trace/exits.js';
-import { indexOf } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
   isInFrame,
@@ -21,7 +18,10 @@ import {
   type FrameKind,
   type Level,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import { cannotFollow, commonFrameOf } from '../shared/trace/branches.js';
+import { indexOf } from '../shared/trace/step-index.js';
+import { findExits } from '../shared/values/exits.js';
 
 /** True if `first` comes before `second` in the trace, and one run can reach both. */
 export function precedes(steps: readonly TraceStep[], first: TraceStep, second: TraceStep): boolean {

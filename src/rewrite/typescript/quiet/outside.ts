@@ -8,19 +8,10 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, isInside } from '../../../editing/ast.js';
 import { bindingNames } from '../../../editing/scope.js';
-import { findCacheChanges } from '../shared/rules/cache-changes.js';
-import { holdsLock } from '../shared/rules/lock-shapes.js';
-import { isUndoneWith } from '../shared/rules/own-transactions.js';
-import type { PlanState } from '../shared/rules/plan-state.js';
-import { findSharedChanges } from '../shared/rules/shared-state.js';
-import type { StateChange } from '../shared/rules/state-sites.js';
-import { commonFrameOf } from '../shared/trace/branches.js';
-import type { Code } from '../shared/trace/code.js';
-import { calleeFunctions, keyOf } from '../shared/trace/origins.js';
-import { effectsOf, isCallOnLocalValue } from '../shared/trace/outside-effects.js';
-import { isQuietScope, findScopeDecorator } from '../shared/trace/scope-syntax.js';
-import { findInSources, oncePerService } from '../shared/trace/sources.js';
-import { framesOf, indexOf } from '../shared/trace/step-index.js';
+import { effectsOf, isCallOnLocalValue } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
+import { isQuietScope, findScopeDecorator } from '../shared/code/scope-syntax.js';
+import { findInSources, oncePerService } from '../shared/code/sources.js';
 import {
   ancestorsOf,
   isPublish,
@@ -32,8 +23,17 @@ import {
   type TraceFrame,
   type Level,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import { findCacheChanges } from '../shared/rules/cache-changes.js';
+import { holdsLock } from '../shared/rules/lock-shapes.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import type { PlanState } from '../shared/rules/plan-state.js';
+import { findSharedChanges } from '../shared/rules/shared-state.js';
+import type { StateChange } from '../shared/rules/state-sites.js';
+import { commonFrameOf } from '../shared/trace/branches.js';
+import { framesOf, indexOf } from '../shared/trace/step-index.js';
+import { calleeFunctions, keyOf } from '../shared/values/origins.js';
 import { isFirstUse } from './first-use.js';
 import { runsOutsideHook } from './read-hooks.js';
 

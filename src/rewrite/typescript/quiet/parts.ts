@@ -11,8 +11,8 @@ import type { Finding } from '../../../core/finding.js';
 import { groupBy } from '../../../core/group.js';
 import type { FunctionNode } from '../../../editing/ast.js';
 import type { HandlerFindings } from '../../engine/codemod.js';
-import type { Code } from '../shared/trace/code.js';
-import { anchorsOf, covers } from '../shared/trace/region.js';
+import type { Code } from '../shared/code/code.js';
+import { anchorsOf, covers } from '../shared/region/region.js';
 import { type Part, startsOf, endOf, toList, tryWhole, choosePart, overlap } from './regions.js';
 import { splitAtGap } from './split-at-gap.js';
 

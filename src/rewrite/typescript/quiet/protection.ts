@@ -9,9 +9,6 @@
  */
 import type { Protection } from '../../../core/outcome.js';
 import { SEVERAL_WRITES, weakestOf } from '../../../core/protection.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { isUndoneWith } from '../shared/rules/own-transactions.js';
-import { indexOf } from '../shared/trace/step-index.js';
 import {
   isInFailurePath,
   isQuery,
@@ -19,7 +16,10 @@ import {
   type Level,
   type QueryStep,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import { indexOf } from '../shared/trace/step-index.js';
 import type { Commits } from './commits.js';
 import { findCommitBetween } from './deferral.js';
 import { hasWritingHook } from './hook-effects.js';

@@ -13,11 +13,8 @@ import { ts } from '../../../core/typescript.js';
 import { findIn, isInside, isStatementList, statementOf, unwrap, type FunctionNode } from '../../../editing/ast.js';
 import { moveLinesUp, type PlacedStatement } from '../../engine/moved-lines.js';
 import { CANNOT_MOVE, type PublishMove } from '../../engine/questions/protection.js';
-import { commonFrameOf } from '../shared/trace/branches.js';
-import { findExits } from '../shared/trace/exits.js';
-import { isLogging } from '../shared/trace/external-calls.js';
-import { effectsOf } from '../shared/trace/outside-effects.js';
-import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { isLogging } from '../shared/calls/external-calls.js';
+import { effectsOf } from '../shared/calls/outside-effects.js';
 import {
   describe,
   fileOf,
@@ -27,7 +24,10 @@ import {
   type Level,
   type TraceFrame,
   type TraceStep,
-} from '../shared/trace/trace.js';
+} from '../shared/code/steps.js';
+import { commonFrameOf } from '../shared/trace/branches.js';
+import { indexOf, stepsUnder } from '../shared/trace/step-index.js';
+import { findExits } from '../shared/values/exits.js';
 import { findSharedValue } from './dependence.js';
 import type { Draft } from './draft.js';
 import type { Gap } from './gaps.js';

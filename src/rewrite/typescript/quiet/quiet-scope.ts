@@ -24,14 +24,14 @@ import {
 } from '../../engine/questions/protection.js';
 import { Verdict, type Decision } from '../../engine/verdict.js';
 import { checkCallers } from '../shared/capture/enclosed-handlers.js';
+import { Code } from '../shared/code/code.js';
+import { describe, fileOf, levelsOf, rangeOf, type Level } from '../shared/code/steps.js';
 import { bodyIdNotes, finishScopes, refuseRegion } from '../shared/edits/finish.js';
 import { ScopeEdits } from '../shared/edits/scope-edits.js';
 import { checkMovable, noteLateError } from '../shared/edits/wrap.js';
 import { hasIdInBody } from '../shared/rules/id-place.js';
 import { checkReplicaSet } from '../shared/rules/mongodb-rules.js';
 import { checkDatabase } from '../shared/rules/service-rules.js';
-import { Code } from '../shared/trace/code.js';
-import { describe, fileOf, levelsOf, rangeOf, type Level } from '../shared/trace/trace.js';
 import { writeScope } from './capture.js';
 import { describeLastWrites, describeUnchangedProtection } from './last-writes.js';
 import { chooseParts } from './parts.js';

@@ -9,9 +9,9 @@
  * The same holds for the operands of `Promise.all`, and for the rounds of `forEach(async …)`.
  */
 import { oncePerPair } from '../../../core/memo.js';
+import { isInFrame, isUnder, levelsOf, type Level, type TraceStep } from '../shared/code/steps.js';
 import type { ScopeState } from '../shared/edits/scope-edits.js';
 import { indexOf } from '../shared/trace/step-index.js';
-import { isInFrame, isUnder, levelsOf, type Level, type TraceStep } from '../shared/trace/trace.js';
 import { precedes, runsWith } from './order.js';
 import { pausesFirst, runsBeside, type Send } from './sends.js';
 

@@ -5,13 +5,13 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { decoratorNames, walk, type FunctionNode } from '../../../editing/ast.js';
+import { oncePerView, type Code } from '../shared/code/code.js';
+import { isInSources } from '../shared/code/sources.js';
+import type { QueryStep } from '../shared/code/steps.js';
 import { listHooks } from '../shared/rules/hooks.js';
 import type { OrmRewriter } from '../shared/stacks/seams.js';
-import { oncePerView, type Code } from '../shared/trace/code.js';
-import { injectionsOf } from '../shared/trace/constants.js';
-import { endsOf } from '../shared/trace/origins.js';
-import { isInSources } from '../shared/trace/sources.js';
-import type { QueryStep } from '../shared/trace/trace.js';
+import { injectionsOf } from '../shared/values/constants.js';
+import { endsOf } from '../shared/values/origins.js';
 import { findEffectsOfHook } from './hook-effects.js';
 
 /** Words by which a query loads related models, whose hooks then run too. */

@@ -8,11 +8,12 @@
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isAssignment, isFunctionNode, isInside, unwrap } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
+import { isLogging, isTelemetry } from '../shared/calls/external-calls.js';
+import { effectOfCall } from '../shared/calls/outside-effects.js';
+import type { Code } from '../shared/code/code.js';
+import { methodOf } from '../shared/code/method-name.js';
 import { actionsBelow, actionsIn, readCall, readForeignCall } from '../shared/trace/actions.js';
-import type { Code } from '../shared/trace/code.js';
-import { isLogging, isTelemetry, methodOf } from '../shared/trace/external-calls.js';
-import { calleeFunctions, endsOf } from '../shared/trace/origins.js';
-import { effectOfCall } from '../shared/trace/outside-effects.js';
+import { calleeFunctions, endsOf } from '../shared/values/origins.js';
 
 /** How many calls deep the project's own reporters are read. */
 const MAX_DEPTH = 3;

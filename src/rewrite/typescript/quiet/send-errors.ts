@@ -14,10 +14,6 @@ import { oncePerObject } from '../../../core/memo.js';
 import { ts } from '../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf, walk } from '../../../editing/ast.js';
 import { findVariable } from '../../../editing/scope.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { assignedBy } from '../shared/rules/changed-values.js';
-import type { Detached } from '../shared/trace/flow.js';
-import { stepsUnder } from '../shared/trace/step-index.js';
 import {
   ancestorsOf,
   isPublish,
@@ -28,8 +24,12 @@ import {
   type Level,
   type PublishStep,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { useOf } from '../shared/code/uses.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { assignedBy } from '../shared/rules/changed-values.js';
+import type { Detached } from '../shared/trace/flow.js';
+import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAt, isLog, isLogOnly, passesOn, type Catch } from './catches.js';
 import { canCommitAt } from './commit-places.js';
 import { loopsAround, mayPrecede, precedes, runsWith } from './order.js';

@@ -8,18 +8,11 @@
  */
 import { ts } from '../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../editing/ast.js';
+import { asyncOptionOf } from '../shared/calls/listeners.js';
 import { blockOfCall, type SendBlock } from '../shared/capture/send-block.js';
 import { callbackOf } from '../shared/capture/send-callbacks.js';
 import { chooseBlock, flowOfSend, isPartOfSend } from '../shared/capture/send-extent.js';
-import type { ScopeState } from '../shared/edits/scope-edits.js';
-import { modeOf } from '../shared/rules/deferral.js';
-import { isUndoneWith } from '../shared/rules/own-transactions.js';
-import type { SendMode } from '../shared/rules/plan-state.js';
-import { callBusRewriter } from '../shared/stacks/buses.js';
-import type { Detached, Flow } from '../shared/trace/flow.js';
-import { asyncOptionOf } from '../shared/trace/listeners.js';
-import { findScopeDecorator } from '../shared/trace/scope-syntax.js';
-import { stepsUnder } from '../shared/trace/step-index.js';
+import { findScopeDecorator } from '../shared/code/scope-syntax.js';
 import {
   isInFrame,
   isQuery,
@@ -28,8 +21,15 @@ import {
   type Level,
   type PublishStep,
   type TraceStep,
-} from '../shared/trace/trace.js';
-import { alwaysFails, useOf } from '../shared/trace/uses.js';
+} from '../shared/code/steps.js';
+import { alwaysFails, useOf } from '../shared/code/uses.js';
+import type { ScopeState } from '../shared/edits/scope-edits.js';
+import { modeOf } from '../shared/rules/deferral.js';
+import { isUndoneWith } from '../shared/rules/own-transactions.js';
+import type { SendMode } from '../shared/rules/plan-state.js';
+import { callBusRewriter } from '../shared/stacks/buses.js';
+import type { Detached, Flow } from '../shared/trace/flow.js';
+import { stepsUnder } from '../shared/trace/step-index.js';
 import { catchesAround, isLogOnly, passesOn } from './catches.js';
 import { isRepeatedWith, precedes } from './order.js';
 import { isObservable } from './outside.js';

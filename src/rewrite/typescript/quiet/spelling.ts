@@ -1,9 +1,9 @@
 /** Writes a quiet scope's call: `dualPublish(route, …)`, or `withOutbox({ … }, …)` for a runtime that lacks it. */
 import { note } from '../../../core/note.js';
 import { renderEvents, renderSendOption } from '../shared/capture/routes.js';
+import { fileOf } from '../shared/code/steps.js';
 import type { FinishedScope } from '../shared/edits/finish.js';
 import type { ScopeEvent, ScopeState } from '../shared/edits/scope-edits.js';
-import { fileOf } from '../shared/trace/trace.js';
 
 export type Spelling = Pick<FinishedScope, 'callee' | 'renderOptions'>;
 

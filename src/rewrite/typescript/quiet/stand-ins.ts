@@ -10,9 +10,9 @@ import { Verdict } from '../../engine/verdict.js';
 import { checkResult } from '../shared/capture/result-rules.js';
 import { checkCallback } from '../shared/capture/send-callbacks.js';
 import { flowOfSend } from '../shared/capture/send-extent.js';
+import { Code } from '../shared/code/code.js';
+import { isPublish } from '../shared/code/steps.js';
 import { ScopeEdits, type ScopeState } from '../shared/edits/scope-edits.js';
-import { Code } from '../shared/trace/code.js';
-import { isPublish } from '../shared/trace/trace.js';
 import { Tracer } from '../shared/trace/tracer.js';
 
 /** Returns the refusals, questions and notes for the move. They are empty if the handler has no quiet scope. */

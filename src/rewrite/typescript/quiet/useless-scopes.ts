@@ -2,7 +2,7 @@
 import type { ts } from '../../../core/typescript.js';
 import { describeUseless } from '../../engine/questions/protection.js';
 import type { Verdict } from '../../engine/verdict.js';
-import { describe, isUnder, isWrite, levelsOf, type PublishStep } from '../shared/trace/trace.js';
+import { describe, isUnder, isWrite, levelsOf, type PublishStep } from '../shared/code/steps.js';
 import type { QuietScope } from './capture.js';
 import type { Part } from './regions.js';
 

@@ -1,7 +1,7 @@
 // The runtime does not hold a MongoDB write whose own write concern can fail. This file tells the reviewer of any in the service.
 import { note, type Note } from '../../../core/note.js';
-import type { Code } from '../shared/trace/code.js';
-import { sourcesWith } from '../shared/trace/sources.js';
+import type { Code } from '../shared/code/code.js';
+import { sourcesWith } from '../shared/code/sources.js';
 
 const MAY_FAIL = /\bwtimeout(?:MS)?\s*[:(,}]|\bwriteConcern\b[^}]*\bw\s*:(?!\s*(?:1\b|['"`]majority))/;
 

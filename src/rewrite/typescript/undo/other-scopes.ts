@@ -16,9 +16,9 @@ import type { CodemodContext } from '../../engine/codemod.js';
 import { contextFor } from '../../engine/context.js';
 import { keptStage, type UndoRecord } from '../../engine/undo-records.js';
 import { Verdict } from '../../engine/verdict.js';
-import { Code } from '../shared/trace/code.js';
-import { findScopeDecorator, isScopeCall } from '../shared/trace/scope-syntax.js';
-import { fileOf, levelsOf, rangeOf, type TraceStep } from '../shared/trace/trace.js';
+import { Code } from '../shared/code/code.js';
+import { findScopeDecorator, isScopeCall } from '../shared/code/scope-syntax.js';
+import { fileOf, levelsOf, rangeOf, type TraceStep } from '../shared/code/steps.js';
 import { Tracer } from '../shared/trace/tracer.js';
 import { placeOf } from './places.js';
 

@@ -22,12 +22,12 @@ import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js
 import { isJavaScript } from '../../../engine/languages.js';
 import { refuse } from '../../../engine/refusal.js';
 import { findConnections } from '../../shared/capture/broker-connections.js';
+import { Code } from '../../shared/code/code.js';
+import { generatedSpecifier, withExplicitCode } from '../../shared/code/generated-imports.js';
+import { describe } from '../../shared/code/steps.js';
 import { payloadNotes } from '../../shared/rules/payload.js';
 import { isRewritable } from '../../shared/stacks/supported.js';
-import { Code } from '../../shared/trace/code.js';
-import { generatedSpecifier, withExplicitCode } from '../../shared/trace/generated-imports.js';
-import { calleeFunctions } from '../../shared/trace/origins.js';
-import { describe } from '../../shared/trace/trace.js';
+import { calleeFunctions } from '../../shared/values/origins.js';
 import type { Subject } from '../judge.js';
 import { guardOneDestination } from '../message/destination.js';
 import { eventName, aggregateOf, routeEntry, type Aggregate, type EventName } from '../message/event.js';

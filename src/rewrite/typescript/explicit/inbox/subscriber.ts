@@ -8,10 +8,10 @@ import { hasTableCode, missingTableCode } from '../../../../scaffold/node/table-
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { consumerOf } from '../../../engine/consumer.js';
 import { refuse } from '../../../engine/refusal.js';
+import { findMessageType } from '../../shared/calls/message-type.js';
+import { Code } from '../../shared/code/code.js';
+import { findScopeDecorator } from '../../shared/code/scope-syntax.js';
 import { findVaryingPart } from '../../shared/subscriber-rules/varying-names.js';
-import { Code } from '../../shared/trace/code.js';
-import { findMessageType } from '../../shared/trace/message-type.js';
-import { findScopeDecorator } from '../../shared/trace/scope-syntax.js';
 import { callsOf, type LocatedCall } from '../calls.js';
 import { readFunction } from '../handler/handler.js';
 import type { EditedFunction } from '../transaction/owner.js';

@@ -14,8 +14,8 @@ import { importedFile } from '../../../../scaffold/node/table-code.js';
 import { canImportOutbox } from '../../../../workspace/libraries.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { isJavaScript } from '../../../engine/languages.js';
+import { generatedSpecifier } from '../../shared/code/generated-imports.js';
 import { olderCodeNote, isNoteSend, CANNOT_TELL } from '../../shared/edits/send-notes.js';
-import { generatedSpecifier } from '../../shared/trace/generated-imports.js';
 import type { PublishSite } from './publish.js';
 
 export interface SendNote {

@@ -10,10 +10,10 @@ import { isFunctionNode, lineOf, unwrap, type FunctionNode } from '../../../../e
 import { assignedNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import type { CodemodContext } from '../../../engine/codemod.js';
 import { refuse } from '../../../engine/refusal.js';
-import { Code } from '../../shared/trace/code.js';
-import { methodOf } from '../../shared/trace/external-calls.js';
-import { calleeFunctions } from '../../shared/trace/origins.js';
-import { describe, fileOf, rangeOf } from '../../shared/trace/trace.js';
+import { Code } from '../../shared/code/code.js';
+import { methodOf } from '../../shared/code/method-name.js';
+import { describe, fileOf, rangeOf } from '../../shared/code/steps.js';
+import { calleeFunctions } from '../../shared/values/origins.js';
 import { asWritten, publishersOf } from './publishers.js';
 
 type Options = Readonly<Record<string, string>>;

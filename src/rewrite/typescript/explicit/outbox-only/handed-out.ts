@@ -7,7 +7,7 @@ import { ts } from '../../../../core/typescript.js';
 import { hasEffect, unwrap, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { type EditSet, linesAround } from '../../../../editing/edits.js';
 import { findVariable, isReference } from '../../../../editing/scope.js';
-import { rangeOf } from '../../shared/trace/trace.js';
+import { rangeOf } from '../../shared/code/steps.js';
 
 /** The events that a transaction returned for legacy publishes which are being removed. */
 export interface HandedOut {

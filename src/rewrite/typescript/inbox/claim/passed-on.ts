@@ -6,10 +6,10 @@
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, findIn, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
+import { findClientPublish } from '../../shared/calls/client-publish.js';
+import { methodOf } from '../../shared/code/method-name.js';
+import { isPublish, receiverOf } from '../../shared/code/steps.js';
 import type { ScopeEdits } from '../../shared/edits/scope-edits.js';
-import { findClientPublish } from '../../shared/trace/client-publish.js';
-import { methodOf } from '../../shared/trace/external-calls.js';
-import { isPublish, receiverOf } from '../../shared/trace/trace.js';
 import { findCallees } from '../reachable-calls.js';
 import type { Work } from './region.js';
 

@@ -15,15 +15,15 @@ import { findCodeFile } from '../../../../scaffold/common/language.js';
 import { connectionVariable } from '../../../../scaffold/node/connections.js';
 import { connectionQuestion } from '../../../engine/questions/messages.js';
 import { questionId } from '../../../engine/verdict.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { findInSources, oncePerService } from '../code/sources.js';
+import { describe, fileOf, type PublishStep } from '../code/steps.js';
+import { constructionsOf, runsPerElement } from '../pools/pools.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { connectionMakers, type ConnectionMaker } from '../stacks/connections.js';
-import type { Code } from '../trace/code.js';
-import { ANY_STRING, injectionsOf, isFixedPattern, toPattern } from '../trace/constants.js';
-import { methodOf } from '../trace/external-calls.js';
-import { bare, calleeFunctions, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../trace/origins.js';
-import { constructionsOf, runsPerElement } from '../trace/pools.js';
-import { findInSources, oncePerService } from '../trace/sources.js';
-import { describe, fileOf, type PublishStep } from '../trace/trace.js';
+import { ANY_STRING, injectionsOf, isFixedPattern, toPattern } from '../values/constants.js';
+import { bare, calleeFunctions, endsOf, keyOf, packageExportOf, propertiesOf, valuesOf } from '../values/origins.js';
 
 /** Returns the connection that the route of a publish has to name, or undefined for the relay's usual one. */
 export function askForConnection(

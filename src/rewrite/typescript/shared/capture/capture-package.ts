@@ -14,12 +14,12 @@ import { isFunctionNode } from '../../../../editing/ast.js';
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 import { entryQuestion, packageQuestion, repeatQuestion } from '../../../engine/questions/messages.js';
 import { questionId } from '../../../engine/verdict.js';
+import { isPlainFunction, callName } from '../calls/package-publish.js';
+import type { Code } from '../code/code.js';
+import { describe, fileOf, rangeOf, type PublishStep } from '../code/steps.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import type { RepeatedClient } from '../stacks/repeated-clients.js';
-import type { Code } from '../trace/code.js';
-import { ANY_STRING, toPattern } from '../trace/constants.js';
-import { isPlainFunction, callName } from '../trace/package-publish.js';
-import { describe, fileOf, rangeOf, type PublishStep } from '../trace/trace.js';
+import { ANY_STRING, toPattern } from '../values/constants.js';
 
 /** Parameters that say where a message goes. */
 const DESTINATION = /(?:topic|subject|queue|channel|exchange|pattern|type|name|key)\w*$/i;

@@ -9,15 +9,15 @@ import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment } from '../../../../editing/ast.js';
 import { wordsOf } from '../../../../scaffold/node/route-file.js';
+import { callName } from '../calls/package-publish.js';
+import type { Code } from '../code/code.js';
+import { isPublish, levelsOf, rangeOf, type PublishStep } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { callBusRewriter } from '../stacks/buses.js';
 import type { ArgumentPath } from '../stacks/seams.js';
-import { fieldOf, followFurther, toPatterns } from '../trace/alternatives.js';
-import type { Code } from '../trace/code.js';
-import { ANY_STRING, follow, injectionsOf, isFixedPattern, propertyOf, type Bound } from '../trace/constants.js';
-import { baseCallOf, makersOf } from '../trace/makers.js';
-import { callName } from '../trace/package-publish.js';
-import { isPublish, levelsOf, rangeOf, type PublishStep } from '../trace/trace.js';
+import { fieldOf, followFurther, toPatterns } from '../values/alternatives.js';
+import { ANY_STRING, follow, injectionsOf, isFixedPattern, propertyOf, type Bound } from '../values/constants.js';
+import { baseCallOf, makersOf } from '../values/makers.js';
 
 /** A message type that a publish can have, and the patterns of its destinations. */
 export interface PublishedEvent {

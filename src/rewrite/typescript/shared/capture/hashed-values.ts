@@ -10,9 +10,9 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isFunctionNode, listReturned, type FunctionNode } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { HASH_FUNCTION } from '../../../engine/secrets.js';
-import type { Code } from '../trace/code.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { levelsOf, type PublishStep } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { levelsOf, type PublishStep } from '../code/steps.js';
+import { calleeFunctions } from '../values/origins.js';
 
 const MAX_DEPTH = 4;
 

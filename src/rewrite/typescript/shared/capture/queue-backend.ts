@@ -4,11 +4,11 @@
  * BullMQ 6 accepts other backends, as in `new Queue(name, options, backend)`, but the relay adds all jobs to Redis.
  */
 import { ts } from '../../../../core/typescript.js';
+import type { Code } from '../code/code.js';
+import { findInSources, oncePerService } from '../code/sources.js';
+import { describe, type PublishStep } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
-import type { Code } from '../trace/code.js';
-import { bare, packageExportOf, valuesOf } from '../trace/origins.js';
-import { findInSources, oncePerService } from '../trace/sources.js';
-import { describe, type PublishStep } from '../trace/trace.js';
+import { bare, packageExportOf, valuesOf } from '../values/origins.js';
 
 /** Refuses if the service chooses another backend anywhere, unless `client` is provably not affected. */
 export function checkQueueBackend(

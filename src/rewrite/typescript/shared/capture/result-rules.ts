@@ -5,15 +5,15 @@
 import { ts } from '../../../../core/typescript.js';
 import { statementOf } from '../../../../editing/ast.js';
 import { resultQuestion } from '../../../engine/questions/sends.js';
+import { WHOLE_RESULT, ResultWalk, type ResultUses } from '../calls/results.js';
+import type { Code } from '../code/code.js';
+import { isInSources } from '../code/sources.js';
+import { describe, type PublishStep } from '../code/steps.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { NO_STAND_IN, standInOf, type StandIn } from '../stacks/stand-ins.js';
-import { followFurther } from '../trace/alternatives.js';
-import type { Code } from '../trace/code.js';
-import type { Bound } from '../trace/constants.js';
 import type { Flow } from '../trace/flow.js';
-import { WHOLE_RESULT, ResultWalk, type ResultUses } from '../trace/results.js';
-import { isInSources } from '../trace/sources.js';
-import { describe, type PublishStep } from '../trace/trace.js';
+import { followFurther } from '../values/alternatives.js';
+import type { Bound } from '../values/constants.js';
 
 /** With these options the queue chooses the id, or returns that of an earlier job. */
 const CHOOSES_ID = /\b(?:repeat|deduplication|debounce)\b/;

@@ -8,10 +8,10 @@ import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { describeHashedValues, describeSecrets, isIdName, isSecretName } from '../../../engine/secrets.js';
+import type { Code } from '../code/code.js';
+import { describe, levelsOf, type TraceFrame, type PublishStep } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { followFurther } from '../trace/alternatives.js';
-import type { Code } from '../trace/code.js';
-import { describe, levelsOf, type TraceFrame, type PublishStep } from '../trace/trace.js';
+import { followFurther } from '../values/alternatives.js';
 import { findHashedValues } from './hashed-values.js';
 
 const MAX_NODES = 2_000;

@@ -33,13 +33,13 @@ import {
   takenNames,
 } from '../../../../editing/scope.js';
 import { indentAt, quoted } from '../../../../editing/style.js';
+import { testsClientState } from '../calls/client-publish.js';
+import { isLogging, isTelemetry } from '../calls/external-calls.js';
+import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type TraceStep } from '../code/steps.js';
+import { hasExit, isTail, useOf } from '../code/uses.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { isNoteSend } from '../edits/send-notes.js';
 import { toBlock } from '../edits/wrap.js';
-import { testsClientState } from '../trace/client-publish.js';
-import { isLogging, isTelemetry } from '../trace/external-calls.js';
-import { fileOf, isPublish, isQuery, isUnder, receiverOf, type PublishStep, type TraceStep } from '../trace/trace.js';
-import { hasExit, isTail, useOf } from '../trace/uses.js';
 
 /** The statements that talk to the broker for one publish. They move into the callback of `captureCall`. */
 export interface SendBlock {

@@ -8,12 +8,12 @@ import { isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { identifiersIn } from '../../../../editing/scope.js';
 import { confirmQuestion } from '../../../engine/questions/sends.js';
 import { questionId } from '../../../engine/verdict.js';
+import { onlyReports, settlerOf } from '../calls/observers.js';
+import { ResultWalk, WHOLE_RESULT } from '../calls/results.js';
+import type { Code } from '../code/code.js';
+import { describe, fileOf, type PublishStep, type TraceFrame } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { NO_STAND_IN, standInOf, type StandIn } from '../stacks/stand-ins.js';
-import type { Code } from '../trace/code.js';
-import { onlyReports, settlerOf } from '../trace/observers.js';
-import { ResultWalk, WHOLE_RESULT } from '../trace/results.js';
-import { describe, fileOf, type PublishStep, type TraceFrame } from '../trace/trace.js';
 import { refuseResult } from './result-rules.js';
 
 /** The files in the runtime's `buses/` that report success to a callback. */

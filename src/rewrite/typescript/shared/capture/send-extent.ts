@@ -9,11 +9,9 @@
 import { isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, isInside, statementOf } from '../../../../editing/ast.js';
-import type { ScopeState } from '../edits/scope-edits.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { flowOf, type Flow } from '../trace/flow.js';
-import type { ResultUses } from '../trace/results.js';
+import type { ResultUses } from '../calls/results.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
 import {
   ancestorsOf,
   isUnder,
@@ -22,8 +20,10 @@ import {
   type TraceFrame,
   type PublishStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import type { ScopeState } from '../edits/scope-edits.js';
+import { flowOf, type Flow } from '../trace/flow.js';
 import { findResultUses, hasCaptureCall } from './result-rules.js';
 import { findSendBlock, type SendBlock } from './send-block.js';
 

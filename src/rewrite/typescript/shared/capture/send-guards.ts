@@ -7,10 +7,10 @@ import { ts } from '../../../../core/typescript.js';
 import { isInside, isStatementList, unwrap } from '../../../../editing/ast.js';
 import { skipQuestion } from '../../../engine/questions/sends.js';
 import { questionId } from '../../../engine/verdict.js';
+import { testsClientState } from '../calls/client-publish.js';
+import { ancestorsOf, describe, fileOf, type PublishStep } from '../code/steps.js';
+import { hasExit } from '../code/uses.js';
 import type { ScopeState } from '../edits/scope-edits.js';
-import { testsClientState } from '../trace/client-publish.js';
-import { ancestorsOf, describe, fileOf, type PublishStep } from '../trace/trace.js';
-import { hasExit } from '../trace/uses.js';
 
 /** Reports a guard that stays outside the capture. */
 export function checkGuard({ verdict }: ScopeState, step: PublishStep): void {

@@ -13,9 +13,9 @@ import { assignedNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
 import { isJavaScript } from '../../../engine/languages.js';
 import { sendModeQuestion } from '../../../engine/questions/sends.js';
+import { describe, fileOf, isUnder, levelsOf, type Level, type PublishStep } from '../code/steps.js';
 import type { ScopeState } from '../edits/scope-edits.js';
 import { handlerQuestionId, type SendMode } from '../rules/plan-state.js';
-import { describe, fileOf, isUnder, levelsOf, type Level, type PublishStep } from '../trace/trace.js';
 import { areRivals, planRoutes, type RoutedPublishes } from './routes.js';
 
 /**

@@ -7,10 +7,10 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { snsStructureQuestion } from '../../../engine/questions/messages.js';
+import type { Code } from '../code/code.js';
+import { describe, type PublishStep } from '../code/steps.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
-import type { Code } from '../trace/code.js';
-import { follow, propertyOf, toPattern, type Bound } from '../trace/constants.js';
-import { describe, type PublishStep } from '../trace/trace.js';
+import { follow, propertyOf, toPattern, type Bound } from '../values/constants.js';
 
 /** Asks the user, unless the text for each protocol that programs subscribe with comes from `JSON.stringify`. */
 export function checkSnsStructure(state: PlanState, { bus, call, frame }: PublishStep): void {

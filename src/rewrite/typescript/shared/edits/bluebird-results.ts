@@ -8,13 +8,13 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isFunctionNode } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { isIterationName, readMethodCall } from '../trace/bluebird.js';
-import { importOf } from '../trace/client-source.js';
-import type { Code } from '../trace/code.js';
-import { isInSources } from '../trace/sources.js';
-import type { StatementRegion } from '../trace/region.js';
-import type { ExpressionRegion } from '../trace/sync-region.js';
-import { describe, isPublish, levelsOf, type PublishStep } from '../trace/trace.js';
+import { isIterationName, readMethodCall } from '../code/bluebird.js';
+import type { Code } from '../code/code.js';
+import { isInSources } from '../code/sources.js';
+import { describe, isPublish, levelsOf, type PublishStep } from '../code/steps.js';
+import type { StatementRegion } from '../region/region.js';
+import type { ExpressionRegion } from '../region/sync-region.js';
+import { importOf } from '../values/client-source.js';
 import type { ScopeState } from './scope-edits.js';
 
 /** Methods of Bluebird's promises that a native one lacks. */

@@ -13,10 +13,10 @@ import { moduleNames } from '../../../../editing/scope.js';
 import { indentAt } from '../../../../editing/style.js';
 import { outboxLanguage } from '../../../../scaffold/common/language.js';
 import { layoutOf } from '../../../../scaffold/legacy/layouts.js';
-import { importOf, NEST_CLASSES } from '../trace/client-source.js';
-import type { Code } from '../trace/code.js';
-import { covers, type StatementRegion } from '../trace/region.js';
-import { fileOf, rangeOf } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { fileOf, rangeOf } from '../code/steps.js';
+import { covers, type StatementRegion } from '../region/region.js';
+import { importOf, NEST_CLASSES } from '../values/client-source.js';
 import { findTrailingReturn } from './trailing-return.js';
 import { hasHarmlessMetadata } from './type-metadata.js';
 

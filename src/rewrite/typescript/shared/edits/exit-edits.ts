@@ -10,9 +10,9 @@ import { findIn, hasEffect, isStatementList, unwrap } from '../../../../editing/
 import type { EditSet } from '../../../../editing/edits.js';
 import { freeName, identifiersIn, takenNames } from '../../../../editing/scope.js';
 import { quoted } from '../../../../editing/style.js';
-import { alwaysExits, targetOf, type Exit } from '../trace/exits.js';
-import type { StatementRegion } from '../trace/region.js';
-import { fileOf } from '../trace/trace.js';
+import { fileOf } from '../code/steps.js';
+import type { StatementRegion } from '../region/region.js';
+import { alwaysExits, targetOf, type Exit } from '../values/exits.js';
 
 /** How the result of a scope's callback gets to the code after the region. The statements have no semicolons. */
 export interface Handover {

@@ -4,7 +4,7 @@ import { findIn } from '../../../../editing/ast.js';
 import { elementRanges } from '../../../../editing/deletions.js';
 import type { EditSet } from '../../../../editing/edits.js';
 import { identifiersIn, moduleNames } from '../../../../editing/scope.js';
-import { fileOf, rangeOf } from '../trace/trace.js';
+import { fileOf, rangeOf } from '../code/steps.js';
 
 /** If `uses` are all uses of an imported name, `successor` takes its place in the list. A sorted list stays sorted. */
 export function replaceImport(edits: EditSet, uses: readonly ts.Node[], successor: string): void {

@@ -34,11 +34,9 @@ import { canImportOutbox, findLibrary, packageOf } from '../../../../workspace/l
 import { isInFolder } from '../../../../workspace/paths.js';
 import { sharedPoolOf } from '../../../../workspace/shared-pools.js';
 import type { Verdict } from '../../../engine/verdict.js';
-import type { PlanState, SendMode, RegionEdits, Statements } from '../rules/plan-state.js';
-import { importOf } from '../trace/client-source.js';
-import { oncePerView, type Code } from '../trace/code.js';
-import { generatedSpecifier, entryEdits } from '../trace/generated-imports.js';
-import { isEmitStatement } from '../trace/listeners.js';
+import { isEmitStatement } from '../calls/listeners.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { generatedSpecifier, entryEdits } from '../code/generated-imports.js';
 import {
   describe,
   fileOf,
@@ -48,7 +46,9 @@ import {
   type QueryStep,
   type TraceStep,
   type PublishStep,
-} from '../trace/trace.js';
+} from '../code/steps.js';
+import type { PlanState, SendMode, RegionEdits, Statements } from '../rules/plan-state.js';
+import { importOf } from '../values/client-source.js';
 import { olderCodeNote } from './send-notes.js';
 import { toBlock, trackBody } from './wrap.js';
 

@@ -7,11 +7,11 @@ import { ts } from '../../../../core/typescript.js';
 import { walk } from '../../../../editing/ast.js';
 import type { CodemodContext, HandlerFindings } from '../../../engine/codemod.js';
 import { Verdict } from '../../../engine/verdict.js';
-import { findTransactionCallers } from '../trace/callers.js';
-import { Code } from '../trace/code.js';
-import { propertyOf } from '../trace/constants.js';
-import { findScopeDecorator } from '../trace/scope-syntax.js';
-import { fileOf, rangeOf } from '../trace/trace.js';
+import { Code } from '../code/code.js';
+import { findScopeDecorator } from '../code/scope-syntax.js';
+import { fileOf, rangeOf } from '../code/steps.js';
+import { findTransactionCallers } from '../region/callers.js';
+import { propertyOf } from '../values/constants.js';
 import { replaceImport } from './replace-import.js';
 import { ScopeEdits } from './scope-edits.js';
 

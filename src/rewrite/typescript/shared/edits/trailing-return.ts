@@ -2,7 +2,7 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, unwrap } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, identifiersIn } from '../../../../editing/scope.js';
-import type { StatementRegion } from '../trace/region.js';
+import type { StatementRegion } from '../region/region.js';
 
 /** Returns the `return` right after a region, if its value is the same before the commit as after it, and cannot throw. */
 export function findTrailingReturn(region: StatementRegion): ts.ReturnStatement | null {

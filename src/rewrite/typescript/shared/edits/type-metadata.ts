@@ -9,7 +9,7 @@ import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, hasEffect } from '../../../../editing/ast.js';
 import type { Project } from '../../../../editing/project.js';
 import { moduleNames } from '../../../../editing/scope.js';
-import { fileOf } from '../trace/trace.js';
+import { fileOf } from '../code/steps.js';
 
 /** Packages that a DTO's file may import, because loading them early does no harm. */
 const DECLARING_PACKAGE = /^(?:@nestjs\/(?:common|swagger|mapped-types)|class-validator|class-transformer)$/;

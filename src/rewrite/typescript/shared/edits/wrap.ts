@@ -29,13 +29,13 @@ import {
 import { indentAt, type TextStyle } from '../../../../editing/style.js';
 import { returnQuestion } from '../../../engine/questions/errors.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
+import { isPromise } from '../code/bluebird.js';
+import { describe, fileOf, rangeOf } from '../code/steps.js';
+import { isTail } from '../code/uses.js';
+import { covers, endsFunction, hasNext, type StatementRegion } from '../region/region.js';
+import type { CallbackWork, ExpressionRegion } from '../region/sync-region.js';
 import { onlyLogs } from '../rules/deferral.js';
-import { isPromise } from '../trace/bluebird.js';
-import { alwaysExits, findExits, type Exit } from '../trace/exits.js';
-import { covers, endsFunction, hasNext, type StatementRegion } from '../trace/region.js';
-import type { CallbackWork, ExpressionRegion } from '../trace/sync-region.js';
-import { describe, fileOf, rangeOf } from '../trace/trace.js';
-import { isTail } from '../trace/uses.js';
+import { alwaysExits, findExits, type Exit } from '../values/exits.js';
 import { handOverExits, type Handover, type Results } from './exit-edits.js';
 
 /**

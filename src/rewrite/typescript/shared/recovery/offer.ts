@@ -15,9 +15,9 @@ import { callsIn, decoratorsOf, enclosingFunction, isFunctionNode, isInside } fr
 import type { EditSet } from '../../../../editing/edits.js';
 import { findVariable, freeName, identifiersIn } from '../../../../editing/scope.js';
 import { indentAt, quoted, type TextStyle } from '../../../../editing/style.js';
-import type { Code } from '../trace/code.js';
-import { findInSources } from '../trace/sources.js';
-import { fileOf, levelsOf, type Level } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { findInSources } from '../code/sources.js';
+import { fileOf, levelsOf, type Level } from '../code/steps.js';
 import { usesThis, type Recipe } from './recipe.js';
 
 /** What recovery needs of the edits of a rewrite. */

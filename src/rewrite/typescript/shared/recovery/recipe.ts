@@ -15,12 +15,10 @@ import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction, findIn, isInside, statementOf, unwrap, walk } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { quoted, styleOf } from '../../../../editing/style.js';
-import { callBusRewriter } from '../stacks/buses.js';
-import { testsClientState } from '../trace/client-publish.js';
-import type { Code } from '../trace/code.js';
-import { follow, toPattern } from '../trace/constants.js';
-import { isLogging } from '../trace/external-calls.js';
-import { isPlainFunction } from '../trace/package-publish.js';
+import { testsClientState } from '../calls/client-publish.js';
+import { isLogging } from '../calls/external-calls.js';
+import { isPlainFunction } from '../calls/package-publish.js';
+import type { Code } from '../code/code.js';
 import {
   fileOf,
   isPublish,
@@ -30,8 +28,10 @@ import {
   type TraceFrame,
   type PublishStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { hasExit } from '../trace/uses.js';
+} from '../code/steps.js';
+import { hasExit } from '../code/uses.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import { follow, toPattern } from '../values/constants.js';
 
 /** Source text that gets a client (`before`), names it (`client`), and closes it (`after`). */
 export interface Recipe {

@@ -10,8 +10,8 @@ import { findBrokerVariables, withBrokerVariables } from '../../../../scaffold/n
 import { entryOf, publishers, relayTransports, serves, settingsIn } from '../../../../scaffold/node/publishers.js';
 import type { RouteWay } from '../../../../scaffold/node/recovery.js';
 import { wordsOf, type NewRoute } from '../../../../scaffold/node/route-file.js';
+import type { Code } from '../code/code.js';
 import type { BusRewriter } from '../stacks/seams.js';
-import type { Code } from '../trace/code.js';
 
 type Address = Pick<NewRoute, 'transport' | 'connection' | 'client' | 'findClient' | 'heldClient'>;
 

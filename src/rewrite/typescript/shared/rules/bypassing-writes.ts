@@ -7,8 +7,8 @@
  */
 import { isWithin } from '../../../../core/place.js';
 import { bypassQuestion } from '../../../engine/questions/databases.js';
-import { normalizeTableName, rowChangeOf } from '../trace/row-changes.js';
-import { describe, isQuery, rangeOf, type QueryStep } from '../trace/trace.js';
+import { describe, isQuery, rangeOf, type QueryStep } from '../code/steps.js';
+import { normalizeTableName, rowChangeOf } from '../queries/row-changes.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 
 /** Asks whether the write may join the transaction, or refuses. `isInTransaction` tests whether a query runs in that transaction. */

@@ -11,12 +11,12 @@ import { ts } from '../../../../core/typescript.js';
 import { isAssignment, type FunctionNode, enclosingFunction, findIn } from '../../../../editing/ast.js';
 import { outlineOf, assignmentsOf } from '../../../../editing/outline.js';
 import { findVariable } from '../../../../editing/scope.js';
-import type { Code } from '../trace/code.js';
-import { clearedObjectOf, findFillers, looksLikeCache, filledObjectOf } from '../trace/memory-caches.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { findChain } from '../trace/queries.js';
-import { isInSources } from '../trace/sources.js';
-import { isWrite, levelsOf } from '../trace/trace.js';
+import { clearedObjectOf, findFillers, looksLikeCache, filledObjectOf } from '../calls/memory-caches.js';
+import { findChain } from '../code/chains.js';
+import type { Code } from '../code/code.js';
+import { isInSources } from '../code/sources.js';
+import { isWrite, levelsOf } from '../code/steps.js';
+import { calleeFunctions } from '../values/origins.js';
 import type { PlanState } from './plan-state.js';
 import type { StateChange } from './state-sites.js';
 

@@ -7,11 +7,11 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside, isFunctionNode, callsIn, enclosingFunction, isAssignment } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { losesNarrowing } from '../trace/narrowing.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { ancestorsOf, type Level, levelsOf } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { ancestorsOf, type Level, levelsOf } from '../code/steps.js';
+import { losesNarrowing } from '../region/narrowing.js';
+import { calleeFunctions } from '../values/origins.js';
 import { localsIn } from './deferral.js';
 import type { PlanState } from './plan-state.js';
 

@@ -14,12 +14,8 @@ import {
   requestContextQuestion,
 } from '../../../engine/questions/databases.js';
 import { questionId } from '../../../engine/verdict.js';
-import type { OrmRewriter } from '../stacks/seams.js';
-import type { Code } from '../trace/code.js';
-import { follow } from '../trace/constants.js';
-import { methodOf } from '../trace/external-calls.js';
-import { bare, endsOf, keyOf, originOf, packageExportOf, propertiesOf, type Origin } from '../trace/origins.js';
-import { findPools, runsPerElement } from '../trace/pools.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
 import {
   findInSources,
   isInSources,
@@ -27,8 +23,12 @@ import {
   oncePerService,
   sourcesOf,
   sourcesWith,
-} from '../trace/sources.js';
-import { describe, fileOf, type QueryStep } from '../trace/trace.js';
+} from '../code/sources.js';
+import { describe, fileOf, type QueryStep } from '../code/steps.js';
+import { findPools, runsPerElement } from '../pools/pools.js';
+import type { OrmRewriter } from '../stacks/seams.js';
+import { follow } from '../values/constants.js';
+import { bare, endsOf, keyOf, originOf, packageExportOf, propertiesOf, type Origin } from '../values/origins.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 
 /** A way to set up an ORM's client with which its queries cannot join a scope. */

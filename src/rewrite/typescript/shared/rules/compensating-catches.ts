@@ -21,7 +21,7 @@ import {
   type Level,
   type PublishStep,
   describe,
-} from '../trace/trace.js';
+} from '../code/steps.js';
 import { canCommitSoFar, handlerQuestionId, type PlanState } from './plan-state.js';
 
 /** Asks about a `catch` that writes or publishes after a failed send. It may be a compensation, whether or not it rethrows. */

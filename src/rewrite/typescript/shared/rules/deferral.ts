@@ -10,10 +10,8 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isFunctionNode, isInside, statementOf } from '../../../../editing/ast.js';
 import { assignedNames, findVariable, identifiersIn, referencedNames } from '../../../../editing/scope.js';
-import { cannotFollow } from '../trace/branches.js';
-import { isLogging, isTelemetry, methodOf } from '../trace/external-calls.js';
-import type { Flow } from '../trace/flow.js';
-import { indexOf } from '../trace/step-index.js';
+import { isLogging, isTelemetry } from '../calls/external-calls.js';
+import { methodOf } from '../code/method-name.js';
 import {
   ancestorsOf,
   describe,
@@ -22,8 +20,11 @@ import {
   type ExternalStep,
   type Level,
   type TraceStep,
-} from '../trace/trace.js';
-import { hasExit, isContinuation, useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { hasExit, isContinuation, useOf } from '../code/uses.js';
+import { cannotFollow } from '../trace/branches.js';
+import type { Flow } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import { assignedBy } from './changed-values.js';
 import type { PlanState, SendMode } from './plan-state.js';
 

@@ -8,13 +8,13 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, enclosingFunction, isInside } from '../../../../editing/ast.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { describe, type TraceFrame, levelsOf } from '../code/steps.js';
+import { covers } from '../region/region.js';
 import { cannotFollow } from '../trace/branches.js';
-import { oncePerView, type Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { calleeFunctions, endsOf, keyOf, propertiesOf } from '../trace/origins.js';
-import { covers } from '../trace/region.js';
 import { indexOf } from '../trace/step-index.js';
-import { describe, type TraceFrame, levelsOf } from '../trace/trace.js';
+import { calleeFunctions, endsOf, keyOf, propertiesOf } from '../values/origins.js';
 import type { PlanState } from './plan-state.js';
 
 /** Methods of BullMQ jobs that depend on child jobs. The names are distinctive enough without the receiver's type. */

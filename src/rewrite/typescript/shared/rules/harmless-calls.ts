@@ -9,14 +9,14 @@
 import { ts } from '../../../../core/typescript.js';
 import { callsIn, isInside } from '../../../../editing/ast.js';
 import { harmlessId, isHarmless, type DeclarableCall } from '../../../engine/questions/protection.js';
-import { oncePerView, type Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { parameterOf } from '../trace/function-values.js';
-import { calleeFunctions, packageExportOf } from '../trace/origins.js';
-import { findPackage } from '../trace/outside-effects.js';
-import { findChain, isInvocation } from '../trace/queries.js';
+import { findPackage } from '../calls/outside-effects.js';
+import { findChain, isInvocation } from '../code/chains.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { fileOf, isPublish, isWrite, levelsOf, type ExternalStep, type Level, type TraceStep } from '../code/steps.js';
 import { stepsUnder } from '../trace/step-index.js';
-import { fileOf, isPublish, isWrite, levelsOf, type ExternalStep, type Level, type TraceStep } from '../trace/trace.js';
+import { parameterOf } from '../values/function-values.js';
+import { calleeFunctions, packageExportOf } from '../values/origins.js';
 
 /** Returns the id of the answer that declares a call harmless, or null. */
 export function findHarmlessId(code: Code, call: ts.Node): string | null {

@@ -7,10 +7,10 @@
 import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, type FunctionNode } from '../../../../editing/ast.js';
-import type { Code } from '../trace/code.js';
-import { findChain, isInvocation } from '../trace/queries.js';
-import { isInSources, sourcesWith } from '../trace/sources.js';
-import { isQuery, isWrite, rangeOf } from '../trace/trace.js';
+import { findChain, isInvocation } from '../code/chains.js';
+import type { Code } from '../code/code.js';
+import { isInSources, sourcesWith } from '../code/sources.js';
+import { isQuery, isWrite, rangeOf } from '../code/steps.js';
 import type { PlanState } from './plan-state.js';
 
 /** Single-model write methods, each with the hooks that it cannot trigger. Sequelize's `destroy` is left out: it may cascade. Objection's `delete` may be an update. */

@@ -9,14 +9,14 @@ import { oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorNames, isAssignment, isFunctionNode, walk, type FunctionNode } from '../../../../editing/ast.js';
 import { Verdict } from '../../../engine/verdict.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { findInSources, oncePerService, sourcesWith, type Source } from '../code/sources.js';
+import type { TraceStep } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import type { OrmRewriter } from '../stacks/seams.js';
-import { oncePerView, type Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { endsOf } from '../trace/origins.js';
-import { findInSources, oncePerService, sourcesWith, type Source } from '../trace/sources.js';
-import type { TraceStep } from '../trace/trace.js';
 import { Tracer } from '../trace/tracer.js';
-import { useOf } from '../trace/uses.js';
+import { endsOf } from '../values/origins.js';
 import type { PlanState } from './plan-state.js';
 
 /** Signs of hooks that name no model: a subscriber, a middleware of Prisma, a plugin of Mongoose, a global hook of Sequelize. */

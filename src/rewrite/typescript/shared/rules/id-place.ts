@@ -8,7 +8,7 @@ import { OUTBOX_SCOPE_NAMES } from '../../../../core/scope-names.js';
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, findCall } from '../../../../editing/ast.js';
 import { isTestFile, type Project } from '../../../../editing/project.js';
-import { isQuietScope } from '../trace/scope-syntax.js';
+import { isQuietScope } from '../code/scope-syntax.js';
 
 /** Buses that have headers, attributes or job options in every message. */
 const WITH_HEADERS =

@@ -5,7 +5,7 @@
  */
 import { callsIn } from '../../../../editing/ast.js';
 import { supports } from '../../../../scaffold/api-level.js';
-import { describe, isWrite } from '../trace/trace.js';
+import { describe, isWrite } from '../code/steps.js';
 import type { PlanState } from './plan-state.js';
 
 const INDIRECT_WRITES = new Set([

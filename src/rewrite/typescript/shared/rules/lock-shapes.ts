@@ -19,8 +19,9 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
-import { isTelemetry, methodOf, isLogging } from '../trace/external-calls.js';
-import { fileOf } from '../trace/trace.js';
+import { isTelemetry, isLogging } from '../calls/external-calls.js';
+import { methodOf } from '../code/method-name.js';
+import { fileOf } from '../code/steps.js';
 
 /** Names that suggest a lock. `block`, `clock` and `Locker` do not match. */
 const LOCK =

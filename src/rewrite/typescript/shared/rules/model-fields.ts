@@ -8,9 +8,9 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { filesIn } from '../../../../workspace/workspace.js';
-import type { Code } from '../trace/code.js';
-import { bare, endsOf, keyOf } from '../trace/origins.js';
-import { findInSources, oncePerService } from '../trace/sources.js';
+import type { Code } from '../code/code.js';
+import { findInSources, oncePerService } from '../code/sources.js';
+import { bare, endsOf, keyOf } from '../values/origins.js';
 
 const MAX_DEPTH = 4;
 

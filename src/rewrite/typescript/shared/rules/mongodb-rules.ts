@@ -4,12 +4,12 @@ import { ts } from '../../../../core/typescript.js';
 import { composesReplicaSet } from '../../../../workspace/compose.js';
 import { collectionQuestion, replicaSetQuestion } from '../../../engine/questions/databases.js';
 import { questionId } from '../../../engine/verdict.js';
-import type { Code } from '../trace/code.js';
-import { injectionsOf } from '../trace/constants.js';
-import { methodOf } from '../trace/external-calls.js';
-import { endsOf, keyOf, originOf, propertiesOf } from '../trace/origins.js';
-import { findInSources, isInSources, oncePerService, sourcesWith } from '../trace/sources.js';
-import { describe, isWrite, rangeOf, type QueryStep } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { findInSources, isInSources, oncePerService, sourcesWith } from '../code/sources.js';
+import { describe, isWrite, rangeOf, type QueryStep } from '../code/steps.js';
+import { injectionsOf } from '../values/constants.js';
+import { endsOf, keyOf, originOf, propertiesOf } from '../values/origins.js';
 import { rootOf } from './client-rules.js';
 import { handlerQuestionId, type PlanState } from './plan-state.js';
 

@@ -14,11 +14,6 @@ import { isWithin } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { referencedNames } from '../../../../editing/scope.js';
-import { backgroundCalls, isDeferredAlready, leadsTo } from '../trace/background.js';
-import { flowOf } from '../trace/flow.js';
-import { parameterOf } from '../trace/function-values.js';
-import { runsWithoutGivenTransaction } from '../trace/known-values.js';
-import { indexOf } from '../trace/step-index.js';
 import {
   describe,
   isQuery,
@@ -32,8 +27,13 @@ import {
   type TraceFrame,
   rangeOf,
   isWrite,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { backgroundCalls, isDeferredAlready, leadsTo } from '../trace/background.js';
+import { flowOf } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
+import { parameterOf } from '../values/function-values.js';
+import { runsWithoutGivenTransaction } from '../values/known-values.js';
 import { checkBypass } from './bypassing-writes.js';
 import { type PlanState, publishesAfter, followsWrite } from './plan-state.js';
 

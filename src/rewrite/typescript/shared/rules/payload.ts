@@ -11,9 +11,9 @@ import { enclosingFunction, findIn, findNode, isInside, unwrap } from '../../../
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
 import { supports } from '../../../../scaffold/api-level.js';
 import { describeSecrets, describeUnseenFields, isIdName } from '../../../engine/secrets.js';
-import { followFurther } from '../trace/alternatives.js';
-import type { Code } from '../trace/code.js';
-import { describe, type TraceFrame } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { describe, type TraceFrame } from '../code/steps.js';
+import { followFurther } from '../values/alternatives.js';
 import { findModelOf, type Model } from './model-fields.js';
 import { unkeptNotes } from './unkept.js';
 

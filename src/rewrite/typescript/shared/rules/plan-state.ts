@@ -12,11 +12,11 @@ import { ts } from '../../../../core/typescript.js';
 import { isFunctionNode, type FunctionNode } from '../../../../editing/ast.js';
 import { supports } from '../../../../scaffold/api-level.js';
 import { questionId, type Verdict } from '../../../engine/verdict.js';
+import type { Code } from '../code/code.js';
+import { fileOf, rangeOf, sharesLoop, type TraceStep, type QueryStep } from '../code/steps.js';
+import type { Region } from '../region/region.js';
 import { cannotFollow } from '../trace/branches.js';
-import type { Code } from '../trace/code.js';
-import type { Region } from '../trace/region.js';
 import { indexOf } from '../trace/step-index.js';
-import { fileOf, rangeOf, sharesLoop, type TraceStep, type QueryStep } from '../trace/trace.js';
 
 /** The state that all rules share while one handler or subscriber is planned. */
 export interface PlanState {

@@ -11,8 +11,8 @@
 import { groupBy } from '../../../../core/group.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, type FunctionNode } from '../../../../editing/ast.js';
-import type { Code } from '../trace/code.js';
-import { describe } from '../trace/trace.js';
+import type { Code } from '../code/code.js';
+import { describe } from '../code/steps.js';
 import { isAcquiredInSameFunction, type StateAccess } from './lock-shapes.js';
 import {
   CALLBACK_WRITE,

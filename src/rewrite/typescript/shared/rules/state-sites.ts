@@ -7,8 +7,8 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { decoratorsOf, isFunctionNode, unwrap, type FunctionNode } from '../../../../editing/ast.js';
-import { oncePerView, type Code } from '../trace/code.js';
-import { findChain, isInvocation } from '../trace/queries.js';
+import { findChain, isInvocation } from '../code/chains.js';
+import { oncePerView, type Code } from '../code/code.js';
 import { accessOf, holdsLock, recordsProgress, releasesLock, waitsOf, type StateAccess } from './lock-shapes.js';
 
 /** A node that changes state outside the database, such as `lock.release()`. */

@@ -2,7 +2,7 @@
 import type { Finding } from '../../../../core/finding.js';
 import { note, type Note } from '../../../../core/note.js';
 import { isTestFile } from '../../../../editing/project.js';
-import type { Code } from '../trace/code.js';
+import type { Code } from '../code/code.js';
 
 const UNKEPT = [
   {

@@ -6,9 +6,9 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn } from '../../../../editing/ast.js';
 import { retryQuestion } from '../../../engine/questions/subscribers.js';
+import { isLogging } from '../calls/external-calls.js';
+import { describe, isWrite, levelsOf } from '../code/steps.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
-import { isLogging } from '../trace/external-calls.js';
-import { describe, isWrite, levelsOf } from '../trace/trace.js';
 
 /** What brokers and job queues call the count of a message's deliveries. */
 const DELIVERY_COUNT =

@@ -16,9 +16,9 @@ import {
   enclosingFunction,
 } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { sourcesWith } from '../trace/sources.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { sourcesWith } from '../code/sources.js';
 
 /**
  * Returns what makes the subscribers differ: a variable from a loop or a factory around the function, or `this` of a

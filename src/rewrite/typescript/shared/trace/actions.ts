@@ -16,9 +16,6 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { outlineOf } from '../../../../editing/outline.js';
-import { isNewPromise } from './bluebird.js';
-import { callbackKind, continuesPromise } from './callbacks.js';
-import { oncePerView } from './code.js';
 import {
   externalRole,
   isAssertion,
@@ -26,12 +23,15 @@ import {
   isListValue,
   isLogging,
   isTelemetry,
-  methodOf,
-} from './external-calls.js';
-import { effectOfCall, findPackage } from './outside-effects.js';
-import { findChain, isInvocation } from './queries.js';
-import { otherDecoratorsOf } from './scope-syntax.js';
-import { isRejection } from './uses.js';
+} from '../calls/external-calls.js';
+import { effectOfCall, findPackage } from '../calls/outside-effects.js';
+import { isNewPromise } from '../code/bluebird.js';
+import { findChain, isInvocation } from '../code/chains.js';
+import { oncePerView } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { otherDecoratorsOf } from '../code/scope-syntax.js';
+import { isRejection } from '../code/uses.js';
+import { callbackKind, continuesPromise } from './callbacks.js';
 
 /**
  * True for an action: a call, `new Promise`, `throw`, `await` or `yield`. Only these can become steps of a trace, or

@@ -13,12 +13,12 @@ import { ts } from '../../../../core/typescript.js';
 import { isInside } from '../../../../editing/ast.js';
 import { assignmentsOf } from '../../../../editing/outline.js';
 import { findVariable } from '../../../../editing/scope.js';
-import type { Code } from './code.js';
-import { methodOf } from './external-calls.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { isPublish, isQuery, isUnder, levelsOf, rangeOf, type Level, type TraceStep } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { callsListeners } from '../values/function-values.js';
 import { flowOf } from './flow.js';
-import { callsListeners } from './function-values.js';
-import { isPublish, isQuery, isUnder, levelsOf, rangeOf, type Level, type TraceStep } from './trace.js';
-import { useOf } from './uses.js';
 
 /** Functions known to run their callback. Others may only store it, as `tasks.push` and `stream.on` do. */
 const CALLBACK_RUNNERS =

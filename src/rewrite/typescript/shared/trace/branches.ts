@@ -8,11 +8,11 @@
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
-import { targetOf } from './exits.js';
-import { haveOppositeGuards } from './guards.js';
-import { countComparison } from './limits.js';
-import { ancestorsOf, levelsOf, sharesLoop, type TraceFrame, type Level } from './trace.js';
-import { hasExit, useOf } from './uses.js';
+import { countComparison } from '../code/limits.js';
+import { ancestorsOf, levelsOf, sharesLoop, type TraceFrame, type Level } from '../code/steps.js';
+import { hasExit, useOf } from '../code/uses.js';
+import { targetOf } from '../values/exits.js';
+import { haveOppositeGuards } from '../values/guards.js';
 
 /**
  * Returns the innermost frame that two steps share, with the node in it that leads to each step. Null if there is none.

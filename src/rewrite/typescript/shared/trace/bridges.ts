@@ -13,8 +13,8 @@ import { isSameSpan, isWithin } from '../../../../core/place.js';
 import type { ts } from '../../../../core/typescript.js';
 import type { FunctionNode } from '../../../../editing/ast.js';
 import type { Verdict } from '../../../engine/verdict.js';
-import type { Code } from './code.js';
-import { describe } from './trace.js';
+import type { Code } from '../code/code.js';
+import { describe } from '../code/steps.js';
 
 /**
  * Returns the listeners that an emit call runs, or null if none is a bridge. Refuses the rewrite if some listeners

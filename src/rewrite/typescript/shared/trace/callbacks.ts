@@ -10,13 +10,13 @@ import type { ResolvedCall } from '../../../../core/finding.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
+import { findStaticName, isBluebirdLink, isIterationName, readMethodCall } from '../code/bluebird.js';
+import { findChain } from '../code/chains.js';
+import { oncePerView, type Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { levelsOf, type TraceFrame, type FrameKind } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import { findOrmRewriter } from '../stacks/orms.js';
-import { findStaticName, isBluebirdLink, isIterationName, readMethodCall } from './bluebird.js';
-import { oncePerView, type Code } from './code.js';
-import { methodOf } from './external-calls.js';
-import { findChain } from './queries.js';
-import { levelsOf, type TraceFrame, type FrameKind } from './trace.js';
-import { useOf } from './uses.js';
 
 /** Methods of arrays and of lodash that call back at once, and do not pass the callback's promise on. */
 const ITERATORS = /^(?:forEach|each|filter|find|findIndex|findLast|some|every|reduce|sort|sortBy|groupBy|keyBy)$/;

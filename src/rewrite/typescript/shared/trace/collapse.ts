@@ -5,12 +5,12 @@
  */
 import type { ts } from '../../../../core/typescript.js';
 import { isAsync } from '../../../../editing/ast.js';
-import type { Code } from './code.js';
-import { isListValue } from './external-calls.js';
+import { isListValue } from '../calls/external-calls.js';
+import { effectsOf, isCallOnLocalValue, isReadEffect } from '../calls/outside-effects.js';
+import type { Code } from '../code/code.js';
+import { isPublish, isQuery, type ExternalStep, type TraceFrame, type TraceStep } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import { isForEach } from './flow.js';
-import { effectsOf, isCallOnLocalValue, isReadEffect } from './outside-effects.js';
-import { isPublish, isQuery, type ExternalStep, type TraceFrame, type TraceStep } from './trace.js';
-import { useOf } from './uses.js';
 
 /**
  * Returns the steps to record for the call `node`, given those that were traced inside it (`inner`):

@@ -12,14 +12,14 @@ import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { isAssignment, isAsync, isInside } from '../../../../editing/ast.js';
 import { referencedNames } from '../../../../editing/scope.js';
-import { isBluebirdIteration } from './bluebird.js';
+import { isTrackableListener, isWrappedInWaitFor } from '../calls/listeners.js';
+import { useIn } from '../calls/passed-promises.js';
+import { isBluebirdIteration } from '../code/bluebird.js';
+import { methodOf } from '../code/method-name.js';
+import { ancestorsOf, isInFailurePath, levelsOf, type TraceFrame, type Level, type TraceStep } from '../code/steps.js';
+import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from '../code/uses.js';
+import { findExecutor, skipRelease } from '../queries/query-callbacks.js';
 import { isIteration, returnsList } from './callbacks.js';
-import { methodOf } from './external-calls.js';
-import { isTrackableListener, isWrappedInWaitFor } from './listeners.js';
-import { useIn } from './passed-promises.js';
-import { findExecutor, skipRelease } from './query-callbacks.js';
-import { ancestorsOf, isInFailurePath, levelsOf, type TraceFrame, type Level, type TraceStep } from './trace.js';
-import { alwaysFails, hasExit, isTail, useOf, useOfList, type Use } from './uses.js';
 
 /**
  * A call whose promise is dropped. `callback` is set if a callback's promise is dropped, as in `list.forEach(async …)`.

@@ -11,13 +11,13 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isInside, isStatementList, callsIn } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import type { Code } from './code.js';
-import { findExits } from './exits.js';
-import { methodOf } from './external-calls.js';
-import { calleeFunctions } from './origins.js';
-import { findChain } from './queries.js';
+import { findChain } from '../code/chains.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { ancestorsOf, isUnder, levelsOf, type ExternalStep, type Level, type TraceStep } from '../code/steps.js';
+import { findExits } from '../values/exits.js';
+import { calleeFunctions } from '../values/origins.js';
 import { indexOf } from './step-index.js';
-import { ancestorsOf, isUnder, levelsOf, type ExternalStep, type Level, type TraceStep } from './trace.js';
 
 const READ_WORDS =
   /\b(?:[hm]?get(?:all)?|has|is|h?exists?|contains|h?keys|[hsz]?scan|smembers|sismember|[lz]range|p?ttl|peek|find|list|read|load|lookup|search|head|check)\b/;

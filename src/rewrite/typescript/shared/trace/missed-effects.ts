@@ -5,10 +5,10 @@
 import type { ResolvedCall } from '../../../../core/finding.js';
 import type { ts } from '../../../../core/typescript.js';
 import { isFunctionNode } from '../../../../editing/ast.js';
+import type { Code } from '../code/code.js';
+import { isQuery, type TraceStep } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import { callbackKind } from './callbacks.js';
-import type { Code } from './code.js';
-import { isQuery, type TraceStep } from './trace.js';
-import { useOf } from './uses.js';
 
 /** Returns the kind of effect that the scan found in a library call and that its traced `steps` lack, or null. */
 export function findMissedEffect(

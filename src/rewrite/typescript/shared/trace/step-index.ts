@@ -6,7 +6,7 @@
  */
 import { getOrMake, oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import type { ts } from '../../../../core/typescript.js';
-import { isPublish, isQuery, isUnder, isWrite, type TraceFrame, type Level, type TraceStep } from './trace.js';
+import { isPublish, isQuery, isUnder, isWrite, type TraceFrame, type Level, type TraceStep } from '../code/steps.js';
 
 /** The steps of one kind, such as the writes, in execution order. `positionOf` is a step's index in the whole trace. */
 class StepList<Kind extends TraceStep> {

@@ -7,7 +7,7 @@
  *
  * `visitCall` is the centre: it tells queries, publishes, project functions, in-process events and library calls apart,
  * with the help of the other files in this folder. What cannot be followed becomes a refusal or a question in the
- * `Verdict`. trace.ts defines the steps.
+ * `Verdict`. code/steps.ts defines the steps.
  */
 import type { Finding, FunctionRef, ResolvedCall, Write } from '../../../../core/finding.js';
 import { isSameSpan, isWithin } from '../../../../core/place.js';
@@ -17,31 +17,19 @@ import { findIn, isAsync, isFunctionNode, isInside, unwrap, type FunctionNode } 
 import { findVariable } from '../../../../editing/scope.js';
 import { callbackQuestion } from '../../../engine/questions/calls.js';
 import { questionId, Verdict } from '../../../engine/verdict.js';
-import { ormRewriters } from '../stacks/orms.js';
-import { actionsBelow, actionsIn, onlyLogs, readCall, readDecorators, readForeignCall } from './actions.js';
-import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
-import { isNewPromise } from './bluebird.js';
-import { findBridgeListeners } from './bridges.js';
-import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
-import { findClientPublish } from './client-publish.js';
-import { Code } from './code.js';
-import { collapseSteps } from './collapse.js';
-import { isRuledOut } from './dead-branches.js';
-import { resolvesCallerPromise, isSetUp, methodOf } from './external-calls.js';
-import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from './function-values.js';
-import { inferQuery } from './inferred-queries.js';
-import { isHandedQuery } from './library-reads.js';
-import { checkActionCount } from './limits.js';
-import { asyncOptionOf, listenerKind } from './listeners.js';
-import { isLoaderCall } from './loaders.js';
-import { findMissedEffect } from './missed-effects.js';
-import { calleeFunctions } from './origins.js';
-import { isForOtherDatabase, writesToDynamoDb } from './other-databases.js';
-import { findPackagePublish } from './package-publish.js';
-import { followArgument } from './passed-promises.js';
-import { argumentsOf, findChain, isInvocation, readQuery, type Chain } from './queries.js';
-import { callbackOfQuery, settlesPromise } from './query-callbacks.js';
-import { resolveSubscriberRole } from './subscriber-answers.js';
+import { findClientPublish } from '../calls/client-publish.js';
+import { resolvesCallerPromise, isSetUp } from '../calls/external-calls.js';
+import { asyncOptionOf, listenerKind } from '../calls/listeners.js';
+import { isLoaderCall } from '../calls/loaders.js';
+import { findPackagePublish } from '../calls/package-publish.js';
+import { followArgument } from '../calls/passed-promises.js';
+import { resolveSubscriberRole } from '../calls/subscriber-answers.js';
+import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from '../calls/waits.js';
+import { isNewPromise } from '../code/bluebird.js';
+import { argumentsOf, findChain, isInvocation, type Chain } from '../code/chains.js';
+import { Code } from '../code/code.js';
+import { checkActionCount } from '../code/limits.js';
+import { methodOf } from '../code/method-name.js';
 import {
   describe,
   fileOf,
@@ -55,9 +43,23 @@ import {
   type TraceFrame,
   type FrameKind,
   type TraceStep,
-} from './trace.js';
-import { isRejection, useOf } from './uses.js';
-import { findGetters, isKeptConnect, isLazyRelation, isPlainList } from './waits.js';
+} from '../code/steps.js';
+import { isRejection, useOf } from '../code/uses.js';
+import { isForOtherDatabase, writesToDynamoDb } from '../pools/other-databases.js';
+import { inferQuery } from '../queries/inferred-queries.js';
+import { isHandedQuery } from '../queries/library-reads.js';
+import { readQuery } from '../queries/queries.js';
+import { callbackOfQuery, settlesPromise } from '../queries/query-callbacks.js';
+import { ormRewriters } from '../stacks/orms.js';
+import { isRuledOut } from '../values/dead-branches.js';
+import { calleesOf, functionsOf, parameterOf, wrappedFunctionsOf } from '../values/function-values.js';
+import { calleeFunctions } from '../values/origins.js';
+import { actionsBelow, actionsIn, onlyLogs, readCall, readDecorators, readForeignCall } from './actions.js';
+import { isBackgroundWork, isIndependentOfEvents, leadsTo } from './background.js';
+import { findBridgeListeners } from './bridges.js';
+import { awaitedCallback, callbackKind, continuesPromise, fillsLocalList } from './callbacks.js';
+import { collapseSteps } from './collapse.js';
+import { findMissedEffect } from './missed-effects.js';
 
 /** The call limit for a trace with `isBounded: false`, which stops there instead of refusing. */
 const MAX_UNBOUNDED_CALLS = 50_000;

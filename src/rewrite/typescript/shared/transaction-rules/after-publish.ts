@@ -6,10 +6,10 @@
  *   while (!(await exports.findDone(id))) await sleep(100);
  */
 import { ts } from '../../../../core/typescript.js';
+import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type TraceStep } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../trace/branches.js';
 import { indexOf } from '../trace/step-index.js';
-import { ancestorsOf, describe, isPublish, isQuery, isUnder, levelsOf, type TraceStep } from '../trace/trace.js';
 
 /** Refuses a loop that sleeps and only reads the database after a publish. */
 export function checkPolling(state: PlanState): void {

@@ -6,13 +6,13 @@
  */
 import { AFTER_COMMIT, backgroundText } from '../../../engine/questions/calls.js';
 import type { Decision } from '../../../engine/verdict.js';
+import { mainEffectOf } from '../calls/outside-effects.js';
+import { describe, isBeforeThrow, isInFailurePath, levelsOf, type ExternalStep } from '../code/steps.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { isDeferrable, modeOf, readsChangingVariable } from '../rules/deferral.js';
 import { callQuestionId, type PlanState } from '../rules/plan-state.js';
 import { flowOf, isInCatch } from '../trace/flow.js';
-import { mainEffectOf } from '../trace/outside-effects.js';
 import { indexOf } from '../trace/step-index.js';
-import { describe, isBeforeThrow, isInFailurePath, levelsOf, type ExternalStep } from '../trace/trace.js';
 import { describeBlock, flowOfBlock, type GuardedBlock } from './guarded-calls.js';
 
 /**

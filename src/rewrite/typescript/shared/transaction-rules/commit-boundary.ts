@@ -9,12 +9,6 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, isAsync, isInside, statementOf } from '../../../../editing/ast.js';
-import { findLaterWrite } from '../rules/deferral.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
-import { canCommitSoFar, followsWrite, type PlanState } from '../rules/plan-state.js';
-import { cannotFollow } from '../trace/branches.js';
-import { flowOf } from '../trace/flow.js';
-import { indexOf } from '../trace/step-index.js';
 import {
   ancestorsOf,
   isUnder,
@@ -23,8 +17,14 @@ import {
   type ExternalStep,
   type Level,
   type TraceStep,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { findLaterWrite } from '../rules/deferral.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import { canCommitSoFar, followsWrite, type PlanState } from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import { flowOf } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import type { GuardedBlock } from './guarded-calls.js';
 import { canCommitInboxBefore } from './inbox-commits.js';
 

@@ -8,8 +8,6 @@
 import { ts } from '../../../../core/typescript.js';
 import { isInTry } from '../../../../editing/ast.js';
 import { commitQuestion } from '../../../engine/questions/errors.js';
-import { handlerQuestionId, type PlanState, canCommitSoFar } from '../rules/plan-state.js';
-import { flowOf } from '../trace/flow.js';
 import {
   describe,
   isInFailurePath,
@@ -19,8 +17,10 @@ import {
   levelsOf,
   type PublishStep,
   type Level,
-} from '../trace/trace.js';
-import { isTail } from '../trace/uses.js';
+} from '../code/steps.js';
+import { isTail } from '../code/uses.js';
+import { handlerQuestionId, type PlanState, canCommitSoFar } from '../rules/plan-state.js';
+import { flowOf } from '../trace/flow.js';
 
 /**
  * Handles a region whose writes are all inside a `try`. Returns 'next' if that callback can take the commit's error.

@@ -8,17 +8,8 @@
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, statementOf } from '../../../../editing/ast.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { seesOtherValues, findLater } from '../rules/changed-values.js';
-import { deferredExpression, localsIn } from '../rules/deferral.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
-import { writesBefore, type PlanState } from '../rules/plan-state.js';
-import { cannotFollow } from '../trace/branches.js';
-import { methodOf } from '../trace/external-calls.js';
-import { flowOf } from '../trace/flow.js';
-import { usesCache } from '../trace/lookups.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { effectOfCall, effectsOf, isReadEffect, mainEffectOf, startsWork } from '../trace/outside-effects.js';
-import { indexOf } from '../trace/step-index.js';
+import { effectOfCall, effectsOf, isReadEffect, mainEffectOf, startsWork } from '../calls/outside-effects.js';
+import { methodOf } from '../code/method-name.js';
 import {
   ancestorsOf,
   describe,
@@ -30,8 +21,17 @@ import {
   type ExternalStep,
   type Level,
   type TraceStep,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { seesOtherValues, findLater } from '../rules/changed-values.js';
+import { deferredExpression, localsIn } from '../rules/deferral.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import { writesBefore, type PlanState } from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import { flowOf } from '../trace/flow.js';
+import { usesCache } from '../trace/lookups.js';
+import { indexOf } from '../trace/step-index.js';
+import { calleeFunctions } from '../values/origins.js';
 import { findPublishBefore } from './after-publish.js';
 import { findBlockAround, type GuardedBlock } from './guarded-calls.js';
 

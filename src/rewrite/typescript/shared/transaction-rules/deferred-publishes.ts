@@ -8,21 +8,14 @@
 import { oncePerObject, oncePerPair } from '../../../../core/memo.js';
 import { isWithin, isSameSpan } from '../../../../core/place.js';
 import { ts } from '../../../../core/typescript.js';
+import { isPlainFunction } from '../calls/package-publish.js';
 import { writeCaptures, checkFound, checkCapturable } from '../capture/publish-rules.js';
 import { checkResult, refuseResult } from '../capture/result-rules.js';
 import type { SendBlock } from '../capture/send-block.js';
 import { callbackOf, checkCallback } from '../capture/send-callbacks.js';
 import { chooseBlock, flowOfSend, isPartOfSend } from '../capture/send-extent.js';
 import { separateModes } from '../capture/send-modes.js';
-import type { ScopeState } from '../edits/scope-edits.js';
-import { modeOf } from '../rules/deferral.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
-import { type SendMode, followsWrite } from '../rules/plan-state.js';
-import { callBusRewriter } from '../stacks/buses.js';
-import { flowOf, type Flow } from '../trace/flow.js';
-import { isPlainFunction } from '../trace/package-publish.js';
-import { findScopeDecorator } from '../trace/scope-syntax.js';
-import { indexOf } from '../trace/step-index.js';
+import { findScopeDecorator } from '../code/scope-syntax.js';
 import {
   type PublishStep,
   type TraceStep,
@@ -34,7 +27,14 @@ import {
   ancestorsOf,
   sharesLoop,
   type Level,
-} from '../trace/trace.js';
+} from '../code/steps.js';
+import type { ScopeState } from '../edits/scope-edits.js';
+import { modeOf } from '../rules/deferral.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import { type SendMode, followsWrite } from '../rules/plan-state.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import { flowOf, type Flow } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import { checkAnnouncedFailure } from './commit-errors.js';
 import { needsNoCapture } from './failure-rules.js';
 import { askForLaterWrite } from './send-order.js';

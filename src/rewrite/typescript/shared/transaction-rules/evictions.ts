@@ -9,14 +9,14 @@ import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isInside, isStatementList } from '../../../../editing/ast.js';
 import { cacheEntryQuestion, evictionQuestion } from '../../../engine/questions/calls.js';
 import type { Decision } from '../../../engine/verdict.js';
+import { clearedObjectOf, findFillers, looksLikeCache } from '../calls/memory-caches.js';
+import { describe, levelsOf, type Level } from '../code/steps.js';
 import { findChangesAfterWrite, findMemoizedWrites } from '../rules/cache-changes.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { readsChangingVariable } from '../rules/deferral.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { calleeFunctions } from '../values/origins.js';
 import { isHarmlessChange } from './harmless-steps.js';
-import { clearedObjectOf, findFillers, looksLikeCache } from '../trace/memory-caches.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { describe, levelsOf, type Level } from '../trace/trace.js';
 
 export function checkEvictions(state: PlanState): void {
   checkMemoizedWrites(state);

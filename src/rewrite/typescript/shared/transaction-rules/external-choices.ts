@@ -9,15 +9,15 @@ import type { Choice, Question } from '../../../../core/outcome.js';
 import { ts } from '../../../../core/typescript.js';
 import { identifiersIn } from '../../../../editing/scope.js';
 import { AFTER_COMMIT, INSIDE } from '../../../engine/questions/calls.js';
+import { mainEffectOf, type Effect } from '../calls/outside-effects.js';
+import { describe, type ExternalStep, type TraceStep } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../trace/branches.js';
 import { flowOf } from '../trace/flow.js';
 import { usesCache } from '../trace/lookups.js';
-import { mainEffectOf, type Effect } from '../trace/outside-effects.js';
 import { indexOf } from '../trace/step-index.js';
-import { describe, type ExternalStep, type TraceStep } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
 import { isErrorCaught } from './default-places.js';
 
 /** Builds the choice "inside the transaction". `losesEvent`: a caught failure skips the publish. `isNewWait`: it is not awaited today. */

@@ -14,15 +14,6 @@ import { ts } from '../../../../core/typescript.js';
 import { COMMIT_FIRST, externalText, loaderQuestion } from '../../../engine/questions/calls.js';
 import { harmlessId, withHarmlessChoice } from '../../../engine/questions/protection.js';
 import { COMMIT_BEFORE_RECORD } from '../../../engine/questions/subscribers.js';
-import { defer, findLaterWrite, isDeferrable, modeOf, sharesState } from '../rules/deferral.js';
-import { checkExpectations } from '../rules/expected-messages.js';
-import { listDeclarableCalls } from '../rules/harmless-calls.js';
-import { callQuestionId, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
-import { findSharedChanges, markMessage, releaseMessage } from '../rules/shared-state.js';
-import { canBeHarmless, isLogLine } from './harmless-steps.js';
-import { backgroundCalls } from '../trace/background.js';
-import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
-import { indexOf } from '../trace/step-index.js';
 import {
   ancestorsOf,
   describe,
@@ -33,8 +24,16 @@ import {
   levelsOf,
   type ExternalStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { defer, findLaterWrite, isDeferrable, modeOf, sharesState } from '../rules/deferral.js';
+import { checkExpectations } from '../rules/expected-messages.js';
+import { listDeclarableCalls } from '../rules/harmless-calls.js';
+import { callQuestionId, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { findSharedChanges, markMessage, releaseMessage } from '../rules/shared-state.js';
+import { backgroundCalls } from '../trace/background.js';
+import { flowOf, isInCatch, type Flow } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import { checkPolling, findPublishBefore } from './after-publish.js';
 import { placeBackgroundWork } from './background-work.js';
 import { findEarlyCommit } from './commit-boundary.js';
@@ -42,6 +41,7 @@ import { findDefaultPlace } from './default-places.js';
 import { checkEvictions } from './evictions.js';
 import { afterChoice, afterWriteChoice, describeEffect, insideChoice, PLACES, recommend } from './external-choices.js';
 import { describeBlock, findGuards, flowOfBlock, type GuardedBlock } from './guarded-calls.js';
+import { canBeHarmless, isLogLine } from './harmless-steps.js';
 import { skipsPublish } from './query-rules.js';
 import { checkRemoval, isReplacement } from './removals.js';
 

@@ -12,17 +12,6 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, isAsync, isInside } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
 import { KEEP, ROLL_BACK, throwText } from '../../../engine/questions/errors.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
-import {
-  canCommitSoFar,
-  followsWrite,
-  handlerQuestionId,
-  publishesAfter,
-  type PlanState,
-} from '../rules/plan-state.js';
-import { cannotFollow } from '../trace/branches.js';
-import { flowOf } from '../trace/flow.js';
-import { indexOf } from '../trace/step-index.js';
 import {
   ancestorsOf,
   describe,
@@ -34,8 +23,19 @@ import {
   sharesLoop,
   type PublishStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { isRejection, useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { isRejection, useOf } from '../code/uses.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import {
+  canCommitSoFar,
+  followsWrite,
+  handlerQuestionId,
+  publishesAfter,
+  type PlanState,
+} from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import { flowOf } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 
 /** Names of functions that only convert a value. A `throw` in one signals a bug, not a business decision. */
 const CONVERSION = /^(?:to|map|from|serialize|transform|format|build|make|create|get)(?:[A-Z]|$)/;

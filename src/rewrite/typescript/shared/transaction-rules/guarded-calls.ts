@@ -16,14 +16,7 @@ import {
   statementIndex,
 } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, findVariable, identifiersIn } from '../../../../editing/scope.js';
-import { assignedBy } from '../rules/changed-values.js';
-import { onlyLogs } from '../rules/deferral.js';
-import { followsWrite, type PlanState, type Statements } from '../rules/plan-state.js';
-import { findExits, targetOf } from '../trace/exits.js';
-import { isLogging, isTelemetry } from '../trace/external-calls.js';
-import { flowOf, isForEach, type Flow } from '../trace/flow.js';
-import { findLookups } from '../trace/lookups.js';
-import { indexOf } from '../trace/step-index.js';
+import { isLogging, isTelemetry } from '../calls/external-calls.js';
 import {
   describe,
   isInFailurePath,
@@ -35,8 +28,15 @@ import {
   type TraceFrame,
   type Level,
   type TraceStep,
-} from '../trace/trace.js';
-import { isTail, useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { isTail, useOf } from '../code/uses.js';
+import { assignedBy } from '../rules/changed-values.js';
+import { onlyLogs } from '../rules/deferral.js';
+import { followsWrite, type PlanState, type Statements } from '../rules/plan-state.js';
+import { flowOf, isForEach, type Flow } from '../trace/flow.js';
+import { findLookups } from '../trace/lookups.js';
+import { indexOf } from '../trace/step-index.js';
+import { findExits, targetOf } from '../values/exits.js';
 
 /** Consecutive statements that can be deferred together until after the commit. */
 export interface GuardedBlock {

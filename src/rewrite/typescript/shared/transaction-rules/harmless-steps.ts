@@ -3,14 +3,15 @@
  * declared harmless. They are still part of the work, which a duplicate skips.
  */
 import { ts } from '../../../../core/typescript.js';
+import { isLogging } from '../calls/external-calls.js';
+import { findPackage } from '../calls/outside-effects.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { isWrite, type ExternalStep, type TraceStep } from '../code/steps.js';
+import type { Region } from '../region/region.js';
 import { findCoveringCalls, findHarmlessId, hidesWork, withoutHarmlessCalls } from '../rules/harmless-calls.js';
 import type { PlanState } from '../rules/plan-state.js';
 import { findSharedChanges } from '../rules/shared-state.js';
-import type { Code } from '../trace/code.js';
-import { isLogging, methodOf } from '../trace/external-calls.js';
-import { findPackage } from '../trace/outside-effects.js';
-import type { Region } from '../trace/region.js';
-import { isWrite, type ExternalStep, type TraceStep } from '../trace/trace.js';
 
 /** An acknowledgement, a loader and the like have rules of their own, whatever function they stand in. */
 export function canBeHarmless({ role }: ExternalStep): boolean {

@@ -11,13 +11,13 @@ import { enclosingFunction, findIn, isFunctionNode, walk, type FunctionNode } fr
 import { assignedNames, referencedNames } from '../../../../editing/scope.js';
 import { PUBLISH_AFTER_COMMIT, hookPublishText } from '../../../engine/questions/calls.js';
 import { questionId } from '../../../engine/verdict.js';
+import { methodOf } from '../code/method-name.js';
+import { describe, fileOf, rangeOf } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import { modeOf } from '../rules/deferral.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { methodOf } from '../trace/external-calls.js';
 import { flowOf } from '../trace/flow.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { describe, fileOf, rangeOf } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+import { calleeFunctions } from '../values/origins.js';
 
 /** Change-tracking members that a hook can read, and that the ORM resets after the write. */
 const CHANGE_TRACKING =

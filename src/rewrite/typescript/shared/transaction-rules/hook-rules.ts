@@ -11,18 +11,18 @@ import { ts } from '../../../../core/typescript.js';
 import { type FunctionNode, findIn, isFunctionNode } from '../../../../editing/ast.js';
 import { hookQuestion } from '../../../engine/questions/calls.js';
 import { questionId, type Decision } from '../../../engine/verdict.js';
+import { mainEffectOf, startsWork } from '../calls/outside-effects.js';
+import type { Code } from '../code/code.js';
+import { describe, levelsOf, rangeOf, type ExternalStep, fileOf, isQuery } from '../code/steps.js';
+import { useOf } from '../code/uses.js';
 import { seesOtherValues } from '../rules/changed-values.js';
 import { modeOf } from '../rules/deferral.js';
 import { narrowHooks } from '../rules/hook-owners.js';
 import { findHooks, hookNames, stepsOf, isCommitHook, findCommitHooks } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
 import type { OrmRewriter } from '../stacks/seams.js';
-import type { Code } from '../trace/code.js';
 import { flowOf } from '../trace/flow.js';
 import { findLookups, usesCache } from '../trace/lookups.js';
-import { mainEffectOf, startsWork } from '../trace/outside-effects.js';
-import { describe, levelsOf, rangeOf, type ExternalStep, fileOf, isQuery } from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
 import { deferHookPublishes, canDeferInHook } from './hook-publishes.js';
 
 /** Applies these rules to each hook that the writes may run, and asks about the service's own after-commit hooks. */

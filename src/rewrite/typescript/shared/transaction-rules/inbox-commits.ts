@@ -7,9 +7,9 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignedNames, declaredNames, referencedNames } from '../../../../editing/scope.js';
+import { isQuery, levelsOf, type TraceStep } from '../code/steps.js';
+import { alwaysFails, hasExit } from '../code/uses.js';
 import type { PlanState } from '../rules/plan-state.js';
-import { isQuery, levelsOf, type TraceStep } from '../trace/trace.js';
-import { alwaysFails, hasExit } from '../trace/uses.js';
 
 /**
  * True if the subscriber can commit before a statement. That commit throws if a duplicate delivery finished first, so no `catch` may

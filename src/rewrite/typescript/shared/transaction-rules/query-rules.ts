@@ -15,18 +15,6 @@ import {
   tableLockQuestion,
 } from '../../../engine/questions/errors.js';
 import {
-  isRelevant,
-  checkHandle,
-  checkNested,
-  checkCovered,
-  checkCommit,
-  isUndoneWith,
-} from '../rules/own-transactions.js';
-import { canCommitSoFar, handlerQuestionId, publishesAfter, type PlanState } from '../rules/plan-state.js';
-import { flowOf, type Flow } from '../trace/flow.js';
-import { confirmQuery } from '../trace/inferred-queries.js';
-import { indexOf } from '../trace/step-index.js';
-import {
   ancestorsOf,
   describe,
   isInFailurePath,
@@ -37,8 +25,20 @@ import {
   type Level,
   type QueryStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { hasExit, useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { hasExit, useOf } from '../code/uses.js';
+import { confirmQuery } from '../queries/inferred-queries.js';
+import {
+  isRelevant,
+  checkHandle,
+  checkNested,
+  checkCovered,
+  checkCommit,
+  isUndoneWith,
+} from '../rules/own-transactions.js';
+import { canCommitSoFar, handlerQuestionId, publishesAfter, type PlanState } from '../rules/plan-state.js';
+import { flowOf, type Flow } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import { decideWait, waitedNode, isAwaitedFromField, isUnaffectedRead } from './unawaited-work.js';
 
 /** Puts every query of the region into the transaction. Returns whether the scope needs savepoints. */

@@ -5,9 +5,9 @@
  * remove it.
  */
 import { removalQuestion } from '../../../engine/questions/calls.js';
+import { describe, sharesLoop, isPublish, type ExternalStep, type TraceStep } from '../code/steps.js';
 import { handlerQuestionId, type PlanState } from '../rules/plan-state.js';
 import { cannotFollow } from '../trace/branches.js';
-import { describe, sharesLoop, isPublish, type ExternalStep, type TraceStep } from '../trace/trace.js';
 
 /** Asks about a removal that precedes every publish or is on another branch. Refuses any other: the relay cannot preserve their order. */
 export function checkRemoval(state: PlanState, step: ExternalStep, isDeferred: boolean): void {

@@ -8,15 +8,16 @@
 import { ts } from '../../../../core/typescript.js';
 import { findIn, isFunctionNode, isInside, unwrap } from '../../../../editing/ast.js';
 import { findVariable } from '../../../../editing/scope.js';
+import { isLogging } from '../calls/external-calls.js';
+import { findChain } from '../code/chains.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { isPublish, isQuery, levelsOf, type QueryStep } from '../code/steps.js';
+import { isModel } from '../queries/models.js';
 import { assignedBy } from '../rules/changed-values.js';
 import { findHooks } from '../rules/hooks.js';
 import type { PlanState } from '../rules/plan-state.js';
-import type { Code } from '../trace/code.js';
-import { isLogging, methodOf } from '../trace/external-calls.js';
-import { isModel } from '../trace/models.js';
-import { calleeFunctions } from '../trace/origins.js';
-import { findChain } from '../trace/queries.js';
-import { isPublish, isQuery, levelsOf, type QueryStep } from '../trace/trace.js';
+import { calleeFunctions } from '../values/origins.js';
 
 const PURE_FUNCTIONS =
   /^(?:JSON\.\w+|Math\.\w+|Object\.(?:keys|values|entries|fromEntries)|Array\.(?:isArray|from)|Promise\.(?:all|resolve)|Buffer\.from|Date\.now|String|Number|Boolean|BigInt|parseInt|parseFloat|pLimit|(?:crypto\.)?randomUUID)$/;

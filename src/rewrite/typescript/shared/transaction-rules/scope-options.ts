@@ -5,14 +5,14 @@
  */
 import { quoted, type TextStyle } from '../../../../editing/style.js';
 import { supports } from '../../../../scaffold/api-level.js';
+import { asyncOptionOf } from '../calls/listeners.js';
 import { renderEvents } from '../capture/routes.js';
+import { describe, fileOf, isQuery, levelsOf, type TraceStep } from '../code/steps.js';
 import type { ScopeEvent, ScopeState } from '../edits/scope-edits.js';
+import { isOnMysql } from '../queries/queries.js';
 import { findHooks } from '../rules/hooks.js';
 import { followsWrite, type PlanState } from '../rules/plan-state.js';
-import { asyncOptionOf } from '../trace/listeners.js';
-import { isOnMysql } from '../trace/queries.js';
 import { framesOf } from '../trace/step-index.js';
-import { describe, fileOf, isQuery, levelsOf, type TraceStep } from '../trace/trace.js';
 import { checkThrows } from './failure-rules.js';
 import { catchesQueryError } from './hook-rules.js';
 import { enlistQueries } from './query-rules.js';

@@ -13,16 +13,11 @@ import { ts } from '../../../../core/typescript.js';
 import { findIn, isAssignment, isFunctionNode, isInside } from '../../../../editing/ast.js';
 import { orderQuestion } from '../../../engine/questions/sends.js';
 import type { Decision } from '../../../engine/verdict.js';
+import { isLogging } from '../calls/external-calls.js';
+import { isOnlyLogged, type ResultUses } from '../calls/results.js';
 import { JOB_ID_CHANGES } from '../capture/result-rules.js';
 import { callbackOf } from '../capture/send-callbacks.js';
-import { isInCatchOf } from '../rules/compensating-catches.js';
-import { canCommitSoFar, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
-import { cannotFollow } from '../trace/branches.js';
-import { isLogging, methodOf } from '../trace/external-calls.js';
-import type { Flow } from '../trace/flow.js';
-import { isOnlyLogged, type ResultUses } from '../trace/results.js';
-import { textOf } from '../trace/row-changes.js';
-import { indexOf } from '../trace/step-index.js';
+import { methodOf } from '../code/method-name.js';
 import {
   describe,
   isInFrame,
@@ -32,8 +27,14 @@ import {
   type Level,
   type PublishStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { hasExit, useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { hasExit, useOf } from '../code/uses.js';
+import { textOf } from '../queries/row-changes.js';
+import { isInCatchOf } from '../rules/compensating-catches.js';
+import { canCommitSoFar, followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { cannotFollow } from '../trace/branches.js';
+import type { Flow } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 
 /** Asks about such a write, or only notes it if nothing suggests that it depends on the send. */
 export function askForLaterWrite(

@@ -4,14 +4,14 @@
  */
 import { ts } from '../../../../core/typescript.js';
 import { conflictQuestion } from '../../../engine/questions/databases.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { describe, isWrite, sharesLoop, type QueryStep } from '../code/steps.js';
 import { rootOf } from '../rules/client-rules.js';
 import { checkReplicaSet, checkCollections } from '../rules/mongodb-rules.js';
 import { type PlanState, handlerQuestionId } from '../rules/plan-state.js';
 import { checkDatabase } from '../rules/service-rules.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { endsOf } from '../trace/origins.js';
-import { describe, isWrite, sharesLoop, type QueryStep } from '../trace/trace.js';
+import { endsOf } from '../values/origins.js';
 import { checkHooks } from './hook-rules.js';
 import { isRepeatable } from './repeatable.js';
 import { checkValidators } from './validators.js';

@@ -29,19 +29,9 @@ import {
   type HazardQuestion,
 } from '../../../engine/questions/concurrency.js';
 import { isOrderedByTime } from '../../../engine/time-order.js';
-import { findHooks } from '../rules/hooks.js';
-import { isUndoneWith } from '../rules/own-transactions.js';
-import { followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
-import { commonFrameOf } from '../trace/branches.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { flowOf } from '../trace/flow.js';
-import { isOnNewRow } from '../trace/new-rows.js';
-import { isOnMysql } from '../trace/queries.js';
-import { isInspected } from '../trace/read-uses.js';
-import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../trace/row-changes.js';
-import { oncePerService } from '../trace/sources.js';
-import { indexOf } from '../trace/step-index.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { oncePerService } from '../code/sources.js';
 import {
   ancestorsOf,
   describe,
@@ -51,8 +41,18 @@ import {
   sharesLoop,
   type QueryStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { keyKindOf, mayReferTo } from '../trace/unique-keys.js';
+} from '../code/steps.js';
+import { isOnNewRow } from '../queries/new-rows.js';
+import { isOnMysql } from '../queries/queries.js';
+import { isInspected } from '../queries/read-uses.js';
+import { rowChangeOf, tablesReadBy, textOf, type RowChange } from '../queries/row-changes.js';
+import { keyKindOf, mayReferTo } from '../queries/unique-keys.js';
+import { findHooks } from '../rules/hooks.js';
+import { isUndoneWith } from '../rules/own-transactions.js';
+import { followsWrite, handlerQuestionId, type PlanState } from '../rules/plan-state.js';
+import { commonFrameOf } from '../trace/branches.js';
+import { flowOf } from '../trace/flow.js';
+import { indexOf } from '../trace/step-index.js';
 import { isRepeatable } from './repeatable.js';
 import { mayConflict } from './service-checks.js';
 import { findQueryingValidators } from './validators.js';

@@ -13,9 +13,6 @@ import { findIn, isInside } from '../../../../editing/ast.js';
 import { assignmentsOf } from '../../../../editing/outline.js';
 import { waitChoice } from '../../../engine/questions/calls.js';
 import { unawaitedText } from '../../../engine/questions/errors.js';
-import { callQuestionId, type PlanState } from '../rules/plan-state.js';
-import { flowOf, type Detached } from '../trace/flow.js';
-import { rowChangeOf, tablesReadBy, normalizeTableName } from '../trace/row-changes.js';
 import {
   describe,
   isPublish,
@@ -27,8 +24,11 @@ import {
   type Level,
   type QueryStep,
   type TraceStep,
-} from '../trace/trace.js';
-import { useOf } from '../trace/uses.js';
+} from '../code/steps.js';
+import { useOf } from '../code/uses.js';
+import { rowChangeOf, tablesReadBy, normalizeTableName } from '../queries/row-changes.js';
+import { callQuestionId, type PlanState } from '../rules/plan-state.js';
+import { flowOf, type Detached } from '../trace/flow.js';
 
 export const WAIT = waitChoice;
 

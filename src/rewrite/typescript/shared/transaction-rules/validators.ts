@@ -7,12 +7,12 @@
  * transaction's writes, and could exhaust the pool.
  */
 import { ts } from '../../../../core/typescript.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { findInSources, oncePerService } from '../code/sources.js';
+import { describe, isWrite } from '../code/steps.js';
 import type { PlanState } from '../rules/plan-state.js';
-import type { Code } from '../trace/code.js';
-import { methodOf } from '../trace/external-calls.js';
-import { keyOf, originOf } from '../trace/origins.js';
-import { findInSources, oncePerService } from '../trace/sources.js';
-import { describe, isWrite } from '../trace/trace.js';
+import { keyOf, originOf } from '../values/origins.js';
 
 /** Refuses the rewrite if a written model has a validator that queries: Sequelize and Mongoose run it during the write, without the transaction. */
 export function checkValidators({ code, findings, steps, verdict }: PlanState): void {

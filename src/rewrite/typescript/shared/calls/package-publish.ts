@@ -1,0 +1,89 @@
+/**
+ * Recognises a publish for which the runtime has no broker-specific code. The outbox then stores the arguments of the
+ * call, and the relay delivers the message by repeating that call:
+ *
+ *     await capture(callBus(…), companyBus).publish('placed', order);
+ *
+ * The step's `repeated` says which call is captured: a method of a client in stacks/repeated-clients.ts
+ * (`at: 'client'`), or the project's own function around the client (`at: 'entry'`). It is missing for a package that
+ * no adapter knows.
+ */
+import type { Finding } from '../../../../core/finding.js';
+import { isSameSpan } from '../../../../core/place.js';
+import { ts } from '../../../../core/typescript.js';
+import { unwrap } from '../../../../editing/ast.js';
+import type { Code } from '../code/code.js';
+import { rangeOf, type PublishStep } from '../code/steps.js';
+import { callBusRewriter } from '../stacks/buses.js';
+import { isOfPackage } from '../stacks/supported.js';
+import { follow } from '../values/constants.js';
+import { findPublishWrapper, repeatedClientOf, type TraceQuietly } from './repeated-calls.js';
+
+/**
+ * Returns the publish step for a call that the relay (which sends the outbox's rows) has to repeat, or null for any
+ * other call.
+ */
+export function findPackagePublish(
+  code: Code,
+  findings: readonly Finding[],
+  { call, frame }: Pick<PublishStep, 'call' | 'frame'>,
+  trace: TraceQuietly,
+): PublishStep | null {
+  const resolved = code.resolved(call);
+  const isSameCallee = ({ publish }: Finding): boolean =>
+    isOfPackage(publish) &&
+    (isSameSpan(publish.span, rangeOf(call)) ||
+      (resolved?.callee.kind === 'external' && resolved.callee.module === publish.bus));
+  if (resolved?.effects.publish !== true || resolved.effects.write) return null;
+  const callee = unwrap(call.expression);
+  if (!ts.isPropertyAccessExpression(callee) && !ts.isIdentifier(callee)) return null;
+  const [client, method] = ts.isIdentifier(callee) ? [callee, callee.text] : [callee.expression, callee.name.text];
+  const isCaptured = code.generatedName(unwrap(client)) === 'capture';
+  const step = { kind: 'publish', node: call, call, client, method, bus: callBusRewriter, isCaptured, frame } as const;
+  // A bound or promisified method, as in `const send = promisify(…); send(event)`, has no client at its call.
+  const isBound = ({ publish }: Finding): boolean =>
+    ts.isIdentifier(callee) && !publish.isCommand && isSameSpan(publish.span, rangeOf(call));
+  if (findings.some(isSameCallee)) return step;
+  // A call that an earlier rewrite has captured is a publish in every handler that reaches it, and each of those needs
+  // its route.
+  const hasCallBus = [unwrap(client), call.parent.parent].some((node) => capturesWithCallBus(code, node, call));
+  // So is a call that the rewrite of another handler will capture, hence the findings of the whole scan.
+  const allFindings = findings.length === 0 ? [] : code.context.analysis.result.findings;
+  const knownClient = repeatedClientOf(code, call, frame);
+  const isAtCall = ({ publish }: Finding): boolean => isSameSpan(publish.span, rangeOf(call));
+  if (knownClient !== undefined && (hasCallBus || allFindings.some(isAtCall)))
+    return { ...step, repeated: { at: 'client', client: knownClient } };
+  if (hasCallBus || findings.some(isBound)) return step;
+  const repeated = allFindings.length === 0 ? null : findPublishWrapper(code, call, trace);
+  if (repeated === null) return null;
+  return { ...step, repeated };
+}
+
+/** True if `node` is `capture(callBus(…), client)`, or a `captureCall(callBus(…), () => call)` around `call`. */
+function capturesWithCallBus(code: Code, node: ts.Node, call: ts.Node): boolean {
+  if (!ts.isCallExpression(node) || node.arguments[0]?.getText().startsWith('callBus(') !== true) return false;
+  const wrapper = node === call.parent.parent ? 'captureCall' : 'capture';
+  return code.generatedName(node) === wrapper;
+}
+
+/** Returns the object that a publish is made on, without its `capture`. For a plain function, the function. */
+export function calledObject(code: Code, { client }: PublishStep): ts.Expression {
+  const receiver = unwrap(client);
+  if (!ts.isCallExpression(receiver) || code.generatedName(receiver) !== 'capture') return client;
+  return receiver.arguments[1] ?? client;
+}
+
+/** True for a publish such as `send(event)`, which has no receiver. Its `client` is then the function itself. */
+export function isPlainFunction({ client, call }: PublishStep): boolean {
+  return client === unwrap(call.expression);
+}
+
+/** Returns the destination stored in the call's outbox rows, such as `EventPublisher.publish`. */
+export function callName(code: Code, step: PublishStep): string {
+  if (isPlainFunction(step)) return step.method;
+  const object = calledObject(code, step);
+  const { node } = follow(code, { node: object, frame: null });
+  const named = ts.isNewExpression(node) ? node.expression : object;
+  const name = named.getText().replace(/^this\.|\([^]*/g, '');
+  return `${name}.${step.method}`;
+}

@@ -1,0 +1,71 @@
+/**
+ * Limits the work that checking one handler may take. Past a limit, the rewrite is refused as 'span-too-large'.
+ *
+ * Only work that no cache can skip is counted, so a handler gets the same result whichever was planned before it.
+ */
+import { oncePerObject } from '../../../../core/memo.js';
+import { Refusal } from '../../../../editing/refusal.js';
+import type { HandlerFindings } from '../../../engine/codemod.js';
+import { refuse } from '../../../engine/refusal.js';
+import { describe, type TraceFrame, type TraceStep } from './steps.js';
+
+/** Publishes of one handler. Each is compared with each of its writes before any region is traced. */
+const MAX_PUBLISHES = 200;
+/** Calls, `await`s and `throw`s, each counted once per call path. */
+const MAX_ACTIONS = 50_000;
+/**
+ * Steps in a region that keeps a write uncommitted. A longer region nearly always has an outside call between the write and
+ * the publish (a gap), and the scope then begins later anyway.
+ */
+const MAX_HELD_STEPS = 3_000;
+/** Pairs of steps (queries, publishes, calls) checked for whether one can follow the other. */
+const MAX_COMPARISONS = 500_000;
+
+const countersOf = oncePerObject((_root: TraceFrame) => ({ comparisons: 0 }));
+
+export function checkPublishCount(findings: HandlerFindings): void {
+  if (findings.length <= MAX_PUBLISHES) return;
+  const [{ handler }] = findings;
+  refuse(
+    'span-too-large',
+    `'${handler.name}' (${handler.file}:${handler.line}) has ${findings.length} publishes, and a rewrite checks at most ${MAX_PUBLISHES}. Split it into smaller handlers.`,
+  );
+}
+
+export function checkActionCount(count: number, frame: TraceFrame): void {
+  if (count > MAX_ACTIONS) refuseRegion(rootOf(frame), 'runs too many statements');
+}
+
+export function checkHeldSteps(steps: readonly TraceStep[]): void {
+  const beyond = steps[MAX_HELD_STEPS];
+  if (beyond !== undefined) refuseRegion(rootOf(beyond.frame), 'runs too many statements');
+}
+
+export function isTooLarge(error: unknown): error is Refusal {
+  return error instanceof Refusal && error.reason.code === 'span-too-large';
+}
+
+/** Counts one comparison of two steps against the trace that `frame` belongs to, and refuses past the limit. */
+export function countComparison(frame: TraceFrame): void {
+  const root = rootOf(frame);
+  if ((countersOf(root).comparisons += 1) > MAX_COMPARISONS)
+    refuseRegion(root, 'has too many branches with queries and calls');
+}
+
+/** Restarts the count when a cached trace is reused, so that each plan gets the whole limit. */
+export function resetComparisons(frame: TraceFrame): void {
+  countersOf(rootOf(frame)).comparisons = 0;
+}
+
+function rootOf(frame: TraceFrame): TraceFrame {
+  let root = frame;
+  while (root.parent !== null) root = root.parent;
+  return root;
+}
+
+function refuseRegion({ statements, fn }: TraceFrame, fault: string): never {
+  refuse(
+    'span-too-large',
+    `The work that starts at ${describe(statements?.[0] ?? fn)} ${fault} to check it. Split it into smaller handlers, or move each write next to its publish.`,
+  );
+}

@@ -1,0 +1,16 @@
+import type { TraceStep } from '../code/steps.js';
+import { type StatementRegion } from '../region/region.js';
+import { rootFrame, type ExpressionRegion } from '../region/sync-region.js';
+import type { Tracer } from './tracer.js';
+
+/** Returns the steps of a region, such as its queries and publishes, in execution order. */
+export function traceRegion(
+  newTracer: () => Tracer,
+  { fn, statements, chain, callbacks, isInTransaction = false }: StatementRegion | ExpressionRegion,
+): readonly TraceStep[] {
+  if (chain !== undefined) return newTracer().trace({ ...rootFrame(fn, [chain]), chain });
+  return (callbacks?.parts ?? [{ ...rootFrame(fn, statements), isInTransaction }]).flatMap(
+    (part): readonly TraceStep[] =>
+      'failure' in part ? [{ kind: 'throw', node: part.failure, frame: part.frame }] : newTracer().trace(part),
+  );
+}

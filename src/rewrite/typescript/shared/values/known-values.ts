@@ -1,0 +1,226 @@
+/**
+ * Evaluates an expression on one call stack, as far as constants and transactions tell. It follows arguments and local
+ * variables, and a transaction also through objects:
+ *
+ *     db.transaction((trx) => save(order, { trx }));   // in `save`, `options.trx` is an object
+ *     save(order);                                     // in `save`, `options?.trx` is undefined
+ */
+import { oncePerPair } from '../../../../core/memo.js';
+import { ts } from '../../../../core/typescript.js';
+import { decoratorsOf, enclosingFunction, isFunctionNode, unwrap } from '../../../../editing/ast.js';
+import { assignmentsOf } from '../../../../editing/outline.js';
+import { assignedNames, findVariable } from '../../../../editing/scope.js';
+import { findChain } from '../code/chains.js';
+import type { Code } from '../code/code.js';
+import { methodOf } from '../code/method-name.js';
+import { levelsOf, type TraceFrame } from '../code/steps.js';
+import { follow } from './constants.js';
+import { listGuards, toPresence } from './guards.js';
+
+/** What is known of a value, or null if nothing is. Of a `truthy` one nothing else is known. */
+export type Known =
+  | { readonly kind: 'constant'; readonly value: string | boolean | null | undefined }
+  | { readonly kind: 'literal'; readonly node: ts.ObjectLiteralExpression; readonly frame: TraceFrame }
+  | { readonly kind: 'truthy' }
+  | null;
+
+const TRUTHY: Known = { kind: 'truthy' };
+const UNDEFINED: Known = { kind: 'constant', value: undefined };
+
+/** The names under which code passes a transaction on. */
+const TRANSACTION_NAME =
+  /^(?:t|em|transacting|client|\w*(?:tx|trx|txn|transaction|manager|runner|session|conn(?:ection)?))$/i;
+
+/** Returns whether a value is truthy, or null if that is not known. */
+export function isTruthy(known: Known): boolean | null {
+  if (known === null) return null;
+  return known.kind !== 'constant' || Boolean(known.value);
+}
+
+/** Evaluates literals, variables, `!`, `?.`, `?:`, logical operators and comparisons. */
+export function evaluate(code: Code, written: ts.Expression, frame: TraceFrame): Known {
+  const node = unwrap(written);
+  const result = resultOf(frame, node);
+  if (result.known === undefined) {
+    // A variable may be defined by itself.
+    result.known = null;
+    result.known = evaluateOnce(code, node, frame) ?? (isGuardedAsTruthy(node) ? TRUTHY : null);
+  }
+  return result.known;
+}
+
+const resultOf = oncePerPair((_frame: TraceFrame, _node: ts.Node): { known?: Known } => ({}));
+
+function toConstant(value: string | boolean | null): Known {
+  return { kind: 'constant', value };
+}
+
+function evaluateOnce(code: Code, node: ts.Expression, frame: TraceFrame): Known {
+  if (ts.isStringLiteralLike(node)) return toConstant(node.text);
+  if (node.kind === ts.SyntaxKind.TrueKeyword) return toConstant(true);
+  if (node.kind === ts.SyntaxKind.FalseKeyword) return toConstant(false);
+  if (node.kind === ts.SyntaxKind.NullKeyword) return toConstant(null);
+  if (ts.isIdentifier(node)) return node.text === 'undefined' ? UNDEFINED : evaluateVariable(code, node, frame);
+  if (ts.isObjectLiteralExpression(node)) return { kind: 'literal', node, frame };
+  if (ts.isAwaitExpression(node)) return opensTransaction(code, unwrap(node.expression)) ? TRUTHY : null;
+  if (ts.isCallExpression(node)) return opensTransaction(code, node) ? TRUTHY : null;
+  if (ts.isBinaryExpression(node)) return evaluateBinary(code, node, frame);
+  if (ts.isPrefixUnaryExpression(node) && node.operator === ts.SyntaxKind.ExclamationToken) {
+    const operand = isTruthy(evaluate(code, node.operand, frame));
+    return operand === null ? null : toConstant(!operand);
+  }
+  if (ts.isConditionalExpression(node)) {
+    const condition = isTruthy(evaluate(code, node.condition, frame));
+    if (condition !== null) return evaluate(code, condition ? node.whenTrue : node.whenFalse, frame);
+    return [node.whenTrue, node.whenFalse].every((each) => isTruthy(evaluate(code, each, frame))) ? TRUTHY : null;
+  }
+  if (!ts.isPropertyAccessExpression(node)) return null;
+  const holder = evaluate(code, node.expression, frame);
+  if (isNullish(holder)) return ts.isOptionalChain(node) ? UNDEFINED : null;
+  return readTransaction(code, holder, node.name.text, frame);
+}
+
+function isNullish(known: Known): boolean {
+  return known?.kind === 'constant' && (known.value === null || known.value === undefined);
+}
+
+function evaluateBinary(code: Code, node: ts.BinaryExpression, frame: TraceFrame): Known {
+  const operator = node.operatorToken.getText();
+  if (!/^(?:&&|\|\||\?\?|[=!]==?)$/.test(operator)) return null;
+  const [left, right] = [evaluate(code, node.left, frame), evaluate(code, node.right, frame)];
+  if (operator === '&&') return left && (isTruthy(left) ? right : left);
+  if (operator === '||' || operator === '??') {
+    // `given ?? await db.transaction()` is a transaction either way.
+    if (left === null)
+      return right?.kind === 'truthy' && (operator === '||' || namesTransaction(node.left)) ? TRUTHY : null;
+    const takesRight = operator === '??' ? isNullish(left) : !isTruthy(left);
+    return takesRight ? right : left;
+  }
+  const isEqual = compare(left, right, operator.length === 3);
+  return isEqual === null ? null : toConstant(isEqual === operator.startsWith('='));
+}
+
+function compare(left: Known, right: Known, isStrict: boolean): boolean | null {
+  if (left === null || right === null) return null;
+  if (isStrict && left.kind === 'constant' && right.kind === 'constant') return left.value === right.value;
+  return isNullish(left) || isNullish(right) ? isNullish(left) && isNullish(right) : null;
+}
+
+/** True for a call that returns a transaction or a session, as `sequelize.transaction()` does without a callback. */
+function opensTransaction(code: Code, node: ts.Expression): boolean {
+  if (!ts.isCallExpression(node) || !node.arguments.every(ts.isObjectLiteralExpression)) return false;
+  const chain = findChain(code, node);
+  return chain !== null && (methodOf(node) === 'transaction' || chain.orm.opensSession?.test(methodOf(node)) === true);
+}
+
+function namesTransaction(node: ts.Expression): boolean {
+  return TRANSACTION_NAME.test(/[\w$]*$/.exec(unwrap(node).getText())?.[0] ?? '');
+}
+
+/** True for a node that runs only if no transaction is given, as in `trx ? work(trx) : db.transaction(work)`. */
+export function runsWithoutGivenTransaction(node: ts.Node): boolean {
+  return listGuards(node)
+    .map(toPresence)
+    .some(({ test, holds }) => !holds && namesTransaction(test));
+}
+
+/** True for the second `trx` in `if (trx) work(trx)`. */
+function isGuardedAsTruthy(node: ts.Expression): boolean {
+  if (!namesTransaction(node)) return false;
+  const toPath = (each: ts.Node): string => each.getText().replaceAll('?.', '.');
+  const isChanged = (): boolean =>
+    assignmentsOf(enclosingFunction(node) ?? node).some(({ left }) => toPath(left) === toPath(node));
+  return (
+    listGuards(node)
+      .map(toPresence)
+      .some(({ test, holds }) => holds && toPath(test) === toPath(node)) && !isChanged()
+  );
+}
+
+/**
+ * Returns a property that carries a transaction. Others stay unknown, because any call may have changed them. `frame`
+ * is where the code reads it.
+ */
+function readTransaction(code: Code, holder: Known, name: string, frame: TraceFrame): Known {
+  if (holder?.kind !== 'literal' || !TRANSACTION_NAME.test(name)) return null;
+  const isAssigned = levelsOf({ frame, node: frame.fn }).some(({ frame: { fn } }) =>
+    assignmentsOf(fn).some(({ left }) => ts.isPropertyAccessExpression(left) && left.name.text === name),
+  );
+  if (isAssigned) return null;
+  for (const property of holder.node.properties.toReversed()) {
+    if (ts.isSpreadAssignment(property)) {
+      const spread = evaluate(code, property.expression, holder.frame);
+      const lacksIt = isNullish(spread) || (spread?.kind === 'literal' && !mayHave(spread.node, name));
+      if (!lacksIt) return isTruthy(readTransaction(code, spread, name, frame)) ? TRUTHY : null;
+    } else if (!ts.isIdentifier(property.name)) return null;
+    else if (property.name.text !== name) continue;
+    else if (ts.isShorthandPropertyAssignment(property)) return evaluate(code, property.name, holder.frame);
+    else return ts.isPropertyAssignment(property) ? evaluate(code, property.initializer, holder.frame) : null;
+  }
+  return UNDEFINED;
+}
+
+function mayHave({ properties }: ts.ObjectLiteralExpression, name: string): boolean {
+  return properties.some((each) => each.name === undefined || !ts.isIdentifier(each.name) || each.name.text === name);
+}
+
+function evaluateVariable(code: Code, name: ts.Identifier, frame: TraceFrame): Known {
+  const declaration = findVariable(name, name.text);
+  const fn = declaration === null ? null : enclosingFunction(declaration);
+  if (declaration === null || fn === null || mayBeReassigned(name, fn)) return null;
+  let owner: TraceFrame | null = frame;
+  while (owner !== null && owner.fn !== fn) owner = owner.parent;
+  return owner === null ? null : evaluateDeclaration(code, declaration, owner);
+}
+
+/** False for the first `trx` in `if (!trx) trx = await db.transaction()`, which precedes every assignment. */
+function mayBeReassigned(name: ts.Identifier, fn: ts.Node): boolean {
+  if (!assignedNames(fn).has(name.text)) return false;
+  if (!namesTransaction(name)) return true;
+  const assignments = assignmentsOf(fn).filter(({ left }) => left.getText() === name.text);
+  const host = ts.findAncestor(name, (node) => isFunctionNode(node) || ts.isIterationStatement(node, false));
+  const isLater = (each: ts.Node): boolean => each.end >= name.end && enclosingFunction(each) === fn;
+  return host !== fn || assignments.length === 0 || !assignments.every(isLater);
+}
+
+function evaluateDeclaration(code: Code, declaration: ts.Node, frame: TraceFrame): Known {
+  if (ts.isVariableDeclaration(declaration)) {
+    // A `var` may be declared again, or on a branch that has not run.
+    const isScoped = (declaration.parent.flags & ts.NodeFlags.BlockScoped) !== 0;
+    return isScoped && declaration.initializer !== undefined ? evaluate(code, declaration.initializer, frame) : null;
+  }
+  if (!(ts.isParameter(declaration) || ts.isBindingElement(declaration)) || declaration.dotDotDotToken) return null;
+  const given = ts.isParameter(declaration)
+    ? evaluateArgument(code, declaration, frame)
+    : evaluateElement(code, declaration, frame);
+  const takesDefault = given?.kind === 'constant' && given.value === undefined;
+  return takesDefault && declaration.initializer !== undefined ? evaluate(code, declaration.initializer, frame) : given;
+}
+
+function evaluateElement(code: Code, element: ts.BindingElement, frame: TraceFrame): Known {
+  const { parent: pattern, propertyName, name } = element;
+  if (!ts.isObjectBindingPattern(pattern)) return null;
+  return readTransaction(
+    code,
+    evaluateDeclaration(code, pattern.parent, frame),
+    (propertyName ?? name).getText(),
+    frame,
+  );
+}
+
+/** Returns what is passed for a parameter. Only a direct call is certain to pass its arguments unchanged. */
+function evaluateArgument(code: Code, parameter: ts.ParameterDeclaration, frame: TraceFrame): Known {
+  const { fn, site, parent, kind } = frame;
+  if (parent === null || site === null || !ts.isCallExpression(site) || decoratorsOf(fn).length > 0) return null;
+  const position = fn.parameters.indexOf(parameter);
+  // An ORM passes the transaction to its callback.
+  if (kind === 'transaction') return position === 0 && findChain(code, site) !== null ? TRUTHY : null;
+  if (kind !== 'call' || fn.parameters[0]?.name.getText() === 'this' || site.arguments.some(ts.isSpreadElement))
+    return null;
+  const isDirect =
+    methodOf(site) === ts.getNameOfDeclaration(fn)?.getText() ||
+    follow(code, { node: site.expression, frame: parent }).node === fn;
+  if (!isDirect) return null;
+  const argument = site.arguments[position];
+  return argument === undefined ? UNDEFINED : evaluate(code, argument, parent);
+}
