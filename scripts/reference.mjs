@@ -97,6 +97,10 @@ const sections = {
       heuristicTable(isListed),
     ]),
   ],
+  Guesses: [
+    '`rewrite` judges a call by its name if it runs neither your code nor that of a known client. It prints each of these guesses on which a protection rests.\n`disabledHeuristics` turns one off.',
+    table(['Id', 'What it assumes'], rulesOf('guess of a rewrite').map(({ id, text }) => [code(id), prose(text)])),
+  ],
   Libraries: [
     `In PHP, \`scan\` reads Doctrine, Messenger, ${[...BROKER_BUSES].join(', ')}. In Node, it reads the packages below. \`rewrite\` supports fewer.`,
     table(['Packages', 'What is read'], adapters.map(libraryRow)),

@@ -1,3 +1,4 @@
+import type { GuessId } from './guess.js';
 import type { HeuristicId } from './heuristic.js';
 
 /** `outboxify.json`: data only, written by `init`. Every field may be missing; what is missing is detected. */
@@ -12,7 +13,7 @@ export interface Config {
   /** `scan --format json` files of other repositories, whose subscribers the gates check too. */
   readonly subscribers?: readonly string[];
   /** Rules by name that must not hide findings in this project. */
-  readonly disabledHeuristics?: readonly HeuristicId[];
+  readonly disabledHeuristics?: readonly (HeuristicId | GuessId)[];
   readonly tables: TablesConfig;
   readonly services: readonly ServiceConfig[];
   /** Answers to the questions of `rewrite`, by question id. */

@@ -1,3 +1,5 @@
+import type { GuessId } from './guess.js';
+
 /** A rule that guesses what a project's code means from a name. Facts about a language or a library are not heuristics. */
 export interface Heuristic<Id extends string = string> {
   readonly id: Id;
@@ -72,7 +74,7 @@ export type HeuristicId = keyof typeof assumptions;
 export const heuristicIds = Object.keys(assumptions) as readonly HeuristicId[];
 
 /** The rules that a project has turned off. */
-export type DisabledHeuristics = ReadonlySet<HeuristicId>;
+export type DisabledHeuristics = ReadonlySet<HeuristicId | GuessId>;
 
 /** Whether a rule is turned on and matches a name. */
 export function applies(rule: Heuristic<HeuristicId>, name: string, disabled: DisabledHeuristics): boolean {

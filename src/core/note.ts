@@ -18,6 +18,8 @@ export type NoteKind =
   | 'limit'
   /** What a crash can still lose. */
   | 'protection'
+  /** A guess by name on which the protection rests. */
+  | 'guess'
   /** What an outage of the broker now does to a request. */
   | 'outage'
   /** An event that recovery does not send, or not always. */

@@ -21,6 +21,7 @@ import type { Workspace } from '../workspace/workspace.js';
 import type { CodemodContext, HandlerFindings, Planned, RewriteStage } from './engine/codemod.js';
 import { contextFor, type RewriteInput, type RewriteWishes } from './engine/context.js';
 import { INTERNAL_ERROR, toRefusal } from './engine/internal-error.js';
+import { noteGuesses } from './engine/guesses.js';
 import { isPhp } from './engine/languages.js';
 import { changed, toChanges, type Promised } from './engine/verification.js';
 import { PLAIN_TRANSACTION } from './php/planner.js';
@@ -107,7 +108,10 @@ async function prepareHandler(
     replan: (analysis, workspace) =>
       replanHandler(analysis, findings, to, contextFor({ ...input, analysis, workspace }, handler.file, wishes)),
   });
-  if (first.reasons.length === 0) return first;
+  if (first.reasons.length === 0) {
+    const guessed = noteGuesses(first, context, (other) => planRewrite(findings, to, other).result);
+    return { ...first, followUps: [...first.followUps, ...guessed] };
+  }
   const simpler = withLessRecovery(planned.result, context) ?? withoutInferredAggregate(first, context);
   const second = simpler === null ? first : await prepareHandler(input, findings, to, wishes, simpler);
   return second.reasons.length === 0 ? second : first;

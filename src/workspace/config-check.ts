@@ -9,6 +9,7 @@ import {
   type WrapperConfig,
 } from '../core/config.js';
 import { ConfigError } from '../core/errors.js';
+import { guessIds, type GuessId } from '../core/guess.js';
 import { heuristicIds, type HeuristicId } from '../core/heuristic.js';
 import { nearestNames } from '../core/nearest.js';
 import type { ConfigDraft, PartialServiceConfig } from './config.js';
@@ -79,14 +80,15 @@ const wrapper = object<WrapperConfig>(
   ['module', 'export'],
 );
 
-const heuristicId: Reader<HeuristicId> = (value, at) => {
+const heuristicId: Reader<HeuristicId | GuessId> = (value, at) => {
+  const ids = [...heuristicIds, ...guessIds];
   const name = text(value, at);
-  const id = heuristicIds.find((each) => each === name);
+  const id = ids.find((each) => each === name);
   if (id !== undefined) return id;
-  const [near] = nearestNames(name, heuristicIds);
+  const [near] = nearestNames(name, ids);
   throw new ConfigError(
     `'${at.path}' in '${at.file}': ${show(name)} is not a heuristic that can be turned off.${near ? ` Did you mean '${near}'?` : ''}`,
-    { code: 'config-invalid', hint: `Use one of: ${heuristicIds.join(', ')}.`, file: at.file },
+    { code: 'config-invalid', hint: `Use one of: ${ids.join(', ')}.`, file: at.file },
   );
 };
 

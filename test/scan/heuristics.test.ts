@@ -6,6 +6,7 @@ import ts from 'typescript';
 import { describe, expect, test } from 'vitest';
 import { analyse } from '../../src/analysis/analyse.js';
 import { safeText } from '../../src/cli/explain/text.js';
+import { guessIds } from '../../src/core/guess.js';
 import { assumptions, heuristicIds, type Heuristic, type HeuristicId } from '../../src/core/heuristic.js';
 import type { ScanResult } from '../../src/core/report.js';
 import { sampleHtml } from '../report/sample-html.js';
@@ -165,7 +166,7 @@ describe('a heuristic that can hide a finding', () => {
       .match(/^\| '.*/gm);
     expect(rows).toEqual(heuristicIds.map((id) => `| '${id}' | ${assumptions[id]} |`));
     expect(JSON.parse(readFileSync('schemas/config.schema.json', 'utf8'))).toMatchObject({
-      properties: { disabledHeuristics: { items: { enum: heuristicIds } } },
+      properties: { disabledHeuristics: { items: { enum: [...heuristicIds, ...guessIds] } } },
     });
   });
 

@@ -8,6 +8,7 @@ import { refusalReasons } from '../../rewrite/engine/reasons.js';
 import { mongodbRules } from '../../check/schema/mongodb/check.js';
 import { readRulePage } from '../../check/schema/rule-page.js';
 import { schemaRules } from '../../check/schema/rules.js';
+import { guesses } from '../../core/guess.js';
 import { assumptions, heuristicIds, type HeuristicId } from '../../core/heuristic.js';
 import type { Problem } from '../../core/problem.js';
 import { earlyCommits } from './ids/early-commits.js';
@@ -25,6 +26,7 @@ export interface ExplainedRule {
     | 'safe publish'
     | 'stage'
     | 'heuristic'
+    | 'guess of a rewrite'
     | 'refusal of a rewrite'
     | 'gate that is not met'
     | 'rule of check'
@@ -112,8 +114,11 @@ function explainHeuristic(id: HeuristicId): ExplainedRule {
   const where = unlistedHeuristics.has(id)
     ? 'Such a heuristic applies before writes and publishes are paired. A publish that it hides is in no list, and one next to a hidden write is safe with `no-write`. To see what it hides, turn it off and scan again. Without `test-file`, list your real tests under `exclude`.'
     : 'A publish that such a heuristic hides is listed as safe, with the id in the field `heuristic` of `scan --format json`. If several apply, the next one is shown when you turn the first off. A publish that is unresolved, or a finding with another write, shows no id.';
-  const cure = `If that is wrong in your project, add "${id}" to "disabledHeuristics" in outboxify.json.`;
-  return { id, group: 'heuristic', text: assumptions[id], pain: null, cure, details: [where] };
+  return { id, group: 'heuristic', text: assumptions[id], pain: null, cure: adviseTurningOff(id), details: [where] };
+}
+
+function adviseTurningOff(id: string): string {
+  return `If that is wrong in your project, add "${id}" to "disabledHeuristics" in outboxify.json.`;
 }
 
 /** Returns the rules of other groups that have the same id. */
@@ -139,6 +144,7 @@ export function allRules(): readonly ExplainedRule[] {
     })),
     ...plain('gate that is not met', gateReasons),
     ...heuristicIds.map(explainHeuristic),
+    ...plain('guess of a rewrite', guesses).map((rule) => ({ ...rule, cure: adviseTurningOff(rule.id) })),
     ...plain('rule of check', mongodbRules),
     ...[...codeRules, ...proofRules].map(({ id, title, severity, problem, solution }, index): ExplainedRule => ({
       id,

@@ -38,7 +38,7 @@ export function collectRemarks(rows: readonly Source[]): readonly Remark[] {
     .toSorted((a, b) => kinds.indexOf(kindOf(a.question.id)) - kinds.indexOf(kindOf(b.question.id)));
   const byChoices = [...groupBy(asked, ({ question }) => choicesKey(question)).values()].flat();
   const limits = rows.flatMap((row) => textsOf(row.notes ?? [], 'limit').map((text) => ({ row, text })));
-  const warnings = rows.flatMap((row) => textsOf(row.notes ?? [], 'warning').map((text) => ({ row, text })));
+  const warnings = rows.flatMap((row) => textsOf(row.notes ?? [], 'warning', 'guess').map((text) => ({ row, text })));
   const refusals = rows.flatMap((row) => {
     const [first, ...more] = row.reasons ?? [];
     const rest = more.length > 0 ? ` (and ${more.length} more)` : '';

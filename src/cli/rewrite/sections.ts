@@ -90,7 +90,7 @@ export function handlerSections(change: HandlerChange, prepared: Prepared, quote
   const isFirstStage = to === 'dual-publish';
   const losses = [
     ...describeCrash(change, prepared, quote),
-    ...followUps(prepared, quote, 'unrecovered'),
+    ...followUps(prepared, quote, 'guess', 'unrecovered'),
     ...(addsOption(prepared, 'withdraw') ? ['An outage of the broker loses the event, as today.'] : []),
   ];
   return [

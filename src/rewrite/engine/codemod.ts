@@ -2,6 +2,7 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import type { ServiceConfig, TablesConfig } from '../../core/config.js';
 import type { Finding, Subscriber } from '../../core/finding.js';
+import type { GuessId } from '../../core/guess.js';
 import type { CodemodResult, Reason } from '../../core/outcome.js';
 import type { Workspace } from '../../workspace/workspace.js';
 
@@ -37,6 +38,7 @@ export interface CodemodContext {
   readonly integrationEvent?: boolean;
   /** What recovery is left with after its edits have failed the verification. By default it gets the service's own client. */
   readonly recovery?: 'no-client' | 'none';
+  readonly disabledGuesses?: readonly GuessId[];
   readonly tables: TablesConfig;
   /** Returns the sentence that says which command provides a prerequisite. */
   readonly advise: (prerequisite: Prerequisite) => string;

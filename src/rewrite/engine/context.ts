@@ -2,6 +2,7 @@
 import type { Analysis } from '../../analysis/analysis.js';
 import { analyseState } from '../../analysis/recent.js';
 import type { Config, ServiceConfig } from '../../core/config.js';
+import { guessIds } from '../../core/guess.js';
 import { oncePerObject } from '../../core/memo.js';
 import type { Reason } from '../../core/outcome.js';
 import type { OnProgress } from '../../core/progress.js';
@@ -72,6 +73,7 @@ export function contextFor(
     idempotent: wishes.idempotent ?? null,
     transaction: wishes.transaction,
     integrationEvent: wishes.integrationEvent === true,
+    disabledGuesses: guessIds.filter((id) => config.disabledHeuristics?.includes(id)),
     tables: config.tables,
     advise: (prerequisite) => advise(prerequisite, service),
     answers: { ...keptAnswersOf(workspace), ...config.answers, ...wishes.answers },

@@ -20,7 +20,7 @@ import {
   ofType,
   type Located,
 } from '../source/nodes.js';
-import type { PhpCode } from './code.js';
+import { oncePerService, type PhpCode } from './code.js';
 import { findCountedEntities } from './collections.js';
 import { assignedProperty } from './entity-changes.js';
 import { isExternal, isOnValue, isQueuedMail, mayBeOfPackage, mayThrow, receiverClass } from './external-calls.js';
@@ -62,7 +62,7 @@ const READS =
   /^(?:find\w*|fetch\w+|count|matching|refresh|execute(?:Query)?|query|get(?!First)\w*Result|toIterable|iterate)$/;
 export const RUNS_TRANSACTION = /^(?:wrapInTransaction|transactional|dualPublish|storeOnly|handleOnce)$/;
 
-const actions = new WeakMap<readonly PhpNode[], readonly Action[]>();
+const actions = oncePerService(() => new WeakMap<readonly PhpNode[], readonly Action[]>());
 
 /** Returns the actions of some statements, in the order in which they complete. */
 export function actionsIn(
@@ -81,7 +81,7 @@ export function actionsIn(
       .reverse();
     return { node, effects, runners, guard: around.find(isGuard), isInLoop: around.some(isLoop) };
   };
-  return getOrMake(actions, statements, () =>
+  return getOrMake(actions(code), statements, () =>
     findAll(statements, mayBeAction, ({ type }) => type === 'declaration_list')
       .toSorted((a, b) => a.end - b.end || b.start - a.start)
       .flatMap(toAction),
@@ -165,7 +165,7 @@ function effectsOfCall(code: PhpCode, call: Located, resolved: ResolvedCall | un
   if (isExternal(code, call, resolved)) return [...read, 'external'];
   if (outsideEffectOf(code, call) === 'cache-read') return ['cache-read'];
   if (changesEntity(call, resolved) && !isOnValue(code, call)) return [...read, 'change'];
-  return mayThrow(call, resolved) ? [...read, 'library'] : read;
+  return mayThrow(code, call, resolved) ? [...read, 'library'] : read;
 }
 
 /**

@@ -2,7 +2,7 @@
 import type { Analysis } from '../../../../analysis/analysis.js';
 import { isMail, isStorable, otherPublishes, type Finding, type ResolvedCall } from '../../../../core/finding.js';
 import { groupBy } from '../../../../core/group.js';
-import { getOrMake, oncePerObject, oncePerText } from '../../../../core/memo.js';
+import { getOrMake, oncePerObject, oncePerPair, oncePerText } from '../../../../core/memo.js';
 import type { Span } from '../../../../core/place.js';
 import { readSymfonySettings } from '../../../../frontends/symfony/read-settings.js';
 import type { SymfonySettings } from '../../../../ir/symfony-settings.js';
@@ -86,8 +86,11 @@ export class PhpCode {
   }
 }
 
-/** Memoizes a function of a service's code and configuration, for all plans on one analysis and workspace. */
+/** Memoizes a function of a service's code and configuration, for all plans on one analysis and workspace with the same guesses. */
 export function oncePerService<V>(make: (code: PhpCode) => V): (code: PhpCode) => V {
-  const known = oncePerObject((_: PhpProject) => new WeakMap<Workspace, V>());
-  return (code) => getOrMake(known(code.project), code.context.workspace, () => make(code));
+  const known = oncePerPair((_: PhpProject, _guesses: string) => new WeakMap<Workspace, V>());
+  return (code) =>
+    getOrMake(known(code.project, code.context.disabledGuesses?.join() ?? ''), code.context.workspace, () =>
+      make(code),
+    );
 }

@@ -7,6 +7,7 @@ import { MAILER, type ResolvedCall } from '../../../../core/finding.js';
 import { classNameOf } from '../../../../frontends/php/names.js';
 import { fieldOf, sourceOf, type PhpNode } from '../../../../frontends/php/syntax.js';
 import { SEND_EMAIL_MESSAGE } from '../../../../ir/php.js';
+import { mayGuess } from '../../../engine/guesses.js';
 import {
   argumentValues,
   enclosingFunction,
@@ -50,6 +51,8 @@ const ENUM_METHODS = /^(?:cases|from|tryFrom)$/;
 /** Clients, of which any method but a few may leave the process. */
 const CLIENTS =
   /Http_?Client|Http\\Client\\|^GuzzleHttp\\Client|Mailer|Notifier\\\w*(?:Notifier|Texter|Chatter)|Mercure\\Hub|Filesystem(?:Operator|Writer|Interface)?$|Process\\Process$|\\Lock\\|Redis|Memcached|Elastic|Algolia|Meilisearch|^(?:Async)?Aws\\.*Client$|^Stripe\\|^Soap|^PDO|^mysqli|^AMQP(?:Exchange|Queue)$|^Doctrine\\ODM\\/i;
+/** Matches `$log` and `$this->auditLogger`, but neither `$catalog` nor `$login`. */
+const LOGGERS = /(?:(?<![a-z])l|L)og(?:ger)?(?:[A-Z_]\w*)?$/;
 const CACHES = /\\(?:Simple)?Cache\\/;
 const READS = /^(?:get|is|has|find|to)/;
 const SENDS = /^(?:(?:send|upload|download|notify|publish)\w*|request|post|flush|deliver|charge|refund)$/;
@@ -88,8 +91,7 @@ export function isExternal(code: PhpCode, call: Located, resolved: ResolvedCall 
     return /^(?:delete|invalidate|clear|save|commit|set(?:Multiple)?$)/.test(name) && !/Item(?:Interface)?$/.test(type);
   if (CLIENTS.test(type)) return !BUILDERS.test(name) || /Redis|Memcached/.test(type);
   if (LOCAL_PACKAGES.test(type)) return false;
-  if (LOCAL_SERVICES.test(type)) return false;
-  if (COMPUTES.test(name)) return false;
+  if (seemsToCompute(code, type, name)) return false;
   // A class without a namespace is taken for one of PHP's own, whose clients were matched above.
   if (!type.includes('\\')) return false;
   const own = code.project.findClass(type);
@@ -107,10 +109,15 @@ export function isUnknownCall(code: PhpCode, call: Located): boolean {
   const type = receiverClass(code, call, resolved);
   if (call.node.type === 'scoped_call_expression' && ENUM_METHODS.test(name) && isOnEnum(code, call)) return false;
   if (type === null && isOnRequestBag(code, call)) return false;
-  if (type === null) return !COMPUTES.test(name) && !CONVERTS.test(name) && !isOnValue(code, call);
+  if (type === null) return !isOnValue(code, call) && !seemsToCompute(code, type, name);
   const own = code.project.findClass(type);
   if (own !== null) return own.node.type === 'interface_declaration' && isService(call) && !READS.test(name);
-  return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !LOCAL_SERVICES.test(type) && !COMPUTES.test(name);
+  return type.includes('\\') && !LOCAL_PACKAGES.test(type) && !seemsToCompute(code, type, name);
+}
+
+function seemsToCompute({ context }: PhpCode, type: string | null, method: string): boolean {
+  const isNamedSo = COMPUTES.test(method) || (type === null ? CONVERTS.test(method) : LOCAL_SERVICES.test(type));
+  return isNamedSo && mayGuess(context, 'computing-call');
 }
 
 /** True for `$request->query->all()`. */
@@ -244,7 +251,7 @@ export function receiverClass(
 }
 
 /** Whether a call outside the project may throw on ordinary input, as a validator or a state machine does. */
-export function mayThrow({ file, node }: Located, resolved: ResolvedCall | undefined): boolean {
+export function mayThrow(code: PhpCode, { file, node }: Located, resolved: ResolvedCall | undefined): boolean {
   const name = nameOf(file, node);
   if (resolved?.callee.kind === 'external' && /^Doctrine\\Common\\Collections\\/.test(resolved.callee.module))
     return false;
@@ -255,7 +262,9 @@ export function mayThrow({ file, node }: Located, resolved: ResolvedCall | undef
     return (
       /^(?:\$|(?:intdiv|assert|call_user_func\w*)$)/.test(name) || sourceOf(file, node).includes('JSON_THROW_ON_ERROR')
     );
-  return !NEVER_FAIL.test(name) && !/log\w*$/i.test(sourceOf(file, fieldOf(node, 'object')));
+  if (NEVER_FAIL.test(name) || /^(?:Psr\\Log|Monolog)\\/.test(receiverClass(code, { file, node }, resolved) ?? ''))
+    return false;
+  return !(LOGGERS.test(sourceOf(file, fieldOf(node, 'object'))) && mayGuess(code.context, 'logger-call'));
 }
 
 /** Without a type, only the names tell. */

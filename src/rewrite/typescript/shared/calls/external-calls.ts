@@ -1,6 +1,7 @@
 /**
- * Guesses whether a call of a library or of unresolved code is an outside call: one whose effect others can observe,
- * and that a rollback cannot undo. Types are often missing, so the guess rests on names and on how the result is used.
+ * Decides whether a call of a library or of unresolved code is an outside call: one whose effect others can observe,
+ * and that a rollback cannot undo. A known package decides first. Types are often missing, so next come guesses by name
+ * (core/guess.ts), and how the result is used.
  * The answer is a role, or null for a call that stays in the process:
  *
  *     setTimeout(retry, 100);         // 'timer'
@@ -12,18 +13,22 @@
  *
  * `externalRole` applies its tests in order, and the first that matches decides. The rest of the file is those tests.
  */
-import { inProcessPackages, setUpMethods } from '../../../../adapters/outside-effects.js';
+import { inProcessPackages, isOutsideClient, setUpMethods } from '../../../../adapters/outside-effects.js';
 import type { ResolvedCall } from '../../../../core/finding.js';
+import type { GuessId } from '../../../../core/guess.js';
 import { oncePerObject } from '../../../../core/memo.js';
 import { ts } from '../../../../core/typescript.js';
 import { enclosingFunction, findIn, isAsync, unwrap } from '../../../../editing/ast.js';
 import { assignedTo } from '../../../../editing/outline.js';
 import { findVariable, identifiersIn } from '../../../../editing/scope.js';
+import { mayGuess } from '../../../engine/guesses.js';
+import type { Code } from '../code/code.js';
 import { isNewPromise } from '../code/bluebird.js';
 import { methodOf } from '../code/method-name.js';
 import { levelsOf, type ExternalStep, type TraceFrame } from '../code/steps.js';
 import { isContinuation, useOf } from '../code/uses.js';
 import { isBrokerUpkeep, removesMessages } from '../stacks/buses.js';
+import { findPackage } from './outside-effects.js';
 
 /** Built-in objects and functions that have no effect outside the process, logging aside. */
 const GLOBALS =
@@ -36,7 +41,7 @@ const MUTATORS =
   /^(?:push|unshift|pop|shift|splice|sort|reverse|fill|forEach|map|assign|append|set(?:UTC)?(?:Milliseconds|Hours|Minutes|Seconds|Date|Time|Month|FullYear))$/;
 /** Matches a callee whose receiver is named like a tracer or a metric, as in `this.metrics.increment`. */
 const TELEMETRY =
-  /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|\w*(?:[cC]ounter|[hH]istogram|[gG]auge|[pP]rofiler))\??\./;
+  /(?:^|\.)_?(?:span|tracer|trace|telemetry|metrics?|statsd|(?:\w*_)?(?:counter|histogram|gauge|profiler)|\w*(?:Counter|Histogram|Gauge|Profiler))\??\./;
 /** Methods of meters, tracers and error reporters, whatever they are called on. */
 const MEASURING =
   /^(?:inc|dec|observe|startTimer|timing|gauge|histogram|putMetric|setAttributes?|setTags?|recordException|addBreadcrumb|capture(?:Exception|Error|Message))$/;
@@ -50,14 +55,16 @@ const RESPONSES = /^(?:res|response|reply|ctx\.redirect)\b/;
 const RESPONSE_ENDS = /^(?:jsonp?|send(?:Status|File)?|end|redirect|render|download)$/;
 
 /** Returns the role of an outside call, or null if the call stays in the process. */
-export function externalRole(node: ts.CallExpression, call: ResolvedCall | undefined): ExternalStep['role'] | null {
+export function externalRole(code: Code, node: ts.CallExpression): ExternalStep['role'] | null {
+  const call = code.resolved(node);
+  const guesses = (id: GuessId): boolean => !isOnKnownClient(code, node) && mayGuess(code.context, id);
   const text = node.expression.getText();
   const method = methodOf(node);
   const callee = call?.callee ?? { kind: 'unknown' as const, text };
   if (isAbortTimer(node) || (method === 'abort' && isAbortTimer(enclosingFunction(node)?.parent ?? node))) return null;
   if (TIMERS.test(text) || (callee.kind === 'external' && /^(?:node:)?timers/.test(callee.module))) return 'timer';
   if (node.expression.kind === ts.SyntaxKind.ImportKeyword) return null;
-  if (isLogging(node) || GLOBALS.test(text) || isTelemetry(node) || isContinuation(method)) return null;
+  if (isOnGlobal(code, node) || isContinuation(method)) return null;
   if (isResolveOrReject(node.expression)) return null;
   // A method of a built-in array, map or string.
   if (callee.kind === 'unknown' && callee.isOfLanguage === true) return null;
@@ -66,6 +73,7 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
     return null;
   if (callee.kind === 'external' && inProcessPackages.test(callee.module)) return null;
   if (callee.kind === 'unknown' && isFromInProcessPackage(node.expression, 0)) return null;
+  if (onlyObserves(code, node)) return null;
   if (/^deleteMessage$/.test(method) && /sqs/i.test(text)) return 'answer';
   if (method === 'send' && /^new DeleteMessageCommand\b/.test(node.arguments[0]?.getText() ?? '')) return 'answer';
   if (callee.kind === 'external' && removesMessages(callee.module, callee.member ?? '')) return 'queue';
@@ -81,7 +89,8 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
     const startsWork = text === 'fetch' || isAwaitedLater(node) || isHttpRequest(node, call);
     return startsWork ? 'other' : null;
   }
-  if (isSetUp(node) || (kind === 'discarded' && !isStarted && MEASURING.test(method))) return null;
+  if (isSetUp(node) && (isBrokerSetUp || isOnKnownClient(code, node) || guesses('set-up-call'))) return null;
+  if (kind === 'discarded' && !isStarted && MEASURING.test(method) && guesses('metric-call')) return null;
   if (isBrokerSetUp) return 'broker';
   // A call on the handler's own response, other than a change in memory such as `res.locals.items.push(…)`.
   const isResponse =
@@ -94,10 +103,28 @@ export function externalRole(node: ts.CallExpression, call: ResolvedCall | undef
   const isAnswerMethod = ANSWER_METHODS.test(method) && !isIteratorOrUpload(node, callee);
   if (isAnswerMethod || (isResponse && kind !== 'awaited' && !readsBody)) return 'answer';
   if (callee.kind === 'external' || isStarted) return 'other';
-  if (VALIDATION.test(method)) return null;
-  if (kind === 'returned') return mayReturnPromise(node) ? 'other' : null;
-  if (kind === 'discarded' && isLocalMutation(node, method)) return null;
-  return 'other';
+  const computes =
+    VALIDATION.test(method) ||
+    (kind === 'returned' && !mayReturnPromise(node)) ||
+    (kind === 'discarded' && isLocalMutation(node, method));
+  // The package of a client is also that of the values which it returns, so it does not decide here.
+  return computes && mayGuess(code.context, 'computing-call') ? null : 'other';
+}
+
+function isOnKnownClient(code: Code, call: ts.CallExpression): boolean {
+  return isOutsideClient(findPackage(code, call) ?? '');
+}
+
+function isOnGlobal(code: Code, call: ts.CallExpression): boolean {
+  return GLOBALS.test(call.expression.getText()) && !isOnKnownClient(code, call);
+}
+
+/** True for a call that is named like that of a logger or a meter, unless its package says otherwise. */
+export function onlyObserves(code: Code, call: ts.CallExpression): boolean {
+  const isLog = isLogging(call);
+  if ((!isLog && !isTelemetry(call)) || isOnKnownClient(code, call)) return false;
+  const isKnown = isOnGlobal(code, call) || inProcessPackages.test(findPackage(code, call) ?? '');
+  return isKnown || mayGuess(code.context, isLog ? 'logger-call' : 'metric-call');
 }
 
 /**

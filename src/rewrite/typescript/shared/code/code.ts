@@ -131,6 +131,7 @@ export class Code {
         service,
         this.isJoined,
         hasLibraries,
+        context.disabledGuesses,
         this.generatedFolders,
         context.services.map(({ outbox }) => outbox),
       ]),

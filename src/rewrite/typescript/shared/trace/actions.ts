@@ -16,18 +16,11 @@ import {
   type FunctionNode,
 } from '../../../../editing/ast.js';
 import { outlineOf } from '../../../../editing/outline.js';
-import {
-  externalRole,
-  isAssertion,
-  isInProcess,
-  isListValue,
-  isLogging,
-  isTelemetry,
-} from '../calls/external-calls.js';
+import { externalRole, isAssertion, isInProcess, isListValue, onlyObserves } from '../calls/external-calls.js';
 import { effectOfCall, findPackage } from '../calls/outside-effects.js';
 import { isNewPromise } from '../code/bluebird.js';
 import { findChain, isInvocation } from '../code/chains.js';
-import { oncePerView } from '../code/code.js';
+import { oncePerView, type Code } from '../code/code.js';
 import { methodOf } from '../code/method-name.js';
 import { otherDecoratorsOf } from '../code/scope-syntax.js';
 import { isRejection } from '../code/uses.js';
@@ -99,7 +92,7 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
     const mayBeCalled = hasEffects || isFunctionNode(callback) || known !== null;
     return mayBeCalled ? [{ known, written: callback }] : [];
   });
-  const role = continuesPromise(code, node) ? null : externalRole(node, call);
+  const role = continuesPromise(code, node) ? null : externalRole(code, node);
   const staysInProcess =
     role === 'other' &&
     ((call?.callee.kind !== 'external' && isInProcess(findPackage(code, node) ?? '')) ||
@@ -108,8 +101,8 @@ export const readForeignCall = oncePerView((code, node: ts.CallExpression) => {
 });
 
 /** True for a function that does nothing but log or measure. */
-export function onlyLogs({ body }: FunctionNode): boolean {
-  const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && (isLogging(node) || isTelemetry(node));
+export function onlyLogs(code: Code, { body }: FunctionNode): boolean {
+  const isLog = (node: ts.Node): boolean => ts.isCallExpression(node) && onlyObserves(code, node);
   const changesState = (node: ts.Node): boolean => ts.isBinaryExpression(node) && isAssignment(node);
   return body !== undefined && actionsIn(body).every(isLog) && findIn(body, changesState) === undefined;
 }

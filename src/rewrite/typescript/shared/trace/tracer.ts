@@ -515,7 +515,7 @@ export class Tracer {
   private isUnobserved({ deliveries = [] }: ResolvedCall): boolean {
     const isIdle = ({ span }: FunctionRef): boolean => {
       const fn = this.code.functionAt(span);
-      return fn !== null && onlyLogs(fn);
+      return fn !== null && onlyLogs(this.code, fn);
     };
     const isKnown = deliveries.every(({ destination, listeners }) => destination !== null && listeners.length > 0);
     return deliveries.length > 0 && isKnown && deliveries.flatMap(({ listeners }) => listeners).every(isIdle);

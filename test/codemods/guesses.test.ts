@@ -1,0 +1,71 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { guessIds } from '../../src/core/guess.js';
+import { FLUSH, open, SEND } from '../symfony/rules.js';
+import { project, script } from './publish-kit.js';
+
+const queue = "const queue = new (require('bullmq').Queue)('loans');";
+const add = "await queue.add('lent', { id });";
+const listGuesses = (output: unknown) => guessIds.filter((id) => JSON.stringify(output).includes(id));
+
+it('sees the call of a known client, whatever the client is named', async () => {
+  const names = 'clinic encounter hitCounter metrics span tracer logger log performance resolve res'.split(' ');
+  const clients = [
+    ["require('axios').create()", "await %.post('/a');"],
+    ["new (require('ioredis'))()", "await %.incr('a');"],
+    ["new (require('ioredis'))()", "%.set('a', 1);"],
+    ["new (require('ioredis'))()", 'await %.info();'],
+  ];
+  const files = clients.flatMap(([client, call], at) =>
+    names.map((name) => {
+      const head = `${queue}\nconst ${name} = ${client};`;
+      return [`src/${name}${at}.js`, script(head, { lend: `${call.replace('%', name)} ${add}` })['src/loans.js']];
+    }),
+  );
+  const library = await project({ ...script('', {}), ...Object.fromEntries(files) }, ['bullmq', 'axios', 'ioredis']);
+
+  const { findings } = await library.run('scan');
+
+  const stated = findings.map(({ handler, rewrite }) => [handler.file, rewrite.protection]);
+  expect(Object.fromEntries(stated)).toEqual(Object.fromEntries(files.map(([file]) => [file, 'gap'])));
+});
+
+it('prints each guess that a protection rests on, and has a gap if that guess is turned off', async () => {
+  const calls = {
+    'logger-call': 'logger.info(id);',
+    'metric-call': 'await metrics.increment(id);',
+    'computing-call': 'await flag.validate(id);',
+    'set-up-call': "thing.configure('a');",
+  };
+  const head = `${queue}\nconst { logger, metrics, thing } = require('@acme/kit');\nconst log = require('pino')();`;
+  const handlers = Object.fromEntries(guessIds.map((id, at) => [`lend${at}`, `${calls[id]} ${add}`]));
+  const known = `console.log(id); log.info(id); ${add} logger.info(id);`;
+  const library = await project(script(head, { ...handlers, known }), ['bullmq', 'pino', '@acme/kit']);
+  const preview = (name: string) => library.run('rewrite', name, '--to', 'dual-publish');
+  const config = JSON.parse(library.read('outboxify.json'));
+
+  const plain = await preview('known');
+  expect(JSON.stringify(plain)).toContain('all-writes');
+  expect(listGuesses(plain)).toEqual([]);
+  for (const [at, id] of guessIds.entries()) {
+    expect(listGuesses(await preview(`lend${at}`))).toEqual([id]);
+    library.write('outboxify.json', JSON.stringify({ ...config, disabledHeuristics: [id] }));
+    expect((await preview(`lend${at}`)).questions).toMatchObject([{ id: expect.stringMatching(/^gap:/) }]);
+    expect(readFileSync('docs/reference.md', 'utf8')).toContain(`| \`${id}\` |`);
+  }
+});
+
+it.each([
+  ['$this->logger->info(1);', 'all-writes', ['logger-call']],
+  ['$this->slugger->make(1);', 'all-writes', ['computing-call']],
+  ['$this->psr->info(1);', 'all-writes', []],
+  ['$this->catalog->info(1);', 'gap', []],
+])('does the same in PHP for %s', async (call, protection, ids) => {
+  const members = String.raw`private \Acme\Slugger $slugger; private \Psr\Log\LoggerInterface $psr;`;
+  const shop = open({ name: '', outcome: '', members, body: `${FLUSH} ${call} ${SEND}` }, 'dual-publish');
+  const answers = { 'gap:src/Service/Subject.php:Subject.run': 'as-is' };
+
+  const prepared = await shop.rewrite('Subject.run', 'dual-publish', { answers });
+
+  expect([prepared.protection, listGuesses(prepared.followUps)]).toEqual([protection, ids]);
+});
