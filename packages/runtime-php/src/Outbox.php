@@ -81,8 +81,8 @@ class Outbox implements OutboxInterface
     }
 
     /**
-     * Returns a scope that rolls nothing back, and sends each message where it is dispatched. During an outage it leaves
-     * the message to recovery. After any other failure of the send, it deletes the row and throws.
+     * Returns a scope that rolls nothing back, and sends each message where it is dispatched. During an outage it
+     * leaves the message to recovery. After any other failure of the send, it deletes the row and throws.
      *
      * @param string              $protection    'all-writes', 'last-write' or 'gap'. The first two are checked
      * @param bool                $together      stores all messages with the write, and sends them when the scope ends

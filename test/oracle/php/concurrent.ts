@@ -55,7 +55,7 @@ export async function runConcurrently(
     hasShape: Object.entries(rewritten).some(
       ([file, text]) =>
         file.startsWith(`${folderOf(program)}/`) &&
-        (form === 'closed' ? shapes[program.shape].sign : /->quiet\(/).test(text),
+        (form === 'closed' ? shapes[program.shape].sign : /->scope\(/).test(text),
     ),
     differences: [...new Set(leads.flatMap(() => compare(before.shift() as Outcome, after.shift() as Outcome) ?? []))],
   }));
