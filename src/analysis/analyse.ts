@@ -8,6 +8,7 @@ import { findOtherLanguages } from '../core/not-read.js';
 import type { Place } from '../core/place.js';
 import { phaseCounter, type OnProgress } from '../core/progress.js';
 import { brokenManifests } from '../workspace/manifests.js';
+import { isPrismaClientFile } from '../workspace/prisma.js';
 import { runtimeFileTest } from '../workspace/shared-runtimes.js';
 import { findStacks } from '../workspace/stacks.js';
 import { isBeside, readingOnce, type Workspace } from '../workspace/workspace.js';
@@ -130,7 +131,14 @@ function analyseScripts(project: Workspace, config: Config, options: AnalyseOpti
   for (const each of declared) facts.set(each.file, each);
   reader.done();
   const skipped = [...workspace.skipped(), ...reader.skipped];
-  const program = new Program(facts, links.resolve, generatedExports(adapters), pathExports(adapters), declared);
+  const program = new Program(
+    facts,
+    links.resolve,
+    generatedExports(adapters),
+    pathExports(adapters),
+    declared,
+    (file) => isPrismaClientFile(workspace, file),
+  );
   const found = withAnalysisCache(
     workspace,
     { config, scripts: new Set(facts.keys()), skipped: skipped.filter(({ file }) => frontend.isSource(file)) },

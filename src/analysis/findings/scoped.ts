@@ -189,12 +189,14 @@ function scopeOf(
   const own = scopes.find(holdsAll) ?? joining;
   if (own !== undefined) return own;
   // A handler that runs in its caller's transaction has its scope there.
+  const isOfCallee = (scope: ScopeCall): boolean =>
+    !holds(scope, publish) && writes.some((write) => holds(scope, write));
   const around = writes
     .flatMap(transactionsOf)
     .map((transaction) =>
       transaction === null || isWithin(transaction.span, handler.span)
         ? undefined
-        : scopes.find(({ span }) => isWithin(transaction.span, span)),
+        : scopes.find((scope) => isWithin(transaction.span, scope.span) && !isOfCallee(scope)),
     );
   return around.includes(undefined) ? undefined : around[0];
 }

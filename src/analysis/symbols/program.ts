@@ -50,6 +50,7 @@ export class Program {
     private readonly generated: ReadonlyMap<string, string> = new Map(),
     private readonly paths: ReadonlyMap<string, string> = new Map(),
     private readonly declared: readonly FileFacts[] = [],
+    private readonly isGeneratedClient: (file: string) => boolean = () => false,
   ) {
     this.unnamed = autoImports(files);
     for (const facts of files.values()) for (const cls of facts.classes) this.recordHeritage(facts.file, cls);
@@ -173,15 +174,21 @@ export class Program {
       const module = this.generated.get(name) ?? (isPath(specifier) ? unreadModule(specifier) : packageName(specifier));
       return module === null ? null : { kind: 'external', module, name };
     }
-    // A client that has been generated, such as Prisma's, is the same client as before it was.
-    const generator = isDeclaration(file) ? this.generated.get(name) : undefined;
-    if (generator !== undefined) return { kind: 'external', module: generator, name };
+    const client = this.generatedExport(file, name);
+    if (client !== null) return client;
     if (!this.files.has(file)) {
       const module = unreadModule(specifier);
       return module === null ? null : { kind: 'external', module, name };
     }
     if (name === '*') return this.exportOf(file, '*default') ?? { kind: 'namespace', file };
     return this.exportOf(file, name) ?? this.ofWhole(file, name);
+  }
+
+  /** A client that has been generated, such as Prisma's, is the same client as before it was. */
+  private generatedExport(file: string, name: string): Symbol | null {
+    const module = this.generated.get(name);
+    if (module === undefined) return null;
+    return isDeclaration(file) || this.isGeneratedClient(file) ? { kind: 'external', module, name } : null;
   }
 
   /** A member of what a module exports as a whole, `module.exports = models`; that itself, or all that it exports, `module.exports = { connect }`, where the default is asked for. */
@@ -200,7 +207,7 @@ export class Program {
     const known = names.get(name);
     if (known !== undefined) return known;
     names.set(name, null); // a cycle of re-exports ends here
-    const found = this.findExport(file, name);
+    const found = this.generatedExport(file, name) ?? this.findExport(file, name);
     names.set(name, found);
     return found;
   }
